@@ -1,5 +1,5 @@
-// Runs a command from its bundle in `dist/`, an ordinary CommonJS module. There is no compile cache unless NODE_COMPILE_CACHE enables
-// Node's own: see docs/adr/0011-no-compile-cache.md.
+// Runs a command from its bundle in `dist/`, an ordinary CommonJS module. There is no compile cache unless
+// NODE_COMPILE_CACHE enables Node's own: see docs/adr/0011-no-compile-cache.md.
 require("./signals.cjs");
 
 const { existsSync, writeFileSync } = require("node:fs");
@@ -7,8 +7,8 @@ const { basename, join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");
 
 /**
- * Runs the command `name`. Unless `isShortLived` is set, the command is a server, and V8 is tuned when the server emits the
- * `settled` event on `process`.
+ * Runs the command `name`. Unless `isShortLived` is set, the command is a server, and V8 is tuned when the server emits
+ * the `settled` event on `process`.
  */
 module.exports = function launch(name, { isShortLived = false } = {}) {
   const bundle = join(__dirname, "../dist", `${name}.cjs`);
@@ -18,8 +18,9 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
     return;
   }
 
-  // Reset this flag to its default; Node has already used it to size the heap. V8 accepts the precompiled code of Node's own modules
-  // only while all flags have their defaults, and compiling those modules again would take as long as the rest of startup.
+  // Reset this flag to its default; Node has already used it to size the heap. V8 accepts the precompiled code of
+  // Node's own modules only while all flags have their defaults, and compiling those modules again would take as long
+  // as the rest of startup.
   setFlagsFromString("--max-semi-space-size=0");
 
   if (!isShortLived) {
@@ -31,10 +32,13 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
   require(bundle);
 };
 
-/** Tunes garbage collection for a long-running server. docs/adr/0017-optimizations-must-earn-their-place.md has the measurements. */
+/**
+ * Tunes garbage collection for a long-running server. docs/adr/0017-optimizations-must-earn-their-place.md has the
+ * measurements.
+ */
 function tuneForServing() {
-  // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs a full
-  // collection whenever the old generation has grown by a third. Letting it grow fourfold costs about 50 MB.
+  // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs
+  // a full collection whenever the old generation has grown by a third. Letting it grow fourfold costs about 50 MB.
   setFlagsFromString("--heap-growing-percent=300");
 }
 

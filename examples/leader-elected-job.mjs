@@ -1,4 +1,5 @@
-// Runs a job every second in the elected leader of several processes. When the leader stops, the next candidate takes over.
+// Runs a job every second in the elected leader of several processes. When the leader stops, the next candidate takes
+// over.
 import { setTimeout as sleep } from "node:timers/promises";
 import { EtcdClient } from "etcd-ts";
 

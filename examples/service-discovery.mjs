@@ -1,5 +1,5 @@
-// Registers this instance of a service, and keeps a list of all instances. Closing the client removes the instance at once;
-// after a crash, it disappears when its lease expires.
+// Registers this instance of a service, and keeps a list of all instances. Closing the client removes the instance at
+// once; after a crash, it disappears when its lease expires.
 import { EtcdClient } from "etcd-ts";
 
 const client = new EtcdClient({ endpoints: process.env.ETCD_ENDPOINTS ?? "http://127.0.0.1:2379" });

@@ -1,4 +1,5 @@
-// `npm run api`: generates docs/api.md from the declarations that users get, with TypeDoc. With `--check`, fails if it is out of date.
+// `npm run api`: generates docs/api.md from the declarations that users get, with TypeDoc. With `--check`, fails if it
+// is out of date.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, install, root } from "./setup.mjs";
@@ -16,7 +17,8 @@ const sections = [
   ["Functions and constants", ReflectionKind.Function | ReflectionKind.Variable],
 ];
 
-// Matches the types exported only for the gRPC proxy and the embedded server. The page omits them and the members that use them.
+// Matches the types exported only for the gRPC proxy and the embedded server. The page omits them and the members that
+// use them.
 const plumbing =
   /\b(Caller|ClientPorts|ClockJumps|Interval|KeySpace|StreamCall|StreamListener|Subscription|Target|Transport|WatchHub|WatchListener)\b/;
 
@@ -54,7 +56,9 @@ async function readDeclarations(entry) {
   return project.children.toSorted((one, two) => one.name.localeCompare(two.name, "en"));
 }
 
-/** Returns the Markdown paragraphs that document one export: its comment, its base types, and a list of its own members. */
+/**
+ * Returns the Markdown paragraphs that document one export: its comment, its base types, and a list of its own members.
+ */
 function describeExport(declaration) {
   const { name, type, signatures, extendedTypes = [], typeParameters } = declaration;
   const bases = extendedTypes.filter((base) => base.reflection !== undefined || base.name === "Error");

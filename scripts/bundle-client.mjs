@@ -1,10 +1,13 @@
-// `node scripts/bundle-client.mjs FOLDER NAME=FILE`: bundles the package `@etcd-ts/client` into one CommonJS file, which `import`,
-// `require`, Jest and bundlers can all load. See docs/adr/0025-client-package.md.
+// `node scripts/bundle-client.mjs FOLDER NAME=FILE`: bundles the package `@etcd-ts/client` into one CommonJS file,
+// which `import`, `require`, Jest and bundlers can all load. See docs/adr/0025-client-package.md.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, transform } from "esbuild";
 
-/** An esbuild plugin that loads Node's built-in modules without `require`, which is missing if a user rebundles the client as ESM. */
+/**
+ * An esbuild plugin that loads Node's built-in modules without `require`, which is missing if a user rebundles the
+ * client as ESM.
+ */
 const builtInModules = {
   name: "built-in-modules",
   setup: ({ onResolve, onLoad }) => {
@@ -32,8 +35,8 @@ await build({
   platform: "node",
   format: "cjs",
   target: "node20",
-  // Identifiers outside the protobuf codecs are not minified, so that stack traces stay readable. Lines stay short because Node prints
-  // the source line of an uncaught error.
+  // Identifiers outside the protobuf codecs are not minified, so that stack traces stay readable. Lines stay short
+  // because Node prints the source line of an uncaught error.
   minifyWhitespace: true,
   minifySyntax: true,
   lineLimit: 120,

@@ -1,6 +1,6 @@
-// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which `bin/launch.cjs` loads.
-// Pure JavaScript libraries that any server may load are bundled unchanged, and their licenses are written next to the bundle. Other
-// libraries are loaded from their installed packages.
+// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which
+// `bin/launch.cjs` loads. Pure JavaScript libraries that any server may load are bundled unchanged, and their licenses
+// are written next to the bundle. Other libraries are loaded from their installed packages.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,7 +12,10 @@ const bundledLibraries = ["pino", "prom-client", "ws"];
 const banner = `"use strict";
 const importMetaUrl = require("node:url").pathToFileURL(__filename).href;`;
 
-/** An esbuild plugin that turns this project's `createRequire` calls into plain `require` calls, which the bundler can follow. */
+/**
+ * An esbuild plugin that turns this project's `createRequire` calls into plain `require` calls, which the bundler can
+ * follow.
+ */
 const followLazyLoads = {
   name: "follow-lazy-loads",
   setup: ({ onLoad }) =>
@@ -23,8 +26,8 @@ const followLazyLoads = {
 };
 
 /**
- * An esbuild plugin that keeps the server's storage code out of the `etcdctl` bundle. That code is in a second bundle, which
- * etcdctl loads to read backup archives.
+ * An esbuild plugin that keeps the server's storage code out of the `etcdctl` bundle. That code is in a second bundle,
+ * which etcdctl loads to read backup archives.
  */
 const splitArchiveReader = {
   name: "split-archive-reader",
@@ -45,8 +48,8 @@ const { metafile } = await build({
   format: "cjs",
   target: "node20",
   logLevel: "warning",
-  // Strip comments, because V8 keeps the source in memory, and one non-Latin-1 character would double its size. Identifiers are not
-  // minified, so that stack traces stay readable.
+  // Strip comments, because V8 keeps the source in memory, and one non-Latin-1 character would double its size.
+  // Identifiers are not minified, so that stack traces stay readable.
   minifyWhitespace: true,
   lineLimit: 160,
   outdir: folder,

@@ -1,6 +1,6 @@
-// `node scripts/bundle-libraries.mjs FOLDER NAME=FILE…`: bundles the modules that programs import, one file for each entry plus shared
-// chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same files as CommonJS, for loaders that cannot
-// `require` an ES module, such as Jest's. Third-party libraries are not bundled.
+// `node scripts/bundle-libraries.mjs FOLDER NAME=FILE…`: bundles the modules that programs import, one file for each
+// entry plus shared chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same files as
+// CommonJS, for loaders that cannot `require` an ES module, such as Jest's. Third-party libraries are not bundled.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,8 +10,9 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const forNode = { platform: "node", target: "node20", logLevel: "warning" };
 
 /**
- * Makes `EtcdServer` import the server by a computed name, which the bundlers of users do not follow. The server needs native modules
- * and the dashboard's files, so it is always loaded from the installed package, and a bundle of the client contains none of it.
+ * Makes `EtcdServer` import the server by a computed name, which the bundlers of users do not follow. The server needs
+ * native modules and the dashboard's files, so it is always loaded from the installed package, and a bundle of the
+ * client contains none of it.
  */
 const hideServer = {
   name: "hide-server",
@@ -49,8 +50,8 @@ for (const { path, text } of outputFiles) {
 write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
 
 /**
- * Converts an ES module to CommonJS. `import.meta.url` still points to `originalPath`, because the module locates other files
- * relative to that URL.
+ * Converts an ES module to CommonJS. `import.meta.url` still points to `originalPath`, because the module locates other
+ * files relative to that URL.
  */
 async function toCommonJs(text, originalPath) {
   const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, "${originalPath}")).href`;

@@ -1,6 +1,7 @@
-// Builds `dist/`, which is what `npm install` installs: each command and each entry of `exports` in package.json as one file plus
-// shared chunks, the dashboard's page, and the types. Without bundling, loading four hundred modules one by one would double the start
-// time. Also builds the separate client package. See docs/adr/0010-one-package.md and docs/adr/0025-client-package.md.
+// Builds `dist/`, which is what `npm install` installs: each command and each entry of `exports` in package.json as one
+// file plus shared chunks, the dashboard's page, and the types. Without bundling, loading four hundred modules one by
+// one would double the start time. Also builds the separate client package. See docs/adr/0010-one-package.md and
+// docs/adr/0025-client-package.md.
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -34,7 +35,10 @@ const commands = {
   "etcdctl-archive": "ctl/dist/adapters/archive/index",
   etcdutl: "ctl/dist/etcdutl-main",
 };
-/** Map from the name of a library's bundle in `dist/` to its entry module in `packages/`. Each also gets type declarations. */
+/**
+ * Map from the name of a library's bundle in `dist/` to its entry module in `packages/`. Each also gets type
+ * declarations.
+ */
 const libraries = {
   client: "client/dist/index",
   embedded: "embedded/dist/index",
@@ -54,7 +58,8 @@ export function bundle() {
   replaceFolder(clientBundle, (folder) => {
     runBundler("bundle-client.mjs", folder, { client: libraries.client });
     copyTypes(join(folder, "types"), { client: libraries.client });
-    // The client's types refer to the wire package's types, but users of the client do not need the wire package's doc comments.
+    // The client's types refer to the wire package's types, but users of the client do not need the wire package's doc
+    // comments.
     removeComments(join(folder, "types/wire"));
     indentWithTabs(join(folder, "types"));
     cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
@@ -72,8 +77,8 @@ export function bundle() {
 }
 
 /**
- * Calls `fill` on a new folder, then renames that folder to `path`. `path` is not filled in place, because servers may be starting
- * from its files.
+ * Calls `fill` on a new folder, then renames that folder to `path`. `path` is not filled in place, because servers may
+ * be starting from its files.
  */
 function replaceFolder(path, fill) {
   const fresh = `${path}.${process.pid}`;
@@ -87,7 +92,9 @@ function replaceFolder(path, fill) {
   }
 }
 
-/** Indents the type declarations below a folder with tabs, which makes them 6 % smaller than the compiler's four spaces. */
+/**
+ * Indents the type declarations below a folder with tabs, which makes them 6 % smaller than the compiler's four spaces.
+ */
 function indentWithTabs(folder) {
   for (const name of readdirSync(folder, { recursive: true }).filter((path) => /\.d\.c?ts$/.test(path))) {
     const text = readFileSync(join(folder, name), "utf8");
@@ -111,7 +118,10 @@ function modifiedMs(path) {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
-/** Runs a bundling script in a separate process. This module cannot import esbuild, because it is loaded before esbuild is installed. */
+/**
+ * Runs a bundling script in a separate process. This module cannot import esbuild, because it is loaded before esbuild
+ * is installed.
+ */
 function runBundler(script, folder, entries) {
   const args = Object.entries(entries).map(([name, path]) => `${name}=${join(packages, path)}.js`);
   const done = spawnSync(process.execPath, [join(root, "scripts", script), folder, ...args], { stdio: "inherit" });
@@ -120,9 +130,9 @@ function runBundler(script, folder, entries) {
 }
 
 /**
- * Copies the type declaration files that the entry points refer to, with workspace package names replaced by relative paths. The
- * files are marked as CommonJS, which both ES modules and CommonJS modules can import under `module: node16`, so `.mts` and `.cts`
- * files share one set of types.
+ * Copies the type declaration files that the entry points refer to, with workspace package names replaced by relative
+ * paths. The files are marked as CommonJS, which both ES modules and CommonJS modules can import under
+ * `module: node16`, so `.mts` and `.cts` files share one set of types.
  */
 function copyTypes(folder, entries) {
   const placeOf = (path) => join(folder, relative(packages, path).replace("/dist/", "/"));
@@ -163,7 +173,9 @@ function copyWithImports(path, { placeOf, done }) {
   writeFileSync(place, rewritten);
 }
 
-/** Resolves an import in the declaration file `path` to its `.d.ts` file; undefined for modules outside this project. */
+/**
+ * Resolves an import in the declaration file `path` to its `.d.ts` file; undefined for modules outside this project.
+ */
 function declarationOf(path, specifier) {
   if (specifier.startsWith(".")) return join(dirname(path), specifier.replace(/\.(ts|js)$/, ".d.ts"));
   const [, name, entry] = /^@etcd-ts\/([a-z]+)(\/node)?$/.exec(specifier) ?? [];

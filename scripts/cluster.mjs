@@ -1,8 +1,8 @@
 // `npm run cluster [-- flags for every member]`: starts three members on this machine, m1 to m3, in `./cluster/`, with
-// clients on 2379, 22379 and 32379 and peers one port higher each, and prefixes their log lines with their names. Ctrl-C
-// stops all of them, and the next run reuses the data. To kill and restart a single member, use the command line
-// that is printed for it. With `--journal-url URL` they are three servers on that journal, in
-// `./cluster/journal/`, without peer ports.
+// clients on 2379, 22379 and 32379 and peers one port higher each, and prefixes their log lines with their names.
+// Ctrl-C stops all of them, and the next run reuses the data. To kill and restart a single member, use the command line
+// that is printed for it. With `--journal-url URL` they are three servers on that journal, in `./cluster/journal/`,
+// without peer ports.
 import "../bin/signals.cjs";
 import { spawn } from "node:child_process";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
-// Runs a suite inside network, mount and PID namespaces, as root or in a user namespace. However the suite ends, the kernel then
-// removes its network, mounts and processes. If the kernel allows no namespaces, or with `--arena simulated`, the network is simulated
-// inside the members.
+// Runs a suite inside network, mount and PID namespaces, as root or in a user namespace. However the suite ends, the
+// kernel then removes its network, mounts and processes. If the kernel allows no namespaces, or with
+// `--arena simulated`, the network is simulated inside the members.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";

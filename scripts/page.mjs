@@ -1,4 +1,5 @@
-// Builds the dashboard with Vite, and copies it to where the server finds it, together with Brotli and gzip versions of its files.
+// Builds the dashboard with Vite, and copies it to where the server finds it, together with Brotli and gzip versions of
+// its files.
 import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -9,7 +9,10 @@ import { kindOf, quickKinds } from "./test-kinds.mjs";
 
 const etcd = join(root, "bin/etcd");
 
-/** Returns a program that builds, then passes the module at `path` to `start`. It exits with the code that `start` returns, or 0. */
+/**
+ * Returns a program that builds, then passes the module at `path` to `start`. It exits with the code that `start`
+ * returns, or 0.
+ */
 function compiled(path, start = ({ main }, args) => main(args, etcd)) {
   return async (args) => {
     install();
@@ -18,7 +21,10 @@ function compiled(path, start = ({ main }, args) => main(args, etcd)) {
   };
 }
 
-/** Returns a program that builds, then runs the suite at `path` in its own namespaces, where it can partition the network. */
+/**
+ * Returns a program that builds, then runs the suite at `path` in its own namespaces, where it can partition the
+ * network.
+ */
 function isolated(path) {
   return async (args) => {
     install();
@@ -27,7 +33,9 @@ function isolated(path) {
   };
 }
 
-/** Returns a program that runs a script in this folder. The script reads `process.argv` and builds the project itself. */
+/**
+ * Returns a program that runs a script in this folder. The script reads `process.argv` and builds the project itself.
+ */
 function script(name) {
   return async (args) => {
     const path = join(root, "scripts", name);

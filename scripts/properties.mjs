@@ -1,5 +1,6 @@
-// `npm run suite -- properties [--minutes N] [--seed N] [NAME…]`: runs the property tests, or those whose path contains one of the names,
-// with a new seed each round, until one fails or the time is up (default: ten minutes). With `--seed`, it runs one round.
+// `npm run suite -- properties [--minutes N] [--seed N] [NAME…]`: runs the property tests, or those whose path contains
+// one of the names, with a new seed each round, until one fails or the time is up (default: ten minutes). With
+// `--seed`, it runs one round.
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Loaded before every test file: fixes the seed of the property tests, so that `npm test` and CI generate the same inputs
-// in every run. `npm run suite -- properties` tries other seeds.
+// Loaded before every test file: fixes the seed of the property tests, so that `npm test` and CI generate the same
+// inputs in every run. `npm run suite -- properties` tries other seeds.
 import fc from "fast-check";
 
 const seed = Number(process.env.ETCD_TS_SEED ?? 1);

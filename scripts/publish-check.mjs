@@ -7,7 +7,9 @@ import { tooNewSymbols } from "./symbol-versions.mjs";
 
 const timeoutMs = 120_000;
 
-/** Rejects unless the archive has this version, needs at most glibc 2.28, and keeps a key in its store across a restart. */
+/**
+ * Rejects unless the archive has this version, needs at most glibc 2.28, and keeps a key in its store across a restart.
+ */
 export async function checkArchive(folder, { version, work }) {
   const built = JSON.parse(readFileSync(join(folder, "dist/build.json"), "utf8"));
   if (built.version !== version) throw new Error(`the archive has version ${built.version}, not ${version}`);
@@ -20,7 +22,10 @@ export async function checkArchive(folder, { version, work }) {
   if (stored.trim() !== version) throw new Error(`after a restart, the archive's member returned "${stored}"`);
 }
 
-/** Starts the archive's member on Unix sockets in `work`, runs one command of its etcdctl, and stops it. Returns the output. */
+/**
+ * Starts the archive's member on Unix sockets in `work`, runs one command of its etcdctl, and stops it. Returns the
+ * output.
+ */
 async function runOnMember(folder, { work, command }) {
   const client = "unix://client:0";
   const peer = "unix://peer:0";

@@ -1,9 +1,11 @@
-// The steps of the release workflow after `npm run release`. No step has a default address: each publishes only where it is told to.
+// The steps of the release workflow after `npm run release`. No step has a default address: each publishes only where
+// it is told to.
 //
-//   node scripts/publish.mjs check FOLDER --tag vX.Y.Z         on each platform: tests the archive, and on Linux builds the images
-//   node scripts/publish.mjs push FOLDER… --out FOLDER --image HOST/OWNER/NAME --charts HOST/OWNER/charts [--plain-http]
-//   node scripts/publish.mjs attach FOLDER --tag vX.Y.Z --repository OWNER/NAME
-//   node scripts/publish.mjs npm FOLDER --registry URL
+//   node scripts/publish.mjs check FOLDER --tag vX.Y.Z         on each platform: tests the archive, and on Linux builds
+//                                                              the images
+//   node scripts/publish.mjs push FOLDER… --out FOLDER --image HOST/OWNER/NAME --charts HOST/OWNER/charts
+//   [--plain-http] node scripts/publish.mjs attach FOLDER --tag vX.Y.Z --repository OWNER/NAME node scripts/publish.mjs
+//   npm FOLDER --registry URL
 //
 // `push` takes the checked folders of all platforms, and writes the folder that `attach` and `npm` take.
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

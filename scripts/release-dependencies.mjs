@@ -8,7 +8,10 @@ const { packages: locked } = JSON.parse(readFileSync(join(root, "package-lock.js
 /** The development dependencies whose code is in the dashboard's page. */
 export const dashboardPackages = ["node_modules/preact", "node_modules/uplot"];
 
-/** The path of GCC's libatomic, if this Node has loaded it. Builds from nodejs.org need it since Node 25, and minimal systems lack it. */
+/**
+ * The path of GCC's libatomic, if this Node has loaded it. Builds from nodejs.org need it since Node 25, and minimal
+ * systems lack it.
+ */
 export const libatomic = process.report.getReport().sharedObjects.find((path) => basename(path) === "libatomic.so.1");
 const libatomicLicense = "GPL-3.0-or-later WITH GCC-exception-3.1";
 

@@ -1,17 +1,18 @@
-// Generates the commands in the top folder of the release archive: shell scripts that `exec` the Node binary included in the archive.
+// Generates the commands in the top folder of the release archive: shell scripts that `exec` the Node binary included
+// in the archive.
 
 /**
- * Returns the shell script that launches `command`, also through a symlink. If the script is copied out of the archive, it runs
- * the installation in the first of `places` whose `dist/build.json` equals `build`, so that a script copied from a new
- * release never starts an old release.
+ * Returns the shell script that launches `command`, also through a symlink. If the script is copied out of the archive,
+ * it runs the installation in the first of `places` whose `dist/build.json` equals `build`, so that a script copied
+ * from a new release never starts an old release.
  */
 export function launcherOf(command, { build, places, hasLibraries }) {
-  // Use Node options to guard against SIGUSR1 opening the inspector, because unlike the handlers in bin/signals.cjs they already apply
-  // while Node starts.
+  // Use Node options to guard against SIGUSR1 opening the inspector, because unlike the handlers in bin/signals.cjs
+  // they already apply while Node starts.
   const canDisableInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1");
   const options = [canDisableInspector ? "--disable-sigusr1" : "--inspect-publish-uid=stderr"];
-  // Repeats the option from the shell line at the top of bin/etcd. The launcher bypasses that line, which would run the `node` on the
-  // PATH.
+  // Repeats the option from the shell line at the top of bin/etcd. The launcher bypasses that line, which would run the
+  // `node` on the PATH.
   if (command === "etcd") options.push("--max-semi-space-size=32");
 
   const libraryPath = `  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;

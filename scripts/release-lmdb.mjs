@@ -1,5 +1,5 @@
-// Compiles LMDB's addon for glibc 2.28, with conda-forge's compiler and sysroot. The prebuilt addon needs glibc 2.34, which RHEL 8,
-// Debian 11 and Ubuntu 20.04 lack. The compiler and the result are cached.
+// Compiles LMDB's addon for glibc 2.28, with conda-forge's compiler and sysroot. The prebuilt addon needs glibc 2.34,
+// which RHEL 8, Debian 11 and Ubuntu 20.04 lack. The compiler and the result are cached.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -14,7 +14,8 @@ const { platform, target } =
     : { platform: "linux-64", target: "x86_64-conda-linux-gnu" };
 const toolchain = [`gxx_impl_${platform}=14`, `sysroot_${platform}=2.28`];
 
-// The sources and settings are those of the package's binding.gyp for its Node-API build, which works with every release of Node.
+// The sources and settings are those of the package's binding.gyp for its Node-API build, which works with every
+// release of Node.
 const liblmdb = "dependencies/lmdb/libraries/liblmdb";
 const cSources = [`${liblmdb}/mdb.c`, `${liblmdb}/midl.c`, `${liblmdb}/chacha8.c`, "dependencies/lz4/lib/lz4.c"];
 const defines = [

@@ -1,4 +1,5 @@
-// Writes a .tar.gz whose bytes depend only on the names, contents and executable bits of its files. The `tar` of macOS cannot do that.
+// Writes a .tar.gz whose bytes depend only on the names, contents and executable bits of its files. The `tar` of macOS
+// cannot do that.
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";

@@ -1,5 +1,5 @@
-// `npm run release -- [FOLDER] [--prebuilt]`: writes the files of a release for this platform into FOLDER (default `release/`), and
-// publishes nothing. On Linux it compiles LMDB's addon for glibc 2.28, unless `--prebuilt` is given.
+// `npm run release -- [FOLDER] [--prebuilt]`: writes the files of a release for this platform into FOLDER (default
+// `release/`), and publishes nothing. On Linux it compiles LMDB's addon for glibc 2.28, unless `--prebuilt` is given.
 // Two builds of a commit with the same Node, npm and compiler are identical. docs/install.md lists the files.
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -42,8 +42,8 @@ writeFileSync(join(out, "SHA256SUMS"), sums);
 process.stdout.write(sums);
 
 /**
- * Writes the tarball of an npm package, and returns a folder with its files. The output of `npm pack` is repacked, because it has
- * file modes that depend on the umask.
+ * Writes the tarball of an npm package, and returns a folder with its files. The output of `npm pack` is repacked,
+ * because it has file modes that depend on the umask.
  */
 function writePackage(source, file) {
   const parent = mkdtempSync(join(work, "package-"));

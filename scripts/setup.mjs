@@ -35,8 +35,8 @@ export function install(folder = root) {
 }
 
 /**
- * Returns the third-party packages of a lock file as one string. Unlike the whole file, that string does not change when this
- * project's own version does.
+ * Returns the third-party packages of a lock file as one string. Unlike the whole file, that string does not change
+ * when this project's own version does.
  */
 function lockedDependencies(path) {
   const { packages } = JSON.parse(readFileSync(path, "utf8"));
@@ -54,11 +54,15 @@ export function build() {
   if (!existsSync(file) || readFileSync(file, "utf8") !== text) writeFileSync(file, text);
 }
 
-/** Returns the version and commit of these sources. The commit ends in `-dirty` if tracked files have uncommitted changes. */
+/**
+ * Returns the version and commit of these sources. The commit ends in `-dirty` if tracked files have uncommitted
+ * changes.
+ */
 export function describeBuild() {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
-  // `git archive` writes the commit hash into commit.txt. npm installs from GitHub through such an archive, which has no `.git`.
+  // `git archive` writes the commit hash into commit.txt. npm installs from GitHub through such an archive, which has
+  // no `.git`.
   const archived = readFileSync(join(root, "scripts/commit.txt"), "utf8").trim();
   if (/^[0-9a-f]+$/.test(archived)) return { version, commit: archived };
 

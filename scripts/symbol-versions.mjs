@@ -1,5 +1,5 @@
-// Checks which versions of glibc and libstdc++ the native files need. `node scripts/symbol-versions.mjs` checks the installed
-// run-time dependencies, so that an update of one cannot raise the requirements in docs/install.md unnoticed.
+// Checks which versions of glibc and libstdc++ the native files need. `node scripts/symbol-versions.mjs` checks the
+// installed run-time dependencies, so that an update of one cannot raise the requirements in docs/install.md unnoticed.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,7 +15,9 @@ const elfMagic = 0x7f_45_4c_46;
 /** The type of the ELF section that lists the needed symbol versions, SHT_GNU_verneed. */
 const neededVersionsType = 0x6f_ff_ff_fe;
 
-/** Returns one line for each native file below `folder` that needs a version above `limits`. Files for musl are skipped. */
+/**
+ * Returns one line for each native file below `folder` that needs a version above `limits`. Files for musl are skipped.
+ */
 export function tooNewSymbols(folder, limits = oldestSystem) {
   const isNative = (path) => /\.node$|\.so(\.\d+)*$|^runtime\/node$/.test(path) && !path.includes("musl");
   const isTooNew = (name) => {
@@ -31,7 +33,10 @@ export function tooNewSymbols(folder, limits = oldestSystem) {
     });
 }
 
-/** Returns the symbol versions that a little-endian 64-bit ELF file needs, such as `GLIBC_2.17`; none for any other file. */
+/**
+ * Returns the symbol versions that a little-endian 64-bit ELF file needs, such as `GLIBC_2.17`; none for any other
+ * file.
+ */
 function neededVersions(file) {
   if (file.readUInt32BE(0) !== elfMagic || file[4] !== 2) return [];
 

@@ -9,21 +9,26 @@ export const quickKinds = ["unit", "smoke"];
 /** The kinds that `npm run test:all` runs. */
 export const allKinds = [...quickKinds, "simulation", "integration"];
 
-/** Matches the paths of tests that run many seeds of a simulation. They need CPU time, and have no real-time deadline. */
+/**
+ * Matches the paths of tests that run many seeds of a simulation. They need CPU time, and have no real-time deadline.
+ */
 const simulationPath = /^(test\/dist\/sim\/(?!model\/)|packages\/raft\/dist\/testing\/simulation\/)/;
 
 /** Matches the folders that hold only unit tests, although they are outside `packages/` or import an adapter. */
 const unitPath =
   /^(test\/dist\/(tidy|sim\/model)|packages\/server\/dist\/(api|config|features\/journal|adapters\/memory))\//;
 
-/** Matches the imports that give access to processes or the network: some Node modules, and all but the in-memory adapters. */
+/**
+ * Matches the imports that give access to processes or the network: some Node modules, and all but the in-memory
+ * adapters.
+ */
 const systemImport =
   /^(node:(child_process|cluster|dgram|https?|http2|net|tls)|@etcd-ts\/\w+\/node|.*\/adapters\/(?!memory\/).*)$/;
 
 /**
- * Returns the kind of a compiled test file. A test in a package is a unit test unless it tests an adapter or has a `systemImport`.
- * A test that reaches a socket only through the code under test opts out with the comment `// Not a unit test: REASON`.
- * A test whose adapter does no I/O opts in with `// A unit test: REASON`.
+ * Returns the kind of a compiled test file. A test in a package is a unit test unless it tests an adapter or has a
+ * `systemImport`. A test that reaches a socket only through the code under test opts out with the comment
+ * `// Not a unit test: REASON`. A test whose adapter does no I/O opts in with `// A unit test: REASON`.
  */
 export function kindOf(file) {
   const path = relative(root, file).replaceAll(sep, "/");

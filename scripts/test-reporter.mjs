@@ -64,8 +64,8 @@ class Results {
     const title = `${pathOf(test)}: ${test.name}`;
     this.failed.push(title);
 
-    // Node wraps what a test throws in another error, as its `cause`. If the test process crashed, the outer error itself has the exit
-    // code and the signal.
+    // Node wraps what a test throws in another error, as its `cause`. If the test process crashed, the outer error
+    // itself has the exit code and the signal.
     const cause = typeof error.cause === "object" ? error.cause : error;
     return `\nFAILED ${title}\n${withSourceLocations(inspect(cause, { depth: 4 })).replace(/^/gm, "  ")}\n\n`;
   }

@@ -1,10 +1,14 @@
-// Loaded before every test file, to end a test process that is still running after the timeout. Node 20 ends such a process itself. In
-// Node 26, `--test-timeout` only fails the test, and a socket or a loop that the test leaves behind would block the run forever.
+// Loaded before every test file, to end a test process that is still running after the timeout. Node 20 ends such a
+// process itself. In Node 26, `--test-timeout` only fails the test, and a socket or a loop that the test leaves behind
+// would block the run forever.
 
 /** Maximum duration of a test, and in Node 20 of a test file. */
 export const testTimeoutMs = 15 * 60_000;
 
-/** Time that the process may run beyond the test timeout before it is ended, so that Node can first report which test has timed out. */
+/**
+ * Time that the process may run beyond the test timeout before it is ended, so that Node can first report which test
+ * has timed out.
+ */
 const graceMs = 60_000;
 
 // Node sets this variable in the process of a test file, but not in the runner's.

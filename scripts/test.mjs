@@ -40,8 +40,8 @@ function parseCommandLine() {
 }
 
 /**
- * Returns the test files of the given kinds whose path contains one of `names`. Every name must match a file, so that a renamed
- * file cannot silently drop out of CI.
+ * Returns the test files of the given kinds whose path contains one of `names`. Every name must match a file, so that a
+ * renamed file cannot silently drop out of CI.
  */
 function selectFiles(kinds, names) {
   const unknownKind = kinds.find((kind) => !allKinds.includes(kind));

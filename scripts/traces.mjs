@@ -1,5 +1,5 @@
-// `npm run suite -- traces DIR`: replays every trace file below a folder on the Raft core; prints the differences, and exits with 1 if there are any.
-// It builds the project first. Without a folder it replays the project's own traces.
+// `npm run suite -- traces DIR`: replays every trace file below a folder on the Raft core; prints the differences, and
+// exits with 1 if there are any. It builds the project first. Without a folder it replays the project's own traces.
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { build, install, root } from "./setup.mjs";

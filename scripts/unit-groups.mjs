@@ -8,8 +8,8 @@ const filesPerProcess = 24;
 const guard = new URL("unit-guard.mjs", import.meta.url);
 
 /**
- * Source code of a hook that yields to the event loop between tests. Tests that use only fakes never yield, so without it their
- * results would not appear until the process exits.
+ * Source code of a hook that yields to the event loop between tests. Tests that use only fakes never yield, so without
+ * it their results would not appear until the process exits.
  */
 const reportBetweenTests = `
 import { beforeEach } from "node:test";
@@ -17,8 +17,9 @@ import { setImmediate } from "node:timers/promises";
 beforeEach(() => setImmediate());`;
 
 /**
- * Returns temporary files to run in place of the given test files. Each imports unit-guard.mjs and then several test files. A test
- * file with top-level hooks gets a group, and so a process, of its own, because its hooks would apply to the other files too.
+ * Returns temporary files to run in place of the given test files. Each imports unit-guard.mjs and then several test
+ * files. A test file with top-level hooks gets a group, and so a process, of its own, because its hooks would apply to
+ * the other files too.
  */
 export function groupUnitTests(files) {
   const alone = files.filter((file) => /^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8")));
@@ -34,8 +35,8 @@ export function groupUnitTests(files) {
   writeFileSync(hook, reportBetweenTests);
 
   return groups.map((group, index) => {
-    // The file name starts with the group's index because Node runs files in alphabetical order. It includes the name of the group's
-    // first test file because Node reports a crashed process under the file name.
+    // The file name starts with the group's index because Node runs files in alphabetical order. It includes the name
+    // of the group's first test file because Node reports a crashed process under the file name.
     const path = join(folder, `${String(index).padStart(3, "0")}-from-${basename(group[0], ".js")}.mjs`);
     const modules = [guard, pathToFileURL(hook), ...group.map((file) => pathToFileURL(file))];
     writeFileSync(path, modules.map((url) => `import ${JSON.stringify(url)};\n`).join(""));

@@ -1,5 +1,6 @@
-// The version has one source, `version` in the root package.json. `npm version X.Y.Z --no-git-tag-version` changes it and then runs this
-// script, which updates the copies that npm and Helm need in files of their own. With `--check`, a stale copy is an error instead.
+// The version has one source, `version` in the root package.json. `npm version X.Y.Z --no-git-tag-version` changes it
+// and then runs this script, which updates the copies that npm and Helm need in files of their own. With `--check`, a
+// stale copy is an error instead.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./setup.mjs";

@@ -1,7 +1,8 @@
 /**
- * `npm run bench -- backup [--only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL --keep FOLDER]`: the cost of
- * continuous backup for puts, and the time and memory of a restore compared with Go's `etcdutl snapshot restore` of the same state.
- * `--keep` keeps the archive and the snapshot file in a folder, or reuses them if the folder already has them.
+ * `npm run bench -- backup [--only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL --keep
+ * FOLDER]`: the cost of continuous backup for puts, and the time and memory of a restore compared with Go's
+ * `etcdutl snapshot restore` of the same state. `--keep` keeps the archive and the snapshot file in a folder, or reuses
+ * them if the folder already has them.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -80,7 +81,9 @@ async function measureRestore({ bin, dir, options }: Run): Promise<void> {
   );
 }
 
-/** Writes a backup archive (a checkpoint of all keys, then one put to each key), and a snapshot file of the final state. */
+/**
+ * Writes a backup archive (a checkpoint of all keys, then one put to each key), and a snapshot file of the final state.
+ */
 async function fillArchive(
   { bin, dir }: Run,
   { url, file, keyCount }: { url: string; file: string; keyCount: number },
@@ -104,7 +107,10 @@ async function fillArchive(
   rmSync(dataDir, { recursive: true });
 }
 
-/** Runs a command. Returns its duration, its stderr, and a summary with its CPU time and peak memory (without mapped files). */
+/**
+ * Runs a command. Returns its duration, its stderr, and a summary with its CPU time and peak memory (without mapped
+ * files).
+ */
 async function timed(program: string, args: readonly string[]) {
   const startMs = performance.now();
   const child = new Program([program, ...args]);

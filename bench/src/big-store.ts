@@ -1,6 +1,6 @@
 /**
- * Fills each server with `effort.bigStoreKeys` keys, then measures its memory, count-only ranges, paginated ranges and restart time. Each
- * server is measured alone, ours first, so that they do not compete for memory.
+ * Fills each server with `effort.bigStoreKeys` keys, then measures its memory, count-only ranges, paginated ranges and
+ * restart time. Each server is measured alone, ours first, so that they do not compete for memory.
  */
 import { rmSync } from "node:fs";
 import { bigStoreLoads, type Load } from "./loads.ts";

@@ -6,10 +6,16 @@ import type { LoadClient } from "./load-client.ts";
 import type { Meter } from "./meter.ts";
 import { type Call, keyOf, putRequest, valueOfSize } from "./requests.ts";
 
-/** The step between the keys that `fillKeys` puts. It is coprime to every power of ten, so each key is put once, in scattered order. */
+/**
+ * The step between the keys that `fillKeys` puts. It is coprime to every power of ten, so each key is put once, in
+ * scattered order.
+ */
 const keyStride = 611_953;
 
-/** Runs `clients` clients until the returned function is called. `perSecond` caps their total rate. A client stops if a call fails. */
+/**
+ * Runs `clients` clients until the returned function is called. `perSecond` caps their total rate. A client stops if a
+ * call fails.
+ */
 export function startCalls(
   connections: readonly LoadClient[],
   options: { clients: number; next: () => Call; meter: Meter; perSecond?: number | undefined },
@@ -39,7 +45,10 @@ export function startCalls(
   };
 }
 
-/** Schedules requests at a fixed rate. The latency of a late request counts from its scheduled time, as a user would experience it. */
+/**
+ * Schedules requests at a fixed rate. The latency of a late request counts from its scheduled time, as a user would
+ * experience it.
+ */
 class Throttle {
   readonly #intervalMs: number;
   #dueMs = performance.now();

@@ -27,7 +27,10 @@ export const coldStarts = {
   "restart-3": recover,
 } as const;
 
-/** Runs the named startup measurement on etcd-ts and Go etcd alternately, `effort.starts` times each, and returns its row. */
+/**
+ * Runs the named startup measurement on etcd-ts and Go etcd alternately, `effort.starts` times each, and returns its
+ * row.
+ */
 export async function measureColdStart(
   name: keyof typeof coldStarts,
   { binaries, effort }: { binaries: Binaries; effort: Effort },
@@ -70,7 +73,10 @@ async function recover(binary: string): Promise<Measurement> {
   }
 }
 
-/** Starts every member's process. Unlike `runAll`, it does not poll `/health`, which would take CPU time from the members. */
+/**
+ * Starts every member's process. Unlike `runAll`, it does not poll `/health`, which would take CPU time from the
+ * members.
+ */
 async function spawnAll(cluster: ProcessCluster): Promise<void> {
   await Promise.all(cluster.members.map((member) => cluster.spawn(member)));
 }
@@ -113,7 +119,10 @@ async function writeUntilAnswered(members: readonly ServerProcess[], key: string
   if (!isWritten) throw new Error("no member took a write");
 }
 
-/** Puts a key over a new connection, so that no client's reconnect backoff is measured. Returns false on failure or timeout. */
+/**
+ * Puts a key over a new connection, so that no client's reconnect backoff is measured. Returns false on failure or
+ * timeout.
+ */
 async function put(endpoint: string, key: string): Promise<boolean> {
   const body = JSON.stringify({ key: btoa(key), value: btoa("x".repeat(256)) });
   const call = request(`http://${endpoint}/v3/kv/put`, { method: "POST", agent: false, timeout: attemptMs });

@@ -2,7 +2,8 @@
 
 /** Runs a benchmark, and returns 0, or 1 after printing the error that it threw. */
 export async function runCommand(run: () => Promise<void>): Promise<number> {
-  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip them.
+  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip
+  // them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
 
   try {

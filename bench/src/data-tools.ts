@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- data [--keys 1000000] [--go-etcdctl BINARY] [--exec BINARY]`: measures the duration and peak memory of
- * `import`, `export`, `diff` and `ls`, with a tenth of the keys and with all of them. It also measures the copy rate of Go's
- * `make-mirror` between two servers of the same kind.
+ * `npm run bench -- data [--keys 1000000] [--go-etcdctl BINARY] [--exec BINARY]`: measures the duration and peak memory
+ * of `import`, `export`, `diff` and `ls`, with a tenth of the keys and with all of them. It also measures the copy rate
+ * of Go's `make-mirror` between two servers of the same kind.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -23,7 +23,10 @@ import {
 
 const valueBytes = 256;
 const folderCount = 10;
-/** Maximum time for which the rate of `make-mirror` is sampled. It writes one key at a time, so a full copy would take too long. */
+/**
+ * Maximum time for which the rate of `make-mirror` is sampled. It writes one key at a time, so a full copy would take
+ * too long.
+ */
 const mirrorSampleMs = 15_000;
 const targets = { megabytesMax: 256, growthMax: 13, speedupMin: 5, lsSecondsMax: 1 };
 const reportPeakMemory = 'data:text/javascript,process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';

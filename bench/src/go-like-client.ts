@@ -9,7 +9,10 @@ import type { LoadClient } from "./load-client.ts";
 
 const clock = new NodeClock();
 
-/** A clock that runs end-of-turn callbacks with `process.nextTick`, so that encoded data is flushed as soon as the current task ends. */
+/**
+ * A clock that runs end-of-turn callbacks with `process.nextTick`, so that encoded data is flushed as soon as the
+ * current task ends.
+ */
 export const hastyClock: WireClock = {
   nowMs: () => clock.nowMs(),
   setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
@@ -17,7 +20,10 @@ export const hastyClock: WireClock = {
   afterTurn: (run) => process.nextTick(run),
 };
 
-/** Wraps a client so that it starts each unary call in a separate event loop task, like Go clients that each run in their own goroutine. */
+/**
+ * Wraps a client so that it starts each unary call in a separate event loop task, like Go clients that each run in
+ * their own goroutine.
+ */
 export function oneByOne(client: LoadClient): LoadClient {
   return { ...client, unary: (path, request, done) => void setImmediate(() => client.unary(path, request, done)) };
 }
@@ -90,7 +96,9 @@ export class FrameScan {
   #headerBytes = 0;
   #payloadLeft = 0;
 
-  /** Scans the frames that start in the chunk. Returns their total data size, and whether one is a ping acknowledgement. */
+  /**
+   * Scans the frames that start in the chunk. Returns their total data size, and whether one is a ping acknowledgement.
+   */
   push(chunk: Uint8Array): { dataBytes: number; hasPong: boolean } {
     let dataBytes = 0;
     let hasPong = false;

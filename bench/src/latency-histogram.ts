@@ -1,6 +1,6 @@
 /**
- * A latency histogram with logarithmic buckets, each 1 % wide, from a microsecond to minutes. Percentiles are accurate to 1 %, and
- * recording costs a logarithm and an increment, whatever the number of samples.
+ * A latency histogram with logarithmic buckets, each 1 % wide, from a microsecond to minutes. Percentiles are accurate
+ * to 1 %, and recording costs a logarithm and an increment, whatever the number of samples.
  */
 const firstMs = 0.001;
 const growth = Math.log(1.01);
@@ -24,7 +24,10 @@ export class LatencyHistogram {
     this.#count++;
   }
 
-  /** Returns the latency that the fraction `share` (0 to 1) of all samples does not exceed, or 0 if there are no samples. */
+  /**
+   * Returns the latency that the fraction `share` (0 to 1) of all samples does not exceed, or 0 if there are no
+   * samples.
+   */
   percentileMs(share: number): number {
     let left = Math.ceil(this.#count * share);
     if (left === 0) return 0;

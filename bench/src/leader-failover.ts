@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- leader-failover`: measures what clients of the surviving members experience when the leader of three
- * members is killed or frozen, and during rolling restarts. The clients never retry. See bench/README.md.
+ * `npm run bench -- leader-failover`: measures what clients of the surviving members experience when the leader of
+ * three members is killed or frozen, and during rolling restarts. The clients never retry. See bench/README.md.
  */
 import {
   isInstalled,
@@ -15,7 +15,9 @@ import {
 import { median } from "./median.ts";
 import { startCluster } from "./servers.ts";
 
-/** The number of leader kills, leader freezes and rolling restarts to run. The keys are also the command-line options. */
+/**
+ * The number of leader kills, leader freezes and rolling restarts to run. The keys are also the command-line options.
+ */
 export type FailoverCounts = Readonly<Record<"kills" | "freezes" | "restarts", number>>;
 
 /** The outcome of the writes during all events of one kind, such as all leader kills. */
@@ -63,7 +65,10 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   return ours.errors.length + ours.appliedTwice + ours.lost === 0 ? 0 : 1;
 }
 
-/** Runs each failure scenario `counts[name]` times on one fresh cluster. Returns a result for each scenario whose count is not 0. */
+/**
+ * Runs each failure scenario `counts[name]` times on one fresh cluster. Returns a result for each scenario whose count
+ * is not 0.
+ */
 export async function measureFailover(binary: string, counts: FailoverCounts): Promise<FailoverResult[]> {
   const cluster = await startCluster(binary, { members: 3 });
   const results: FailoverResult[] = [];

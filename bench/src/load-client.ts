@@ -15,7 +15,10 @@ export interface LoadStream {
 /** One connection, which many logical clients share. */
 export interface LoadClient {
   unary(path: string, request: Uint8Array, done: AnswerHandler): void;
-  /** Opens a bidirectional stream. `onMessage` is called for every message, and `onEnd` once, with the reason why the stream ended. */
+  /**
+   * Opens a bidirectional stream. `onMessage` is called for every message, and `onEnd` once, with the reason why the
+   * stream ended.
+   */
   bidi(
     path: string,
     handlers: { onMessage: (message: Uint8Array) => void; onEnd: (reason: string) => void },
@@ -23,7 +26,10 @@ export interface LoadClient {
   close(): void;
 }
 
-/** Makes a unary call and resolves to the result of `read`, which must not keep the response's bytes. Rejects if the call fails. */
+/**
+ * Makes a unary call and resolves to the result of `read`, which must not keep the response's bytes. Rejects if the
+ * call fails.
+ */
 export function callUnary<T>(
   client: LoadClient,
   { path, request, read }: { path: string; request: Uint8Array; read: (response: Uint8Array) => T },

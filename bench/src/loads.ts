@@ -22,7 +22,10 @@ export interface Load {
   readonly kind: LoadKind;
   /** The number of connections, which the clients share evenly. */
   readonly connections: number;
-  /** The number of closed-loop clients. In a watch load it is the number of watchers, and in a keep-alive load the number of leases. */
+  /**
+   * The number of closed-loop clients. In a watch load it is the number of watchers, and in a keep-alive load the
+   * number of leases.
+   */
   readonly clients: number;
   readonly valueBytes: number;
   readonly keyCount: number;
@@ -59,7 +62,10 @@ const million = 1_000_000;
 const put = { kind: "put", valueBytes: 256, keyCount: million } as const;
 const v2 = { valueBytes: 256, keyCount: 10_000, flags: ["--enable-v2"] } as const;
 const v2Get = { ...v2, kind: "v2-get", filled: true } as const;
-/** The settings shared by the `go-*` loads: Go-like clients, three members, and the half minute of warm-up that V8 needs. */
+/**
+ * The settings shared by the `go-*` loads: Go-like clients, three members, and the half minute of warm-up that V8
+ * needs.
+ */
 const likeGo = { isGoLike: true, members: 3, unmeasuredTimes: 6 } as const;
 const goPut = { ...put, ...likeGo } as const;
 const filled = { valueBytes: 256, keyCount: 10_000, filled: true } as const;
@@ -195,7 +201,10 @@ export const loads: readonly Load[] = [
   { ...goGet, name: "go-get-256", about: "get, 256 clients as in Go, 3 members", connections: 100, clients: 256 },
 ];
 
-/** The measurements that share one big store, which is filled only once because filling takes long. `keyCount` is set by the run. */
+/**
+ * The measurements that share one big store, which is filled only once because filling takes long. `keyCount` is set by
+ * the run.
+ */
 export const bigStoreLoads = {
   fill: { ...put, name: "fill-1m", about: "fill, 1,000 clients", connections: 50, clients: 1_000, filled: true },
   memory: { name: "memory-1m", about: "memory after the fill" },

@@ -58,8 +58,8 @@ export async function measureLoad(load: Load, measuring: Measuring): Promise<Row
 }
 
 /**
- * Returns one boolean per round: whether the round reads the members' counters. If counters were requested, only an extra last
- * round reads them, because reading them delays requests.
+ * Returns one boolean per round: whether the round reads the members' counters. If counters were requested, only an
+ * extra last round reads them, because reading them delays requests.
  */
 function roundsOf({ effort, onCounts }: Measuring): boolean[] {
   const timed = new Array<boolean>(effort.rounds).fill(false);
@@ -173,7 +173,10 @@ async function compare(settings: Settings): Promise<void> {
   if (failures > 0) throw new Error(`${failures} of the loads failed`);
 }
 
-/** Returns a filter for load names. A full name, such as `put-1`, selects only that load. Any other word matches as a substring. */
+/**
+ * Returns a filter for load names. A full name, such as `put-1`, selects only that load. Any other word matches as a
+ * substring.
+ */
 function selectionOf(only: readonly string[]): (name: string) => boolean {
   const known = new Set([
     ...Object.keys(coldStarts),

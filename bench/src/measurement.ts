@@ -46,8 +46,8 @@ function sumOf(pids: readonly number[], figure: (pid: number) => number): number
 }
 
 /**
- * Runs a job in a load generator process and returns its measurements. Rejects if a request failed, because a failure invalidates
- * the measurements.
+ * Runs a job in a load generator process and returns its measurements. Rejects if a request failed, because a failure
+ * invalidates the measurements.
  */
 export async function measure(
   target: Target,

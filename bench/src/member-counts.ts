@@ -1,6 +1,6 @@
 /**
- * Counts the work of a cluster's members during a measurement, from counters that the kernel and every server already keep.
- * Divided by the number of operations, the counts show what a put costs even when timings are too noisy.
+ * Counts the work of a cluster's members during a measurement, from counters that the kernel and every server already
+ * keep. Divided by the number of operations, the counts show what a put costs even when timings are too noisy.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { processFigures } from "@etcd-ts/test";
@@ -31,8 +31,8 @@ export interface MemberCounts extends Readonly<Record<CountName, number>> {
 export interface ClusterCounts {
   readonly members: readonly MemberCounts[];
   /**
-   * Number of TCP data segments sent between members, about one for each socket write. Undefined for a single member, or if the
-   * `ss` tool is unavailable.
+   * Number of TCP data segments sent between members, about one for each socket write. Undefined for a single member,
+   * or if the `ss` tool is unavailable.
    */
   readonly peerSegments: number | undefined;
 }
@@ -102,8 +102,8 @@ export function countsLines(name: string, window: CountedWindow): string[] {
 }
 
 /**
- * Returns the counters per operation during a measurement window: a row for each member, and a last row with their sum. Only the
- * last row includes TCP segments.
+ * Returns the counters per operation during a measurement window: a row for each member, and a last row with their sum.
+ * Only the last row includes TCP segments.
  */
 function rowsOf({ before, after, operations }: CountedWindow): number[][] {
   const share = (count: number): number => count / Math.max(1, operations);

@@ -1,6 +1,6 @@
 /**
- * Opens watches as Go's client does: each stream requests a watch only after its previous watch was created. An operation is
- * one watch. Once a stream has a watch for every key, it is cancelled and replaced by a new stream.
+ * Opens watches as Go's client does: each stream requests a watch only after its previous watch was created. An
+ * operation is one watch. Once a stream has a watch for every key, it is cancelled and replaced by a new stream.
  */
 import type { LoadClient } from "./load-client.ts";
 import type { Load } from "./loads.ts";

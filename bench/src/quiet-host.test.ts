@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { onQuietHost } from "./quiet-host.ts";
 
-/** Measures on a host that takes these percentages of the CPU time, one per attempt. Resolves with the attempt that counts. */
+/**
+ * Measures on a host that takes these percentages of the CPU time, one per attempt. Resolves with the attempt that
+ * counts.
+ */
 function countedAttempt(percentages: readonly number[]): Promise<number> {
   let attempts = 0;
   let steal = 0;

@@ -1,6 +1,6 @@
 /**
- * Repeats a measurement that the host of a virtual machine has disturbed. While the host runs other guests, every wake-up is late, which
- * multiplies the tail latency of whichever server is being measured.
+ * Repeats a measurement that the host of a virtual machine has disturbed. While the host runs other guests, every
+ * wake-up is late, which multiplies the tail latency of whichever server is being measured.
  */
 import { readFileSync } from "node:fs";
 
@@ -20,7 +20,10 @@ const systemPorts: QuietHostPorts = {
   report: (line) => console.error(line),
 };
 
-/** Returns the result of the first undisturbed call of `measure`. If all attempts are disturbed, returns that of the least disturbed. */
+/**
+ * Returns the result of the first undisturbed call of `measure`. If all attempts are disturbed, returns that of the
+ * least disturbed.
+ */
 export async function onQuietHost<Result>(measure: () => Promise<Result>, ports = systemPorts): Promise<Result> {
   const disturbed: { result: Result; share: number }[] = [];
   while (disturbed.length < attemptsMax) {
@@ -39,7 +42,10 @@ export async function onQuietHost<Result>(measure: () => Promise<Result>, ports 
   return disturbed.sort((a, b) => a.share - b.share)[0]!.result;
 }
 
-/** Parses the first line of `/proc/stat`. Its eighth number is the steal time, and the later ones repeat parts of the first two. */
+/**
+ * Parses the first line of `/proc/stat`. Its eighth number is the steal time, and the later ones repeat parts of the
+ * first two.
+ */
 function ticksOf(stat: string): { steal: number; total: number } {
   const ticks = stat.split(/\s+/, 9).slice(1).map(Number);
   return { steal: ticks[7]!, total: ticks.reduce((sum, count) => sum + count) };

@@ -1,7 +1,8 @@
 /**
- * `node bench/dist/replica-lag.js [--rate 5000] [--seconds 20] [--members 1]`: how long a put takes from its acknowledgement by the
- * primary until a replica serves it, with a folder archive and default settings. `--members` is the size of the replica cluster.
- * The exit code is 1 if the lag exceeds 3 s, a put fails, or less than 98 % of the rate is reached.
+ * `node bench/dist/replica-lag.js [--rate 5000] [--seconds 20] [--members 1]`: how long a put takes from its
+ * acknowledgement by the primary until a replica serves it, with a folder archive and default settings. `--members` is
+ * the size of the replica cluster. The exit code is 1 if the lag exceeds 3 s, a put fails, or less than 98 % of the
+ * rate is reached.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,7 +23,10 @@ const seconds = numberOption(options, "seconds", 20);
 const lagMsMax = 3_000;
 const sampleMs = 20;
 
-/** Samples the primary's revision repeatedly. Returns the times that the replica took to reach those revisions, in ascending order. */
+/**
+ * Samples the primary's revision repeatedly. Returns the times that the replica took to reach those revisions, in
+ * ascending order.
+ */
 async function sampleLags(primary: EtcdClient, replica: EtcdClient): Promise<number[]> {
   const revisionOf = async (client: EtcdClient) =>
     (await client.call(services.KV.Range, { key: keyOf(0), serializable: true })).header?.revision ?? 0;

@@ -1,6 +1,6 @@
 /**
- * Builds the rows of the report. A row has the median figures of etcd-ts and Go etcd under one load, and their ratio. It is output in a
- * table for people and as JSON for tools.
+ * Builds the rows of the report. A row has the median figures of etcd-ts and Go etcd under one load, and their ratio.
+ * It is output in a table for people and as JSON for tools.
  */
 import type { Figures, Measurement } from "./measurement.ts";
 import { median } from "./median.ts";
@@ -11,7 +11,10 @@ export interface Row {
   readonly ours: Figures;
   readonly etcd: Figures;
   readonly ratio: Figures;
-  /** The servers for which the load generator used over 0.9 cores in the median round. These servers may be faster than reported. */
+  /**
+   * The servers for which the load generator used over 0.9 cores in the median round. These servers may be faster than
+   * reported.
+   */
   readonly generatorBound: readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Simulates the clients that a real cluster always has: watchers, and the holder of a lease. Without such clients, etcd-ts may
- * fsync directly on its event loop, which would make benchmark results better than those of real clusters.
+ * Simulates the clients that a real cluster always has: watchers, and the holder of a lease. Without such clients,
+ * etcd-ts may fsync directly on its event loop, which would make benchmark results better than those of real clusters.
  */
 import {
   LeaseGrantRequest,
@@ -16,7 +16,10 @@ import { callUnary, type LoadClient } from "./load-client.ts";
 import { watchPath } from "./requests.ts";
 import { connectWire, type WireOptions } from "./wire-client.ts";
 
-/** The TTL of the lease that `addResidents` holds. It is longer than any benchmark, so that a saturated server cannot lose the lease. */
+/**
+ * The TTL of the lease that `addResidents` holds. It is longer than any benchmark, so that a saturated server cannot
+ * lose the lease.
+ */
 const residentTtlSeconds = 24 * 3600;
 
 /** A watch that counts its events. It lasts as long as its connection. */
@@ -79,7 +82,10 @@ export async function holdLease(client: LoadClient, ttlSeconds: number): Promise
   };
 }
 
-/** Adds background clients: an idle watch on each member, and one lease that is kept alive. They last until the members stop. */
+/**
+ * Adds background clients: an idle watch on each member, and one lease that is kept alive. They last until the members
+ * stop.
+ */
 export async function addResidents(endpoints: readonly string[], options: WireOptions = {}): Promise<void> {
   const clients = await Promise.all(endpoints.map((endpoint) => connectWire(endpoint, options)));
   await Promise.all(clients.map((client) => watchPrefix(client, "resident/")));

@@ -21,7 +21,10 @@ export type Side = (typeof sides)[number];
 /** The binaries of the available servers. */
 export type Binaries = Partial<Record<Side, string>>;
 
-/** Running servers that are measured together: clients are spread over the endpoints, and CPU time and memory are summed. */
+/**
+ * Running servers that are measured together: clients are spread over the endpoints, and CPU time and memory are
+ * summed.
+ */
 export interface Target {
   /** The `host:port` on which each member serves clients. */
   readonly endpoints: readonly string[];
@@ -42,7 +45,10 @@ export function startServer(binary: string, where: { dataDir?: string } = {}): P
 /** The fields of a load that configure the cluster it runs against. */
 export type ClusterWanted = Pick<Load, "members" | "flags" | "isSecure" | "hasAuth">;
 
-/** Starts the cluster that a load needs. The leader comes first in `members`, so a load with one connection always writes to it. */
+/**
+ * Starts the cluster that a load needs. The leader comes first in `members`, so a load with one connection always
+ * writes to it.
+ */
 export async function startCluster(binary: string, load: ClusterWanted): Promise<ProcessCluster> {
   const { members: count = 1, flags = [], isSecure = false } = load;
   const cluster = await ProcessCluster.start(count, { binary, isSecure, startTimeoutMs, flags: [quotaFlag, ...flags] });
@@ -79,7 +85,10 @@ export function anonymousMbOf({ processes }: ProcessCluster): number {
   return processes.reduce((sum, { pid }) => sum + processFigures(pid).ownBytes, 0) / processes.length / 1e6;
 }
 
-/** Returns the index of the leader, and rejects if there is none. It reads `/metrics`, to avoid warming up a new server's gRPC code. */
+/**
+ * Returns the index of the leader, and rejects if there is none. It reads `/metrics`, to avoid warming up a new
+ * server's gRPC code.
+ */
 export async function indexOfLeader(members: readonly ServerProcess[]): Promise<number> {
   const pages = members.map(async ({ endpoint }) => (await fetch(`http://${endpoint}/metrics`)).text());
   const index = (await Promise.all(pages)).findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));

@@ -25,7 +25,10 @@ export function parseSegments(output: string): SentSegments[] {
   });
 }
 
-/** Returns the number of segments sent on each established TCP connection of this machine, or undefined if the `ss` tool is unavailable. */
+/**
+ * Returns the number of segments sent on each established TCP connection of this machine, or undefined if the `ss` tool
+ * is unavailable.
+ */
 export function sentSegments(): SentSegments[] | undefined {
   try {
     return parseSegments(
@@ -36,7 +39,10 @@ export function sentSegments(): SentSegments[] | undefined {
   }
 }
 
-/** Returns how many segments each connection sent between two readings. Connections that were closed meanwhile are not counted. */
+/**
+ * Returns how many segments each connection sent between two readings. Connections that were closed meanwhile are not
+ * counted.
+ */
 export function segmentsSince(
   before: readonly SentSegments[] | undefined,
   after: readonly SentSegments[] | undefined = sentSegments(),

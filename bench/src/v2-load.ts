@@ -1,6 +1,6 @@
 /**
- * Workloads for the v2 API: sets and gets with one keep-alive connection per client, and long polls that wait on one key and
- * return after every set.
+ * Workloads for the v2 API: sets and gets with one keep-alive connection per client, and long polls that wait on one
+ * key and return after every set.
  */
 import { Http1Connection } from "./http1-client.ts";
 import type { Load } from "./loads.ts";

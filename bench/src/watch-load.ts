@@ -1,7 +1,7 @@
 /**
- * The watch fan-out load. One writer puts keys in turn, and every watcher of a key must get each of its events. An operation is one event
- * at one watcher; its latency runs from the put's start. The writer stays a bounded number of puts ahead of the average
- * watcher, so the rate is what the server can deliver, and its queues stay short.
+ * The watch fan-out load. One writer puts keys in turn, and every watcher of a key must get each of its events. An
+ * operation is one event at one watcher; its latency runs from the put's start. The writer stays a bounded number of
+ * puts ahead of the average watcher, so the rate is what the server can deliver, and its queues stay short.
  */
 import type { LoadClient } from "./load-client.ts";
 import type { Load } from "./loads.ts";

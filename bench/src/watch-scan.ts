@@ -1,7 +1,7 @@
 /**
- * Reads the watch ID, `created` flag and event count of a WatchResponse, but decodes no events. At hundreds of thousands of events per
- * second, a full decode would make the generator the bottleneck. Fields (etcd's rpc.proto): 2 watch_id, 3 created, 11
- * events.
+ * Reads the watch ID, `created` flag and event count of a WatchResponse, but decodes no events. At hundreds of
+ * thousands of events per second, a full decode would make the generator the bottleneck. Fields (etcd's rpc.proto): 2
+ * watch_id, 3 created, 11 events.
  */
 
 /** Result of `scanWatchResponse`: one object, overwritten by the next call. */
@@ -16,7 +16,9 @@ const wireVarint = 0;
 const wireBytes = 2;
 let position = 0;
 
-/** Returns the watch ID, `created` flag and event count of an encoded WatchResponse. Throws on an unexpected wire type. */
+/**
+ * Returns the watch ID, `created` flag and event count of an encoded WatchResponse. Throws on an unexpected wire type.
+ */
 export function scanWatchResponse(message: Uint8Array): Readonly<WatchScan> {
   scan.watchId = 0;
   scan.created = false;
@@ -36,7 +38,10 @@ export function scanWatchResponse(message: Uint8Array): Readonly<WatchScan> {
   return scan;
 }
 
-/** Reads the varint at `position`. It is exact up to 2^53, which is enough, because watch IDs are small and revisions are ignored. */
+/**
+ * Reads the varint at `position`. It is exact up to 2^53, which is enough, because watch IDs are small and revisions
+ * are ignored.
+ */
 function varint(message: Uint8Array): number {
   let value = 0;
   let scale = 1;

@@ -1,4 +1,7 @@
-/** Implements `LoadClient` with packages/wire. A call costs a few microseconds, which leaves most CPU time to the server. */
+/**
+ * Implements `LoadClient` with packages/wire. A call costs a few microseconds, which leaves most CPU time to the
+ * server.
+ */
 import type { ConnectionOptions } from "node:tls";
 import { AuthenticateRequest, AuthenticateResponse } from "@etcd-ts/proto";
 import { GrpcClient, Metadata } from "@etcd-ts/wire";
@@ -8,7 +11,10 @@ import type { LoadClient } from "./load-client.ts";
 import { benchUser, type Load } from "./loads.ts";
 
 const gatheringClock = new NodeClock();
-/** The client's HTTP/2 flood limits. They are off, because Go etcd sends a ping and a window update for nearly every call. */
+/**
+ * The client's HTTP/2 flood limits. They are off, because Go etcd sends a ping and a window update for nearly every
+ * call.
+ */
 const limits = { idleFrameBurst: Number.POSITIVE_INFINITY, idleFramesPerSecond: Number.POSITIVE_INFINITY };
 const empty = new Uint8Array(0);
 

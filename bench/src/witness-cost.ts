@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- witness [--seconds S --rounds N --latency-ms MS]`: put throughput of two members with a witness, healthy and degraded,
- * compared with two members without one. The witness is `minio` from PATH, behind a proxy that adds the latency to each round trip.
+ * `npm run bench -- witness [--seconds S --rounds N --latency-ms MS]`: put throughput of two members with a witness,
+ * healthy and degraded, compared with two members without one. The witness is `minio` from PATH, behind a proxy that
+ * adds the latency to each round trip.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -35,7 +35,9 @@ export class TickCoordinator {
     return this.#active.get(`${task.name}:${date.toISOString()}`).claim.revision;
   }
 
-  /** Resolves when every claimed tick has run. `cron.shutdown()` does not wait for a tick that is still being claimed. */
+  /**
+   * Resolves when every claimed tick has run. `cron.shutdown()` does not wait for a tick that is still being claimed.
+   */
   async drain() {
     await Promise.all([...this.#active.values()].map(({ ended }) => ended));
   }

@@ -1,4 +1,5 @@
-// Runs one instance. With DATABASE_URL, it needs only PostgreSQL; otherwise it connects to the cluster at ETCD_ENDPOINTS.
+// Runs one instance. With DATABASE_URL, it needs only PostgreSQL; otherwise it connects to the cluster at
+// ETCD_ENDPOINTS.
 import { setTimeout as sleep } from "node:timers/promises";
 import { EtcdClient, EtcdServer } from "etcd-ts";
 import cron from "node-cron";

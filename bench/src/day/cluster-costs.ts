@@ -1,4 +1,7 @@
-/** Measures the CPU, network and disk use of a cluster's members, from the kernel's counters and from `/metrics`. Linux only. */
+/**
+ * Measures the CPU, network and disk use of a cluster's members, from the kernel's counters and from `/metrics`. Linux
+ * only.
+ */
 import { once } from "node:events";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { get } from "node:https";
@@ -10,7 +13,10 @@ import { sharedCertificate } from "../shapes/index.ts";
 import { segmentsBetween, segmentsSince, sentSegments } from "../tcp-segments.ts";
 
 const sectorBytes = 512;
-/** Interval between readings of the block device's counter. It is long enough to include several backend commits and a compaction. */
+/**
+ * Interval between readings of the block device's counter. It is long enough to include several backend commits and a
+ * compaction.
+ */
 const deviceIntervalMs = 10_000;
 
 /** The average resource usage of a member over a period. A figure that this machine cannot measure is NaN. */
@@ -28,18 +34,21 @@ export interface Costs {
   /** KiB written to the block device of the data directories, by any process and by the file system's journal. */
   readonly deviceKib: number;
   /**
-   * An estimate of `deviceKib` without bursts such as WAL preallocation. It is extrapolated from the median of the samples taken
-   * every `deviceIntervalMs`.
+   * An estimate of `deviceKib` without bursts such as WAL preallocation. It is extrapolated from the median of the
+   * samples taken every `deviceIntervalMs`.
    */
   readonly steadyDeviceKib: number;
 }
 
-/** Runs `work`, and returns its result and the members' costs while it ran. The cluster must use `sharedCertificate`. */
+/**
+ * Runs `work`, and returns its result and the members' costs while it ran. The cluster must use `sharedCertificate`.
+ */
 export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promise<T>): Promise<[T, Costs]> {
   const pids = cluster.processes.map(({ pid }) => pid);
   const peerPorts = cluster.members.map(({ ports }) => ports[1]);
 
-  // Serving `/metrics` costs CPU time, so the disk counts are fetched outside the two readings of the kernel's counters.
+  // Serving `/metrics` costs CPU time, so the disk counts are fetched outside the two readings of the kernel's
+  // counters.
   const diskBefore = await readDiskCounts(cluster);
   const segmentsBefore = sentSegments();
   const before = readKernelCounts(cluster);
@@ -88,8 +97,8 @@ async function readDiskCounts({ members }: ProcessCluster) {
 }
 
 /**
- * Returns the number of bytes written so far to the block device that holds `dir`, or NaN if it is not on a block device.
- * Source: Linux's Documentation/block/stat.rst, and makedev(3).
+ * Returns the number of bytes written so far to the block device that holds `dir`, or NaN if it is not on a block
+ * device. Source: Linux's Documentation/block/stat.rst, and makedev(3).
  */
 function bytesWrittenToDeviceOf(dir: string): number {
   const { dev } = statSync(dir);

@@ -30,7 +30,10 @@ export interface DayRun extends Latencies {
   readonly anonymousMb: number;
 }
 
-/** Measures etcd-ts and Go etcd, one at a time and in alternating order, and returns the runs of each. Reports progress on stderr. */
+/**
+ * Measures etcd-ts and Go etcd, one at a time and in alternating order, and returns the runs of each. Reports progress
+ * on stderr.
+ */
 export async function runDays(binaries: Record<Side, string>, options: DayOptions): Promise<Record<Side, DayRun[]>> {
   const runs: Record<Side, DayRun[]> = { ours: [], etcd: [] };
   for (let round = 0; round < options.rounds; round++) {

@@ -7,7 +7,10 @@ import type { DayRun } from "./day-run.ts";
 import { warmUpSeconds } from "./paced-calls.ts";
 
 type Runs = Record<Side, readonly DayRun[]>;
-/** The name of a row, and a function that reads the row's figure from one run. A row is left out unless both servers have the figure. */
+/**
+ * The name of a row, and a function that reads the row's figure from one run. A row is left out unless both servers
+ * have the figure.
+ */
 type Figure = readonly [name: string, read: (run: DayRun) => number | undefined];
 
 const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
@@ -39,7 +42,9 @@ export function summaryOf(runs: Runs, writeName: string): Comparison[] {
   ]);
 }
 
-/** Returns the Markdown table of a member's wake-ups, socket writes and disk writes, per request and per idle second. */
+/**
+ * Returns the Markdown table of a member's wake-ups, socket writes and disk writes, per request and per idle second.
+ */
 export function countsTable(runs: Runs): string {
   const perRequest = counts.map(([name, field]): Figure => {
     return [

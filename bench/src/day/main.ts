@@ -1,4 +1,7 @@
-/** `npm run bench -- day`: compares etcd-ts and Go etcd under the light, steady load that most clusters have. See bench/README.md. */
+/**
+ * `npm run bench -- day`: compares etcd-ts and Go etcd under the light, steady load that most clusters have. See
+ * bench/README.md.
+ */
 import { parseArgs } from "node:util";
 import { positive, runCommand } from "../command.ts";
 import { comparisonTable } from "../comparison.ts";
@@ -26,7 +29,8 @@ export function main(args: string[], ours: string): Promise<number> {
       load,
       rounds: positive("--rounds", values.rounds),
       seconds: positive("--seconds", values.seconds),
-      // Skip the idle period with --kubernetes: it has no clients, so its result would be the same as without that flag.
+      // Skip the idle period with --kubernetes: it has no clients, so its result would be the same as without that
+      // flag.
       measuresIdle: !values["no-idle"] && !values.kubernetes,
     };
 

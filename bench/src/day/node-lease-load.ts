@@ -1,4 +1,7 @@
-/** The steady load of a Kubernetes cluster: a real kube-apiserver, through which 100 nodes each renew their Lease every ten seconds. */
+/**
+ * The steady load of a Kubernetes cluster: a real kube-apiserver, through which 100 nodes each renew their Lease every
+ * ten seconds.
+ */
 import { dirname } from "node:path";
 import { ApiServer, eventually, makeCert, type ProcessCluster } from "@etcd-ts/test";
 import { sharedCertificate } from "../shapes/index.ts";
@@ -17,7 +20,10 @@ interface NodeLease {
   readonly spec: object;
 }
 
-/** The load that renews node Leases through kube-apiserver, which also compacts etcd. The latencies include kube-apiserver's work. */
+/**
+ * The load that renews node Leases through kube-apiserver, which also compacts etcd. The latencies include
+ * kube-apiserver's work.
+ */
 export const nodeLeaseLoad: DayLoad = { writeName: "renewal", flags: [], connect };
 
 async function connect({ members }: ProcessCluster): Promise<DayClients> {

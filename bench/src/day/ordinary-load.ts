@@ -1,4 +1,7 @@
-/** The default load of the `day` benchmark: 50 puts and 50 linearizable gets a second, a watcher on each member, and one held lock. */
+/**
+ * The default load of the `day` benchmark: 50 puts and 50 linearizable gets a second, a watcher on each member, and one
+ * held lock.
+ */
 import { randomBytes, randomInt } from "node:crypto";
 import { RangeRequest, services, v3lockpb } from "@etcd-ts/proto";
 import { eventually, type ProcessCluster, readTlsFiles } from "@etcd-ts/test";

@@ -2,7 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LatencyHistogram } from "../latency-histogram.ts";
 
-/** The length of a run's warm-up, during which V8 compiles the request path and etcd-ts preallocates its second WAL segment. */
+/**
+ * The length of a run's warm-up, during which V8 compiles the request path and etcd-ts preallocates its second WAL
+ * segment.
+ */
 export const warmUpSeconds = 20;
 
 /** The latencies of a series of calls. */
@@ -19,8 +22,8 @@ export interface Pace {
 }
 
 /**
- * Makes numbered calls and returns their latencies; rejects if one fails. Each call starts at a random moment of its time slot, so that
- * two series of the same rate do not run in lockstep. A slow call does not delay the next one.
+ * Makes numbered calls and returns their latencies; rejects if one fails. Each call starts at a random moment of its
+ * time slot, so that two series of the same rate do not run in lockstep. A slow call does not delay the next one.
  */
 export async function runPaced(
   call: (number: number) => Promise<unknown>,

@@ -26,7 +26,9 @@ export interface FailureEvent {
   readonly network: Pick<Arena, "cut" | "heal">;
 }
 
-/** Runs the event, and returns the outcome of each writer's writes. The failure lasts until the last write has ended. */
+/**
+ * Runs the event, and returns the outcome of each writer's writes. The failure lasts until the last write has ended.
+ */
 export async function writeThroughFailure(event: FailureEvent, writers: readonly Writer[]): Promise<WriteCounts[]> {
   // Several writes in a row make a round-robin client connect to every member.
   for (const writer of writers)

@@ -47,7 +47,9 @@ interface Settings {
   readonly goWriters: string | undefined;
 }
 
-/** Runs the benchmark and prints its table. Returns 1 if a resent write failed, or any write was lost or applied twice. */
+/**
+ * Runs the benchmark and prints its table. Returns 1 if a resent write failed, or any write was lost or applied twice.
+ */
 export async function main(args: readonly string[]): Promise<number> {
   const options = parseOptions(args, ["exec", "etcd", "go-writers", "arena", ...faults]);
   const countOf = (fault: Fault) => numberOption(options, fault, 20);

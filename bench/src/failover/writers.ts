@@ -1,4 +1,7 @@
-/** The clients of the failover benchmark. Each writes a new key in a transaction that is not idempotent, and never retries. */
+/**
+ * The clients of the failover benchmark. Each writes a new key in a transaction that is not idempotent, and never
+ * retries.
+ */
 import { createInterface } from "node:readline";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { Compare, CompareTarget, PutRequest, RequestOp } from "@etcd-ts/proto";

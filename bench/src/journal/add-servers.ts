@@ -1,4 +1,7 @@
-/** Measures the database's work as servers are added to one journal: while idle, at a fixed write rate, and at the maximum rate. */
+/**
+ * Measures the database's work as servers are added to one journal: while idle, at a fixed write rate, and at the
+ * maximum rate.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PostgresProcess } from "@etcd-ts/test";
 import { databaseCpuUs, startDatabase, statementCounts, walBytes } from "./database.ts";

@@ -1,4 +1,7 @@
-/** Compares journal servers with kine on the same PostgreSQL, and with three Raft members. Each round has fresh deployments. */
+/**
+ * Compares journal servers with kine on the same PostgreSQL, and with three Raft members. Each round has fresh
+ * deployments.
+ */
 import type { PostgresProcess } from "@etcd-ts/test";
 import { median } from "../median.ts";
 import { databaseCpuUs, startDatabase, walBytes } from "./database.ts";
@@ -37,7 +40,9 @@ type Side = (typeof sides)[number];
 /** The names of the compared deployments, which `--only` accepts. */
 export const comparedNames = sides.map(({ name }) => name);
 
-/** Runs the comparison and prints the medians of its rounds. If no kine binary is given, the rows for kine are omitted. */
+/**
+ * Runs the comparison and prints the medians of its rounds. If no kine binary is given, the rows for kine are omitted.
+ */
 export async function compare(settings: Settings): Promise<void> {
   const chosen = sides.filter(
     ({ name, engine }) => settings.wants(name) && (engine !== "kine" || settings.kine !== undefined),

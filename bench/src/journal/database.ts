@@ -1,10 +1,16 @@
-/** Starts the PostgreSQL server of a benchmark, and measures the work that it has done. CPU time is read from /proc, so it needs Linux. */
+/**
+ * Starts the PostgreSQL server of a benchmark, and measures the work that it has done. CPU time is read from /proc, so
+ * it needs Linux.
+ */
 import { readFileSync } from "node:fs";
 import { PostgresProcess } from "@etcd-ts/test";
 
 const tickUs = 10_000;
 
-/** Starts PostgreSQL with its default settings, under which a commit waits for fsync. `countsStatements` loads pg_stat_statements. */
+/**
+ * Starts PostgreSQL with its default settings, under which a commit waits for fsync. `countsStatements` loads
+ * pg_stat_statements.
+ */
 export async function startDatabase({ countsStatements = false } = {}): Promise<PostgresProcess> {
   const postgres = await PostgresProcess.start({
     fsync: "on",
@@ -42,7 +48,10 @@ export async function walBytes(postgres: PostgresProcess): Promise<number> {
   return Number(row!["bytes"]);
 }
 
-/** Returns three counts for a database: the statements run so far, the rows they returned or changed, and open client connections. */
+/**
+ * Returns three counts for a database: the statements run so far, the rows they returned or changed, and open client
+ * connections.
+ */
 export async function statementCounts(postgres: PostgresProcess, database: string) {
   const [row] = await postgres.query<{ statements: string; rows: string; connections: string }>(
     `SELECT sum(calls) AS statements, sum(rows) AS rows, (SELECT count(*) FROM pg_stat_activity WHERE datname = '${database}' AND backend_type = 'client backend') AS connections

@@ -24,7 +24,10 @@ export function journalServers(binary: string, flags: readonly string[] = []): S
   return (url) => startJournalServer({ binary, url, startTimeoutMs, flags: [quota, ...flags] });
 }
 
-/** Returns a function that starts kine. Unlike by default, it serves no metrics and keeps up to 100 idle database connections open. */
+/**
+ * Returns a function that starts kine. Unlike by default, it serves no metrics and keeps up to 100 idle database
+ * connections open.
+ */
 export function kineServers(binary: string): StartServer {
   return async (url) => {
     const endpoint = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -43,7 +46,10 @@ async function serves(endpoint: string): Promise<boolean> {
   return client !== undefined;
 }
 
-/** A group of running servers that serve the same data, with one client connection to each, as kube-apiserver would have. */
+/**
+ * A group of running servers that serve the same data, with one client connection to each, as kube-apiserver would
+ * have.
+ */
 export class Deployment {
   readonly servers: Server[] = [];
   readonly clients: LoadClient[] = [];

@@ -1,4 +1,7 @@
-/** `npm run bench -- journal`: the speed, scaling and table sizes of the PostgreSQL journal. See README.md in this folder. */
+/**
+ * `npm run bench -- journal`: the speed, scaling and table sizes of the PostgreSQL journal. See README.md in this
+ * folder.
+ */
 import { numberOption, parseOptions, textOption } from "@etcd-ts/test";
 import { addServers } from "./add-servers.ts";
 import { compare, comparedNames } from "./compare.ts";

@@ -1,7 +1,7 @@
 /**
- * Creates and updates 4 KiB pods with the transactions that kube-apiserver sends. Each pod has one writer, so every transaction
- * must succeed. Writers are spread over the connections, and each sends its next transaction when it has the response to the
- * previous one.
+ * Creates and updates 4 KiB pods with the transactions that kube-apiserver sends. Each pod has one writer, so every
+ * transaction must succeed. Writers are spread over the connections, and each sends its next transaction when it has
+ * the response to the previous one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { RangeRequest, RangeResponse, services, WatchCreateRequest, WatchRequest, WatchResponse } from "@etcd-ts/proto";
@@ -46,7 +46,10 @@ export interface Written {
   readonly p99Ms: number;
 }
 
-/** Writes the pods of one benchmark deployment. The pods persist between runs. Every method rejects if a transaction fails. */
+/**
+ * Writes the pods of one benchmark deployment. The pods persist between runs. Every method rejects if a transaction
+ * fails.
+ */
 export class PodWrites {
   readonly #clients: readonly LoadClient[];
   readonly #random = new SeededRandom(1);
@@ -85,7 +88,10 @@ export class PodWrites {
     });
   }
 
-  /** Updates one pod at a time through the first connection, and measures the time from each request to its event on `watcher`. */
+  /**
+   * Updates one pod at a time through the first connection, and measures the time from each request to its event on
+   * `watcher`.
+   */
   async watch(watcher: LoadClient, { seconds }: { readonly seconds: number }): Promise<Written> {
     let next: { resolve(response: WatchResponse): void; reject(error: Error): void };
     const nextResponse = () => new Promise<WatchResponse>((resolve, reject) => (next = { resolve, reject }));
@@ -121,8 +127,8 @@ export class PodWrites {
   }
 
   /**
-   * Checks that a server has as many pods as were created, and that each pod in a sample has its last acknowledged value. Rejects
-   * otherwise.
+   * Checks that a server has as many pods as were created, and that each pod in a sample has its last acknowledged
+   * value. Rejects otherwise.
    */
   async verify(client: LoadClient): Promise<void> {
     const pods = this.#pods.flat();

@@ -23,7 +23,10 @@ async function onJournal(run: (postgres: PostgresProcess, deployment: Deployment
   }
 }
 
-/** Updates the same pods through two servers, compacts their history, and prints the sizes of the journal's tables at intervals. */
+/**
+ * Updates the same pods through two servers, compacts their history, and prints the sizes of the journal's tables at
+ * intervals.
+ */
 export function churnTables({ ours }: Settings): Promise<void> {
   return onJournal(async (postgres, deployment) => {
     // The default checkpoint interval of one minute would make the run last an hour.
@@ -34,8 +37,8 @@ export function churnTables({ ours }: Settings): Promise<void> {
     printHeading("MB written", "checkpoints", ...tables.map((table) => `${table} MB`));
     for (let row = 1; row <= churn.rows; row++) {
       for (let i = 0; i < churn.compactionsPerRow; i++) {
-        // Write with few and with many writers, to exercise both tables: a batch of one entry is stored in the table's own pages, and
-        // larger batches go to its TOAST table.
+        // Write with few and with many writers, to exercise both tables: a batch of one entry is stored in the table's
+        // own pages, and larger batches go to its TOAST table.
         await pods.run({ kind: "update", writers: 2, total: churn.writesPerCompaction / 50 });
         await pods.run({ kind: "update", writers: writersMax, total: 0.98 * churn.writesPerCompaction });
         await compact(deployment.clients[0]!, pods.revision);
@@ -49,8 +52,8 @@ export function churnTables({ ours }: Settings): Promise<void> {
 }
 
 /**
- * Fills a store without a checkpoint. A second server replays that journal, takes over and writes a checkpoint, which a third one
- * loads. Prints the time of each step, and the peak anonymous memory of the server that performs it.
+ * Fills a store without a checkpoint. A second server replays that journal, takes over and writes a checkpoint, which a
+ * third one loads. Prints the time of each step, and the peak anonymous memory of the server that performs it.
  */
 export function checkpointLargeStore({ ours, megabytes }: Settings): Promise<void> {
   return onJournal(async (postgres, deployment) => {

@@ -1,6 +1,6 @@
 /**
- * The churn benchmark: three members with automatic compaction, and a client that overwrites its keys until it has written many
- * times the quota, and then deletes most of them. No client compacts, defragments or disarms an alarm.
+ * The churn benchmark: three members with automatic compaction, and a client that overwrites its keys until it has
+ * written many times the quota, and then deletes most of them. No client compacts, defragments or disarms an alarm.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { services } from "@etcd-ts/proto";
@@ -17,7 +17,9 @@ const slackMs = 100;
 const ratioMax = 2.5;
 const settleSecondsMax = 30;
 
-/** The parameters of one run: the server binary, its quota, and the amount of data to write as a multiple of the quota. */
+/**
+ * The parameters of one run: the server binary, its quota, and the amount of data to write as a multiple of the quota.
+ */
 export interface ChurnRun {
   readonly binary: string;
   readonly quotaBytes: number;
@@ -36,7 +38,8 @@ export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise
     let peakBytes = 0;
     let dueMs = 0;
     await inParallel((times * quotaBytes) / valueBytes, async (i) => {
-      // After a stall, do not catch up on the missed writes: the burst alone could exceed the quota within one retention period.
+      // After a stall, do not catch up on the missed writes: the burst alone could exceed the quota within one
+      // retention period.
       dueMs = Math.max(dueMs, performance.now() - slackMs) + (1000 * valueBytes) / (rateShare * quotaBytes);
       const earlyMs = dueMs - performance.now();
       if (earlyMs > 0) await sleep(earlyMs);
@@ -61,7 +64,10 @@ export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise
   }
 }
 
-/** Waits until every member's database file is at most `ratioMax` times the live data. Returns false after `settleSecondsMax`. */
+/**
+ * Waits until every member's database file is at most `ratioMax` times the live data. Returns false after
+ * `settleSecondsMax`.
+ */
 async function settles(clients: readonly LoadClient[], { phase, liveBytes }: { phase: string; liveBytes: number }) {
   for (let seconds = 0; ; seconds++, await sleep(1000)) {
     const bytes = await largestFileBytes(clients);

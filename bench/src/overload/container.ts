@@ -1,6 +1,7 @@
 /**
- * The container benchmark: one member with default flags in a small cgroup. Clients that read promptly watch a large delete with
- * previous values, live and from the history, and then bursts of large puts. Another client renews a short lease throughout.
+ * The container benchmark: one member with default flags in a small cgroup. Clients that read promptly watch a large
+ * delete with previous values, live and from the history, and then bursts of large puts. Another client renews a short
+ * lease throughout.
  */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,8 +29,8 @@ export interface ContainerRun {
 }
 
 /**
- * Runs the benchmark, prints its figures, and resolves with whether all writes and lease renewals succeeded and all events were
- * delivered.
+ * Runs the benchmark, prints its figures, and resolves with whether all writes and lease renewals succeeded and all
+ * events were delivered.
  */
 export async function runContainer(run: ContainerRun): Promise<boolean> {
   const cap = new MemoryCap(run.capBytes);
@@ -150,8 +151,8 @@ function watchGrpc(client: LoadClient, { startRevision, events }: Phase): Promis
 }
 
 /**
- * Like `watchGrpc`, but watches through the JSON gateway. It counts events by searching for `kv` properties, to avoid parsing a
- * very long line. Resolves with 0 if the stream ends early.
+ * Like `watchGrpc`, but watches through the JSON gateway. It counts events by searching for `kv` properties, to avoid
+ * parsing a very long line. Resolves with 0 if the stream ends early.
  */
 async function watchJson(endpoint: string, { startRevision, events }: Phase): Promise<number> {
   const keys = { key: watched.key.toString("base64"), range_end: watched.rangeEnd.toString("base64") };
@@ -176,7 +177,10 @@ async function watchJson(endpoint: string, { startRevision, events }: Phase): Pr
   return 0;
 }
 
-/** Renews a lease until the returned function is called. The measured latency includes the time that this process spends on watches. */
+/**
+ * Renews a lease until the returned function is called. The measured latency includes the time that this process spends
+ * on watches.
+ */
 async function renewLease(endpoint: string): Promise<() => Promise<{ slowestMs: number; isLost: boolean }>> {
   const post = async (path: string, body: object) =>
     (await fetch(`http://${endpoint}/v3/lease/${path}`, { method: "POST", body: JSON.stringify(body) })).text();

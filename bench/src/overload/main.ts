@@ -1,4 +1,7 @@
-/** The command line of the overload benchmarks, `noisy`, `churn` and `container`. README.md in this folder lists the options. */
+/**
+ * The command line of the overload benchmarks, `noisy`, `churn` and `container`. README.md in this folder lists the
+ * options.
+ */
 import { numberOption, type Options, parseOptions, textOption } from "@etcd-ts/test";
 import { runChurn } from "./churn.ts";
 import { runContainer } from "./container.ts";

@@ -1,6 +1,6 @@
 /**
- * Limits the memory of a process with a cgroup. The cgroup is nested in this process's own, so every outer limit still applies.
- * Linux only.
+ * Limits the memory of a process with a cgroup. The cgroup is nested in this process's own, so every outer limit still
+ * applies. Linux only.
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 

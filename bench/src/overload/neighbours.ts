@@ -1,6 +1,7 @@
 /**
- * The noisy clients, as a child process: one lists a prefix in a loop on many connections, the other opens watches from the first
- * revision and never reads them. They discard what they receive. On a message from the parent, they report and exit.
+ * The noisy clients, as a child process: one lists a prefix in a loop on many connections, the other opens watches from
+ * the first revision and never reads them. They discard what they receive. On a message from the parent, they report
+ * and exit.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { RangeRequest, services, WatchCreateRequest, WatchRequest } from "@etcd-ts/proto";

@@ -1,7 +1,7 @@
 /**
- * The noisy neighbour benchmark: three members, a client that lists everything in a loop, one that never reads its watches, and a
- * well-behaved client whose puts and leases are measured. That client must be unaffected. The noisy clients run at the lowest
- * CPU priority, because real ones would run on other machines.
+ * The noisy neighbour benchmark: three members, a client that lists everything in a loop, one that never reads its
+ * watches, and a well-behaved client whose puts and leases are measured. That client must be unaffected. The noisy
+ * clients run at the lowest CPU priority, because real ones would run on other machines.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -132,7 +132,9 @@ async function putFor(client: LoadClient, seconds: number) {
   return { p99Ms, failures, text };
 }
 
-/** Keeps leases alive until the returned function is called, which resolves with the number of leases that were lost. */
+/**
+ * Keeps leases alive until the returned function is called, which resolves with the number of leases that were lost.
+ */
 async function holdLeases(client: LoadClient): Promise<() => Promise<number>> {
   const { LeaseGrant, LeaseKeepAlive, LeaseTimeToLive } = services.Lease;
   const grants = Array.from({ length: leaseCount }, () => ask(client, LeaseGrant, { ttl: leaseTtlSeconds }));

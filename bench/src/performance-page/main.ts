@@ -1,4 +1,7 @@
-/** `npm run bench -- page`: measures the main tables of docs/performance.md, and writes them and the chart. See bench/README.md. */
+/**
+ * `npm run bench -- page`: measures the main tables of docs/performance.md, and writes them and the chart. See
+ * bench/README.md.
+ */
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
@@ -64,8 +67,8 @@ async function writeSection(name: string, options: SectionOptions & { page: stri
 }
 
 /**
- * Returns a description of the machine and of the Node and etcd versions. The Node version is that of the `node` on the PATH,
- * which runs the members.
+ * Returns a description of the machine and of the Node and etcd versions. The Node version is that of the `node` on the
+ * PATH, which runs the members.
  */
 function describeSetup(etcd: string): string {
   const versionOf = (program: string) =>

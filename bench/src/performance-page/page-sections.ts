@@ -1,4 +1,7 @@
-/** The generated sections of a Markdown page. Each lies between the comments `<!-- begin NAME -->` and `<!-- end NAME -->`. */
+/**
+ * The generated sections of a Markdown page. Each lies between the comments `<!-- begin NAME -->` and
+ * `<!-- end NAME -->`.
+ */
 
 /** Returns the page with new content in one section. Throws if the page lacks that section. */
 export function replaceSection(page: string, { name, content }: { name: string; content: string }): string {

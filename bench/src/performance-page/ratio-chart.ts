@@ -1,4 +1,7 @@
-/** Draws an SVG bar chart of the ratios of etcd-ts to Go etcd. It has its own background, so it is legible on light and dark pages. */
+/**
+ * Draws an SVG bar chart of the ratios of etcd-ts to Go etcd. It has its own background, so it is legible on light and
+ * dark pages.
+ */
 import { brief, type Comparison } from "../comparison.ts";
 
 const width = 760;
@@ -9,7 +12,9 @@ const barsLeft = 250;
 const barsWidth = 330;
 const colours = { ahead: "#0969da", behind: "#bc4c00", text: "#1f2328", faint: "#59636e" } as const;
 
-/** Returns the chart as an SVG document. It assumes that lower is better, and leaves out figures that are 0 for Go etcd. */
+/**
+ * Returns the chart as an SVG document. It assumes that lower is better, and leaves out figures that are 0 for Go etcd.
+ */
 export function ratioChart(title: string, comparisons: readonly Comparison[]): string {
   const rows = comparisons.filter(({ etcd }) => etcd > 0);
   const widthOfOne = barsWidth / Math.max(1, ...rows.map(({ ours, etcd }) => ours / etcd));

@@ -18,7 +18,9 @@ export const chartFile = "ordinary-day.svg";
 export interface SectionOptions {
   readonly binaries: Record<Side, string>;
   readonly rounds: number;
-  /** A multiplier for the length of each round, and for the number of failovers. Below 1, it also shrinks the big store. */
+  /**
+   * A multiplier for the length of each round, and for the number of failovers. Below 1, it also shrinks the big store.
+   */
   readonly scale: number;
 }
 

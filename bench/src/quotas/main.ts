@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- quotas`: measures how much 1,000 quotas and 1,000 rate limits slow down puts, how long `usage` takes on a large
- * store, and the latency of concurrent puts.
+ * `npm run bench -- quotas`: measures how much 1,000 quotas and 1,000 rate limits slow down puts, how long `usage`
+ * takes on a large store, and the latency of concurrent puts.
  * `--baseline BINARY` adds another release, to show what the feature costs when no quota or rate limit is set.
  */
 import { parseArgs } from "node:util";
@@ -72,7 +72,10 @@ async function comparePuts(
   }
 }
 
-/** Sets quotas and rate limits so that every put of the load counts against one quota and one rate limit, but never exceeds either. */
+/**
+ * Sets quotas and rate limits so that every put of the load counts against one quota and one rate limit, but never
+ * exceeds either.
+ */
 async function setRules({ endpoint }: ServerProcess): Promise<void> {
   using client = new EtcdClient({ endpoints: endpoint });
   const calls = Array.from({ length: ruleCount }, (_, at) => [
@@ -137,7 +140,9 @@ async function fill(client: EtcdClient, { keys, valueBytes }: { keys: number; va
   await Promise.all(loops);
 }
 
-/** Runs an operation while one client puts continuously. Returns the operation's duration and the latencies of the puts. */
+/**
+ * Runs an operation while one client puts continuously. Returns the operation's duration and the latencies of the puts.
+ */
 async function whilePutting(
   client: EtcdClient,
   operation: () => Promise<unknown>,

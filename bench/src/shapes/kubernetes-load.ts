@@ -1,9 +1,10 @@
 /**
- * The requests of three API servers, each connected to one member: guarded creates, updates and deletes of pods, renewals of node
- * leases, one watch with `prev_kv` per resource and API server, paged lists of all pods, and compactions.
+ * The requests of three API servers, each connected to one member: guarded creates, updates and deletes of pods,
+ * renewals of node leases, one watch with `prev_kv` per resource and API server, paged lists of all pods, and
+ * compactions.
  *
- * Lists and compactions are due after a number of writes, not after a time, so that a faster server does not get less work per write.
- * A run ends when every watch has received every event.
+ * Lists and compactions are due after a number of writes, not after a time, so that a faster server does not get less
+ * work per write. A run ends when every watch has received every event.
  */
 import {
   CompactionRequest,
@@ -24,7 +25,10 @@ import type { LoadResult } from "./simple-load.ts";
 const podCount = 3000;
 const nodeCount = 300;
 const writerCount = 60;
-/** The fraction of all writes that renew node leases, and of pod writes that are deletes. A deleted pod is recreated later. */
+/**
+ * The fraction of all writes that renew node leases, and of pod writes that are deletes. A deleted pod is recreated
+ * later.
+ */
 const shares = { nodeLeases: 0.25, podDeletes: 0.1 } as const;
 const writesPerList = 1000;
 const writesPerCompaction = 5000;
@@ -34,7 +38,10 @@ const resources = [pods, prefixRange("/registry/leases/")];
 
 interface StoredObject {
   readonly key: Uint8Array;
-  /** The values that writes to the object alternate between. They are encoded in advance, so that the generator stays cheap. */
+  /**
+   * The values that writes to the object alternate between. They are encoded in advance, so that the generator stays
+   * cheap.
+   */
   readonly values: readonly Uint8Array[];
   writes: number;
   /** The revision of the object's last write, or 0 while the object does not exist. */
@@ -55,7 +62,10 @@ export class KubernetesLoad {
     this.#cluster = cluster;
   }
 
-  /** Performs `total` writes with their events, lists and compactions. The result counts the writes. Rejects if anything fails. */
+  /**
+   * Performs `total` writes with their events, lists and compactions. The result counts the writes. Rejects if anything
+   * fails.
+   */
   async run(total: number): Promise<LoadResult> {
     const clients = await Promise.all(this.#cluster.members.map(({ endpoint }) => connectWithMutualTls(endpoint)));
     try {
@@ -98,7 +108,10 @@ export class KubernetesLoad {
   }
 }
 
-/** Opens a watch on each resource, and resolves when all are created. The returned `complete` resolves after `total` events. */
+/**
+ * Opens a watch on each resource, and resolves when all are created. The returned `complete` resolves after `total`
+ * events.
+ */
 async function watchResources(client: LoadClient, total: number): Promise<{ complete: Promise<void> }> {
   let eventsLeft = total;
   const created: Promise<void>[] = [];

@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- shapes`: compares etcd-ts and Go etcd under production-like loads: mutual TLS, kilobyte values and paginated
- * reads. Each round starts fresh clusters, and runs every load on one server and then on the other. See bench/README.md.
+ * `npm run bench -- shapes`: compares etcd-ts and Go etcd under production-like loads: mutual TLS, kilobyte values and
+ * paginated reads. Each round starts fresh clusters, and runs every load on one server and then on the other. See
+ * bench/README.md.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";

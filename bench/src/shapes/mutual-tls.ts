@@ -34,8 +34,8 @@ export async function startWithMutualTls(
   try {
     for (const member of cluster.members) await cluster.spawn(member);
 
-    // Wait with a read instead of polling /health. Polling would load HTTP code that these loads never use, and so distort the memory
-    // measurement.
+    // Wait with a read instead of polling /health. Polling would load HTTP code that these loads never use, and so
+    // distort the memory measurement.
     for (const server of cluster.processes) {
       await eventually("a member serves", async () => !server.alive || read(server.endpoint), startTimeoutMs);
       if (!server.alive) throw new Error(`a member did not start: ${server.output}`);

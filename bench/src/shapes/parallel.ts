@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- threads --only parallel`: tests whether one I/O thread helps on two cores. `h2load` reads the pages, because it only
- * decrypts and discards them; a gRPC client takes as much CPU time as the server. `h2load` cannot send a client certificate.
+ * `npm run bench -- threads --only parallel`: tests whether one I/O thread helps on two cores. `h2load` reads the
+ * pages, because it only decrypts and discards them; a gRPC client takes as much CPU time as the server. `h2load`
+ * cannot send a client certificate.
  */
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -17,7 +18,10 @@ import { runTool, type SimpleLoad } from "./simple-load.ts";
 const pages = { limit: 500, clients: 4, total: 800 } as const;
 const withoutClientCertificates = ["--trusted-ca-file=", "--client-cert-auth=false"];
 
-/** Prints the page rate with 0 and 1 I/O threads, and the p99 of one client's puts during page reads. `put` fills the store. */
+/**
+ * Prints the page rate with 0 and 1 I/O threads, and the p99 of one client's puts during page reads. `put` fills the
+ * store.
+ */
 export async function compareParallel(
   binary: string,
   { put, rounds }: { put: SimpleLoad & { kind: "put"; tool: string }; rounds: number },
@@ -51,8 +55,8 @@ export async function compareParallel(
 }
 
 /**
- * Reads pages with `h2load` and returns the pages per second, or 0 if aborted. Rejects if less data arrived than expected, because
- * `h2load` itself ignores gRPC errors.
+ * Reads pages with `h2load` and returns the pages per second, or 0 if aborted. Rejects if less data arrived than
+ * expected, because `h2load` itself ignores gRPC errors.
  */
 async function readPages(cluster: ProcessCluster, valueBytes: number, signal?: AbortSignal): Promise<number> {
   const { limit, clients, total } = pages;

@@ -66,7 +66,10 @@ export function scenariosOf({ tool, scale }: ScenarioOptions): Scenario[] {
   ];
 }
 
-/** Returns the steps that must run to produce these table rows. A row that reports memory use needs all the loads that precede it. */
+/**
+ * Returns the steps that must run to produce these table rows. A row that reports memory use needs all the loads that
+ * precede it.
+ */
 export function stepsFor({ steps }: Scenario, rows: readonly string[]): Step[] {
   const isWanted = ({ row }: Step) => row !== undefined && rows.includes(row);
   const needed = steps.slice(0, steps.findLastIndex(isWanted) + 1);

@@ -1,4 +1,7 @@
-/** Sends a fixed number of puts or paginated reads from closed-loop clients, with etcd's `benchmark` tool or with our own client. */
+/**
+ * Sends a fixed number of puts or paginated reads from closed-loop clients, with etcd's `benchmark` tool or with our
+ * own client.
+ */
 import { execFile } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { promisify } from "node:util";
@@ -23,8 +26,8 @@ export interface LoadResult {
 }
 
 /**
- * A load of puts to one key, which each client watches. `total` is the number of events. Only etcd's `benchmark` tool can send
- * this load.
+ * A load of puts to one key, which each client watches. `total` is the number of events. Only etcd's `benchmark` tool
+ * can send this load.
  */
 export interface WatchLoad {
   readonly kind: "watch";

@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- threads`: measures the CPU time per operation of a member's busiest thread, which limits the member's
- * throughput regardless of the number of cores. Go etcd's CPU time per operation divided by that time is the number of cores that
- * Go etcd needs for the same throughput. See bench/README.md.
+ * `npm run bench -- threads`: measures the CPU time per operation of a member's busiest thread, which limits the
+ * member's throughput regardless of the number of cores. Go etcd's CPU time per operation divided by that time is the
+ * number of cores that Go etcd needs for the same throughput. See bench/README.md.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -17,8 +17,8 @@ import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
 const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total: 12_000 } as const;
 /**
- * The loads to measure, in the order in which they run; each is one table row. With several members, a row shows the member with
- * the busiest thread, which is the leader.
+ * The loads to measure, in the order in which they run; each is one table row. With several members, a row shows the
+ * member with the busiest thread, which is the leader.
  */
 const rows: Readonly<Record<string, { readonly members: number; readonly load: SimpleLoad | WatchLoad }>> = {
   "put-64": { members: 1, load: put },
@@ -29,9 +29,14 @@ const rows: Readonly<Record<string, { readonly members: number; readonly load: S
   "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 400 } },
   "leader-put-64": { members: 3, load: { ...put, total: 8000 } },
 };
-/** The length of the warm-up, in rounds. It takes several, because each thread JIT-compiles its own code and gets part of the load. */
+/**
+ * The length of the warm-up, in rounds. It takes several, because each thread JIT-compiles its own code and gets part
+ * of the load.
+ */
 const warmUpRounds = 3;
-/** The `--only` name of an extra measurement outside the table, which tests whether one I/O thread helps on two cores. */
+/**
+ * The `--only` name of an extra measurement outside the table, which tests whether one I/O thread helps on two cores.
+ */
 const parallel = "parallel";
 const tableHead = [
   "| load | I/O threads | busiest thread, µs | all threads, µs | etcd, µs | cores with which etcd catches up | per second: ours / etcd | anonymous MB |",
@@ -50,7 +55,8 @@ interface Side {
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
 export async function main(args: string[], ours: string): Promise<number> {
-  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip them.
+  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip
+  // them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
   const text = { type: "string" } as const;
   const options = {
@@ -83,8 +89,8 @@ export async function main(args: string[], ours: string): Promise<number> {
 }
 
 /**
- * Starts a cluster for each of `sides` and measures them in turn. The first side is Go etcd. Each other side is printed as a row
- * that compares it with Go etcd.
+ * Starts a cluster for each of `sides` and measures them in turn. The first side is Go etcd. Each other side is printed
+ * as a row that compares it with Go etcd.
  */
 async function printRows(
   sides: readonly Side[],

@@ -1,7 +1,7 @@
 /**
  * The large-delete benchmark. It kills all three members during a delete, and restarts them.
- * Then it revokes a lease with many keys and deletes a large prefix, while a client of each member renews a
- * short lease. It fails if a lease is lost, the term changes, a renewal takes 250 ms, or the members differ after the kill.
+ * Then it revokes a lease with many keys and deletes a large prefix, while a client of each member renews a short
+ * lease. It fails if a lease is lost, the term changes, a renewal takes 250 ms, or the members differ after the kill.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -75,7 +75,10 @@ async function countAt(member: ServerProcess): Promise<number> {
   return Number(count);
 }
 
-/** Resolves with the member's `etcd_debugging_mvcc_keys_total` metric, which falls gradually while a large delete is applied. */
+/**
+ * Resolves with the member's `etcd_debugging_mvcc_keys_total` metric, which falls gradually while a large delete is
+ * applied.
+ */
 async function gaugeAt({ endpoint }: ServerProcess): Promise<number> {
   const metrics = await (await fetch(`http://${endpoint}/metrics`)).text();
   return Number(/^etcd_debugging_mvcc_keys_total (\S+)/m.exec(metrics)?.[1]);

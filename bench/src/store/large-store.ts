@@ -65,7 +65,9 @@ export async function startAgain(store: LargeStore): Promise<void> {
   store.client = await connectWire(store.cluster.members[0]!.endpoint);
 }
 
-/** Restarts a follower other than the first member, and resolves when it serves and has caught up. Needs three members. */
+/**
+ * Restarts a follower other than the first member, and resolves when it serves and has caught up. Needs three members.
+ */
 export async function restartFollower(
   { cluster, client }: LargeStore,
   whileStopped: (dataDir: string) => Promise<void>,
@@ -80,7 +82,10 @@ export async function restartFollower(
   await waitForRevision(follower.process!, (await statusOf(client)).header!.revision);
 }
 
-/** Adds a learner and waits until it has caught up with the current revision. Resolves with a function that removes the learner. */
+/**
+ * Adds a learner and waits until it has caught up with the current revision. Resolves with a function that removes the
+ * learner.
+ */
 export async function addLearner({ cluster, client }: LargeStore): Promise<() => Promise<void>> {
   const learner = await cluster.plan("learner");
   const { revision } = (await statusOf(client)).header!;
@@ -108,8 +113,8 @@ async function waitForRevision(server: ServerProcess, revision: number): Promise
 }
 
 /**
- * Returns a member's status, or undefined if the member is not serving. It opens a new connection, so that the measured time
- * includes no reconnect backoff.
+ * Returns a member's status, or undefined if the member is not serving. It opens a new connection, so that the measured
+ * time includes no reconnect backoff.
  */
 async function probe(endpoint: string): Promise<StatusResponse | undefined> {
   const client = await connectWire(endpoint).catch(() => undefined);

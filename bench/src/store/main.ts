@@ -1,4 +1,7 @@
-/** `npm run bench -- store`: fills a cluster with a large store and measures its maintenance. See README.md in this folder. */
+/**
+ * `npm run bench -- store`: fills a cluster with a large store and measures its maintenance. See README.md in this
+ * folder.
+ */
 import { tmpdir } from "node:os";
 import { numberOption, parseOptions, textOption } from "@etcd-ts/test";
 import { startLargeStore } from "./large-store.ts";
@@ -30,7 +33,8 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   const isLive = options["live"] !== undefined;
   if (isLive && members < 3 && wanted.includes("restart")) throw new Error("a restart with --live needs --members 3");
 
-  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip them.
+  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip
+  // them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const data = { keys, batch: numberOption(options, "batch", 1), valueOf: valuesOf(kind) };
   console.log(`${binary}: ${members} member(s), ${keys} keys of ${kind === "pods" ? kind : `${kind} random bytes`}`);

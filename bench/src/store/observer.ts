@@ -1,4 +1,7 @@
-/** Runs one operation on a cluster, and prints its duration, and the peak memory, put latency and leader changes while it ran. */
+/**
+ * Runs one operation on a cluster, and prints its duration, and the peak memory, put latency and leader changes while
+ * it ran.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest } from "@etcd-ts/proto";
 import { processFigures } from "@etcd-ts/test";
@@ -15,7 +18,10 @@ const columns = [14, 9, 9, 9, 9, 9, 8];
 /** One operation. `run` may resolve with further figures to print. */
 export interface Operation {
   readonly name: string;
-  /** Whether to send puts during the operation and measure their latency. It is false for operations that take the cluster down. */
+  /**
+   * Whether to send puts during the operation and measure their latency. It is false for operations that take the
+   * cluster down.
+   */
   readonly hasPuts: boolean;
   run(watch: (pid: number) => void): Promise<string | undefined>;
 }
@@ -25,7 +31,10 @@ export function printHeading(): void {
   printRow(["operation", "seconds", "CPU s", "anon MB", "put p99", "put max", "leaders"], "");
 }
 
-/** Runs the operation and prints its row. CPU time is summed over the processes, and memory is the highest peak of any process. */
+/**
+ * Runs the operation and prints its row. CPU time is summed over the processes, and memory is the highest peak of any
+ * process.
+ */
 export async function observe(store: LargeStore, { name, hasPuts, run }: Operation): Promise<void> {
   const usage = new Usage(store);
   const puts = hasPuts ? await Puts.begin(store) : undefined;
@@ -73,7 +82,10 @@ class Usage {
   }
 }
 
-/** Sends a put every `putIntervalMs` without waiting for earlier puts, so that a stall counts for every put that it delays. */
+/**
+ * Sends a put every `putIntervalMs` without waiting for earlier puts, so that a stall counts for every put that it
+ * delays.
+ */
 class Puts {
   readonly #store: LargeStore;
   readonly #client: LoadClient;
@@ -102,7 +114,10 @@ class Puts {
     this.#client.close();
   }
 
-  /** Stops sending puts. Returns three table cells: their p99 latency, their maximum latency, and the number of new Raft terms. */
+  /**
+   * Stops sending puts. Returns three table cells: their p99 latency, their maximum latency, and the number of new Raft
+   * terms.
+   */
   async end(): Promise<string[]> {
     clearInterval(this.#timer);
     while (this.#pending > 0) await sleep(putIntervalMs);

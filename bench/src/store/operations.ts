@@ -26,11 +26,16 @@ import { type Operation, observe } from "./observer.ts";
 const writers = { single: 256, batched: 16 } as const;
 const pages = { keys: 500, countMax: 200, msMax: 5000 } as const;
 const distinctPods = 2000;
-/** The step between the numbers of consecutively used keys. It is a prime, so all keys are visited, in scattered order. */
+/**
+ * The step between the numbers of consecutively used keys. It is a prime, so all keys are visited, in scattered order.
+ */
 const stride = 7_368_787;
 /** The fraction of the keys that `compact` rewrites before it compacts, and the fraction that `delete` deletes. */
 const shares = { updated: 0.1, deleted: 0.6 } as const;
-/** The time to wait before adding a member. etcd refuses a new member until the existing ones have been connected for five seconds. */
+/**
+ * The time to wait before adding a member. etcd refuses a new member until the existing ones have been connected for
+ * five seconds.
+ */
 const settleMs = 5500;
 
 /** The keys and values that fill the store. */
@@ -49,11 +54,17 @@ export interface Run {
   readonly data: Data;
   /** Whether to evict the data from the page cache before the restart and the restore. */
   readonly isCold: boolean;
-  /** Whether the cluster keeps serving. If so, only a follower restarts, and the members keep running during the restore. */
+  /**
+   * Whether the cluster keeps serving. If so, only a follower restarts, and the members keep running during the
+   * restore.
+   */
   readonly isLive: boolean;
 }
 
-/** Returns a function that produces values: encoded Kubernetes pods if `kind` is "pods", and otherwise `kind` random bytes. */
+/**
+ * Returns a function that produces values: encoded Kubernetes pods if `kind` is "pods", and otherwise `kind` random
+ * bytes.
+ */
 export function valuesOf(kind: "pods" | number): Data["valueOf"] {
   if (kind === "pods") {
     const pods = Array.from({ length: distinctPods }, (_, n) => encodePod(n * 7));
@@ -63,7 +74,10 @@ export function valuesOf(kind: "pods" | number): Data["valueOf"] {
   return (n) => noise.subarray(n % 65_536, (n % 65_536) + kind);
 }
 
-/** Map from an operation's name to the function that runs it. `fill` must run first, and `restore` needs the file that `save` writes. */
+/**
+ * Map from an operation's name to the function that runs it. `fill` must run first, and `restore` needs the file that
+ * `save` writes.
+ */
 export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> = {
   fill: (run) =>
     observe(run.store, {

@@ -49,7 +49,8 @@ test("bucket() opens nested buckets, and returns undefined for a plain or missin
 
 test("open() uses the newer of the two meta pages, and falls back to the older if the newer is corrupt", async () => {
   const bytes = recordedFile("bbolt-1.4.3-pages-4k");
-  // The file's last transaction has the ID 4. That is even, so its metadata is in the first meta page, which the lines below modify.
+  // The file's last transaction has the ID 4. That is even, so its metadata is in the first meta page, which the lines
+  // below modify.
   bytes[100] = 0;
   const whole = await BoltFile.open(sourceOf(bytes));
   bytes[60]! ^= 1;

@@ -16,8 +16,8 @@ export class BoltFile {
   readonly root: BoltBucket;
 
   /**
-   * Opens a file by reading its two meta pages. Throws `BoltCorruptionError` if neither is valid, or if the file is shorter than
-   * they declare.
+   * Opens a file by reading its two meta pages. Throws `BoltCorruptionError` if neither is valid, or if the file is
+   * shorter than they declare.
    */
   static async open(source: BoltSource): Promise<BoltFile> {
     const meta = await newestMeta(source);

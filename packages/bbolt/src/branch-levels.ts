@@ -7,8 +7,8 @@
 import type { Child } from "./page.ts";
 
 /**
- * The minimum number of children of a branch. When a full branch is written, this many of its children are carried over to the
- * next branch.
+ * The minimum number of children of a branch. When a full branch is written, this many of its children are carried over
+ * to the next branch.
  */
 const childrenMin = 2;
 
@@ -49,7 +49,10 @@ export class BranchLevels {
     this.#add(0, leaf);
   }
 
-  /** Writes the remaining branches. Returns the root and the tree's depth including the leaves; undefined if there is no leaf. */
+  /**
+   * Writes the remaining branches. Returns the root and the tree's depth including the leaves; undefined if there is no
+   * leaf.
+   */
   finish(): { readonly page: number; readonly depth: number } | undefined {
     for (let level = 0; level < this.#levels.length; level++) {
       const { children } = this.#levels[level]!;

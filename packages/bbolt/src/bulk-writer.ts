@@ -24,7 +24,10 @@ export interface FileLayout {
 export interface BulkWriterOptions {
   /** The size of a page in bytes. Default: 4096, as in etcd on common platforms. */
   readonly pageSizeBytes?: number;
-  /** The layout from measuring the same keys, which lets the file be written sequentially. If absent, the meta pages are written last. */
+  /**
+   * The layout from measuring the same keys, which lets the file be written sequentially. If absent, the meta pages are
+   * written last.
+   */
   readonly layout?: FileLayout | undefined;
   /** Receives the bytes of the file. If absent, nothing is written, and only the file's layout is computed. */
   readonly write?: WriteBytes | undefined;

@@ -12,8 +12,8 @@ export interface LeafItem {
 }
 
 /**
- * The maximum size in bytes to which a leaf grows by adding overflow pages. A leaf keeps growing while more than a sixteenth of it
- * (an eighth, if it is a single page) would be padding.
+ * The maximum size in bytes to which a leaf grows by adding overflow pages. A leaf keeps growing while more than a
+ * sixteenth of it (an eighth, if it is a single page) would be padding.
  */
 const leafBytesMax = 64 * 1024;
 
@@ -27,7 +27,9 @@ export class LeafDraft {
   #count = 0;
   #dataBytes = 0;
 
-  /** Creates an empty leaf. If `keepsData` is false, it tracks only sizes, which is enough to compute a file's layout. */
+  /**
+   * Creates an empty leaf. If `keepsData` is false, it tracks only sizes, which is enough to compute a file's layout.
+   */
   constructor(pageSizeBytes: number, { keepsData }: { keepsData: boolean }) {
     this.#pageSizeBytes = pageSizeBytes;
     this.#headBytes = new Uint8Array(Math.max(pageSizeBytes, leafBytesMax));

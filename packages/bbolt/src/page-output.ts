@@ -1,12 +1,14 @@
 /**
- * Collects the pages of a new file in order: assigns their IDs, and passes them to `write` in chunks of bounded size, whose memory is
- * reused.
+ * Collects the pages of a new file in order: assigns their IDs, and passes them to `write` in chunks of bounded size,
+ * whose memory is reused.
  */
 
 /** Receives the next bytes of a file, which are valid only during the call. */
 export type WriteBytes = (bytes: Uint8Array, position: number) => void;
 
-/** The maximum size in bytes of a chunk passed to `write`. It equals the size of one message in etcd's snapshot stream. */
+/**
+ * The maximum size in bytes of a chunk passed to `write`. It equals the size of one message in etcd's snapshot stream.
+ */
 const chunkBytes = 32 * 1024;
 
 export class PageOutput {

@@ -1,6 +1,6 @@
 /**
- * Reads the pages of a file. A run of adjacent pages is read in one call, and the next run is prefetched while the caller
- * processes the current one. Each call of `pages` holds at most two runs, plus one page with its overflow.
+ * Reads the pages of a file. A run of adjacent pages is read in one call, and the next run is prefetched while the
+ * caller processes the current one. Each call of `pages` holds at most two runs, plus one page with its overflow.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { Page } from "./page.ts";
@@ -23,8 +23,8 @@ export interface PageSource {
 /** Maximum total size in bytes of the adjacent pages that one call reads. */
 const runBytesMax = 1024 * 1024;
 /**
- * The maximum distance in bytes between two pages that still count as adjacent. The gap is usually filled by the first page's
- * overflow pages.
+ * The maximum distance in bytes between two pages that still count as adjacent. The gap is usually filled by the first
+ * page's overflow pages.
  */
 const gapBytesMax = 64 * 1024;
 

@@ -6,8 +6,8 @@ import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { bucketFlag, compareKeys, elementBytes, pageHeadBytes, pageKinds, readNumber } from "./page-format.ts";
 
 /**
- * One key of a bucket, with its value. Both are views of the read buffer, so copy them before keeping them for long, or they keep
- * that whole buffer in memory.
+ * One key of a bucket, with its value. Both are views of the read buffer, so copy them before keeping them for long, or
+ * they keep that whole buffer in memory.
  */
 export interface BoltEntry {
   readonly key: Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * Writes one B+tree from entries in key order. Each leaf and branch is written as soon as it is full. Only one page per level
- * is in memory.
+ * Writes one B+tree from entries in key order. Each leaf and branch is written as soon as it is full. Only one page per
+ * level is in memory.
  */
 import { BranchLevels } from "./branch-levels.ts";
 import { LeafDraft, type LeafItem, writePageHead } from "./leaf-draft.ts";
@@ -36,7 +36,10 @@ export class TreeWriter {
     if (!this.#leaf.add(item)) this.#addLarge(item);
   }
 
-  /** Returns the whole tree as an inline page for its parent, or undefined if it exceeds bbolt's size limit for inline buckets. */
+  /**
+   * Returns the whole tree as an inline page for its parent, or undefined if it exceeds bbolt's size limit for inline
+   * buckets.
+   */
   finishInline(): Uint8Array[] | undefined {
     const isSmall = this.#branches.isEmpty && this.#leaf.sizeBytes <= this.#pageSizeBytes / 4;
     return isSmall ? this.#leaf.finish(0) : undefined;

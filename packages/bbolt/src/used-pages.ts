@@ -1,6 +1,6 @@
 /**
- * Provides the pages of a file and tracks which were used, in order to verify that each page belongs to exactly one tree or to the
- * free list.
+ * Provides the pages of a file and tracks which were used, in order to verify that each page belongs to exactly one
+ * tree or to the free list.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import type { Page } from "./page.ts";

@@ -18,7 +18,10 @@ import type { Identity } from "./rpc/index.ts";
 
 /** Connection and authentication options of a client. Only `endpoints` is required. */
 export interface EtcdClientOptions {
-  /** Member addresses: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails over. */
+  /**
+   * Member addresses: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails
+   * over.
+   */
   readonly endpoints: string | readonly string[];
   /** TLS settings. If set, endpoints without a scheme use TLS. An `http://` endpoint does not, and causes a warning. */
   readonly tls?: TlsOptions;
@@ -31,22 +34,25 @@ export interface EtcdClientOptions {
   /** How long a call without `timeoutMs` is retried while no member is available. Default: 10 s. */
   readonly retryTimeoutMs?: number;
   /**
-   * Idle time after which a connection with open calls is pinged. Default: 10 s; 0 disables pings. By default, members reject
-   * intervals under 5 s.
+   * Idle time after which a connection with open calls is pinged. Default: 10 s; 0 disables pings. By default, members
+   * reject intervals under 5 s.
    */
   readonly keepaliveIntervalMs?: number;
   /** Timeout of a keepalive ping, after which the connection is closed. Default: 5 s; 0 disables it. */
   readonly keepaliveTimeoutMs?: number;
-  /** Whether to also ping a connection without open calls. Default: false, because a member closes it after a few such pings. */
+  /**
+   * Whether to also ping a connection without open calls. Default: false, because a member closes it after a few such
+   * pings.
+   */
   readonly keepaliveWithoutCalls?: boolean;
   /**
-   * Whether writes carry request IDs where the cluster supports them. A write is then sent to another member if its own fails or
-   * is silent for 1.5 s, and is still applied at most once. Default: true.
+   * Whether writes carry request IDs where the cluster supports them. A write is then sent to another member if its own
+   * fails or is silent for 1.5 s, and is still applied at most once. Default: true.
    */
   readonly requestIds?: boolean;
   /**
-   * Called once for each likely mistake, such as an option that has no effect, and for a failed release of a lock. By default,
-   * only the mistakes are reported, with `process.emitWarning`.
+   * Called once for each likely mistake, such as an option that has no effect, and for a failed release of a lock. By
+   * default, only the mistakes are reported, with `process.emitWarning`.
    */
   readonly onWarning?: (message: string) => void;
   /** Replaces the clock, the random source or the transport, for example to reach a member in the same process. */
@@ -101,7 +107,10 @@ const checkPorts = optionsCheck({
   },
 });
 
-/** Checks credentials and copies them. Returns undefined if all fields are undefined, as with unset environment variables. */
+/**
+ * Checks credentials and copies them. Returns undefined if all fields are undefined, as with unset environment
+ * variables.
+ */
 export const checkIdentity: Check<Identity | undefined> = (value, name) => {
   if (value === undefined || value === null) return undefined;
 

@@ -45,15 +45,17 @@ export class EtcdClient extends KeyClient {
   }
 
   /**
-   * Returns a client that authenticates as another user and shares this client's connections. Both clients must be closed, the
-   * returned one first.
+   * Returns a client that authenticates as another user and shares this client's connections. Both clients must be
+   * closed, the returned one first.
    */
   as(auth: Identity | undefined): EtcdClient {
     const caller = this.#caller.as(checkIdentity(auth, "auth"));
     return new EtcdClient({ endpoints: caller.endpoints, namespace: this.#keys.prefix }, caller);
   }
 
-  /** Low-level watch API with etcd's protobuf messages, for proxies. Start a watch with `add` and end it with `remove`. */
+  /**
+   * Low-level watch API with etcd's protobuf messages, for proxies. Start a watch with `add` and end it with `remove`.
+   */
   get watches(): WatchHub {
     return this.#parts.hub;
   }
@@ -69,8 +71,8 @@ export class EtcdClient extends KeyClient {
   }
 
   /**
-   * Replaces the endpoints with the client URLs of the cluster's voting members. If there are none, the endpoints stay unchanged.
-   * Calls in flight finish on their connections.
+   * Replaces the endpoints with the client URLs of the cluster's voting members. If there are none, the endpoints stay
+   * unchanged. Calls in flight finish on their connections.
    */
   async syncEndpoints(options?: CallOptions): Promise<void> {
     const members = await this.members.list(options);
@@ -106,10 +108,10 @@ export class EtcdClient extends KeyClient {
   }
 
   /**
-   * Cancels calls in flight, ends watch loops without an error, removes registrations, and stops renewing leases. Held locks
-   * and leaderships are not released, because their work may still be running: their `signal` aborts, and they last until
-   * they are released or expire. Resolves when the connections are closed and `withLock` calls have ended, after 2 s at
-   * most, and never rejects. Awaiting it is needed only before `process.exit()`.
+   * Cancels calls in flight, ends watch loops without an error, removes registrations, and stops renewing leases. Held
+   * locks and leaderships are not released, because their work may still be running: their `signal` aborts, and they
+   * last until they are released or expire. Resolves when the connections are closed and `withLock` calls have ended,
+   * after 2 s at most, and never rejects. Awaiting it is needed only before `process.exit()`.
    */
   close(): ClientClosing {
     this.#closing ??= Promise.all([this.#caller.close(), this.#parts.leases.sessions.released()]).then(() => {});

@@ -27,7 +27,9 @@ export interface SharedParts {
   readonly leases: LeaseKeeper;
 }
 
-/** Reads, writes, watches and locks the keys under a prefix. The prefix is added to requests and removed from responses. */
+/**
+ * Reads, writes, watches and locks the keys under a prefix. The prefix is added to requests and removed from responses.
+ */
 export class KeyClient extends KeyValues {
   readonly #parts: SharedParts;
   readonly #keys: KeySpace;
@@ -53,8 +55,8 @@ export class KeyClient extends KeyValues {
   }
 
   /**
-   * Returns an API for JSON values. With a Standard Schema, such as a Zod schema, values are validated and their type is inferred.
-   * Without a schema, values are assumed to have the given type: `client.json<Settings>()`.
+   * Returns an API for JSON values. With a Standard Schema, such as a Zod schema, values are validated and their type
+   * is inferred. Without a schema, values are assumed to have the given type: `client.json<Settings>()`.
    */
   json<Input = unknown, Output = Input>(schema?: StandardSchema<Input, Output>): JsonValues<Input, Output> {
     checkSchema(schema);
@@ -88,8 +90,9 @@ export class KeyClient extends KeyValues {
   }
 
   /**
-   * Runs `run` while holding a lock, and releases the lock afterwards. Once `run` has started, this method always settles with the
-   * result or error of `run`. If the release fails, the client calls `onWarning` and the lock expires with its TTL.
+   * Runs `run` while holding a lock, and releases the lock afterwards. Once `run` has started, this method always
+   * settles with the result or error of `run`. If the release fails, the client calls `onWarning` and the lock expires
+   * with its TTL.
    */
   async withLock<Result>(
     name: string,
@@ -109,9 +112,9 @@ export class KeyClient extends KeyValues {
   }
 
   /**
-   * Claims one tick of a scheduled job. Of all calls with the same `job` and `tick`, one resolves to a claim and the others to
-   * undefined. `tick` must be the scheduled time or another name that all processes agree on, not the current time. If the
-   * claimant dies, no other process runs the tick.
+   * Claims one tick of a scheduled job. Of all calls with the same `job` and `tick`, one resolves to a claim and the
+   * others to undefined. `tick` must be the scheduled time or another name that all processes agree on, not the current
+   * time. If the claimant dies, no other process runs the tick.
    */
   claimTick(job: string, tick: Date | string | number, options: ClaimOptions = {}): Promise<TickClaim | undefined> {
     return claimTick(this.#queue, { job, tick, options });

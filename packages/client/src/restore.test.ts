@@ -185,7 +185,8 @@ test("an older revision from a lagging member or a serializable read does not fa
   const watcher = client.watch("k");
   await watcher.started();
   cluster.restart({ lag: 20 });
-  // Each of the two watches is created three times: at first, after the reconnect, and after a read has ruled out a restore.
+  // Each of the two watches is created three times: at first, after the reconnect, and after a read has ruled out a
+  // restore.
   await cluster.untilWatches(6);
   assert.equal((await client.getAll({ prefix: "k" }, { serializable: true })).revision, 10);
   cluster.put("new");

@@ -1,7 +1,9 @@
-// `node scripts/generate-kubernetes.mjs VERSION`: writes src/kubernetes/generated/table.ts from the Go modules k8s.io/api and
-// k8s.io/apimachinery of that version, such as v0.37.2. Needs `go`, which downloads them. src/kubernetes/schema.ts describes the table.
+// `node scripts/generate-kubernetes.mjs VERSION`: writes src/kubernetes/generated/table.ts from the Go modules
+// k8s.io/api and k8s.io/apimachinery of that version, such as v0.37.2. Needs `go`, which downloads them.
+// src/kubernetes/schema.ts describes the table.
 //
-// Numbers and types come from the .proto files. Only the Go struct tags tell a field's JSON name, and when JSON inlines or omits it.
+// Numbers and types come from the .proto files. Only the Go struct tags tell a field's JSON name, and when JSON inlines
+// or omits it.
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -57,7 +59,10 @@ function typeOf(field) {
   return scalarTypes[field.type];
 }
 
-/** Returns the name of a field in Go. It is extracted from an error message in the message's generated `Unmarshal` function. */
+/**
+ * Returns the name of a field in Go. It is extracted from an error message in the message's generated `Unmarshal`
+ * function.
+ */
 function goNameOf({ id, parent: message }) {
   const source = goSources.get(message.parent.fullName);
   const decoder = source.slice(source.indexOf(`func (m *${message.name}) Unmarshal(`));

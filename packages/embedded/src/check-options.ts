@@ -5,13 +5,17 @@ import type { EtcdServerOptions } from "./server-options.ts";
 
 const optionNames = ["postgres", "dataDir", "listen", "flags", "log", "onFailure", "onWarning"];
 
-/** Returns the normalized options, and warns about each option that has no effect. Throws a TypeError for one that cannot work. */
+/**
+ * Returns the normalized options, and warns about each option that has no effect. Throws a TypeError for one that
+ * cannot work.
+ */
 export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluster: boolean }): EtcdServerOptions {
   if (typeof given !== "object" || given === null) {
     throw new TypeError(`options must be an object such as { dataDir }, not ${String(given)}`);
   }
 
-  // Treat the `data-dir` flag as `dataDir`. Otherwise it would name a directory on the in-memory disk, which is lost at exit.
+  // Treat the `data-dir` flag as `dataDir`. Otherwise it would name a directory on the in-memory disk, which is lost at
+  // exit.
   const { "data-dir": dataDir = given.dataDir, ...otherFlags } = given.flags ?? {};
   const flags = { ...otherFlags, ...journalFlagOf(given) };
   const onWarning = given.onWarning ?? emitWarning;

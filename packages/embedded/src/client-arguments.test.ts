@@ -1,4 +1,7 @@
-/** Tests that client arguments have an effect, are rejected or cause a warning. Also tests transact() retries and other warnings. */
+/**
+ * Tests that client arguments have an effect, are rejected or cause a warning. Also tests transact() retries and other
+ * warnings.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient, op, services } from "@etcd-ts/client";

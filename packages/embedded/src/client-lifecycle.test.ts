@@ -1,4 +1,6 @@
-/** Tests the client against an embedded server: closing, printing, stack traces, clock jumps and changes of endpoints. */
+/**
+ * Tests the client against an embedded server: closing, printing, stack traces, clock jumps and changes of endpoints.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";

@@ -1,4 +1,7 @@
-/** Tests locks and elections on an embedded server: failed releases, namespaces, unrelated keys under a lock's prefix, and no leader. */
+/**
+ * Tests locks and elections on an embedded server: failed releases, namespaces, unrelated keys under a lock's prefix,
+ * and no leader.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdServer } from "./index.ts";

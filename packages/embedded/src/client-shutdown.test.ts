@@ -1,4 +1,6 @@
-/** Tests what happens to locks and leaderships when their client is closed, crashes, or loses the cluster for a while. */
+/**
+ * Tests what happens to locks and leaderships when their client is closed, crashes, or loses the cluster for a while.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-/** Tests `json(schema).update` on an embedded server: which fields it preserves, which it writes, and which updates it rejects. */
+/**
+ * Tests `json(schema).update` on an embedded server: which fields it preserves, which it writes, and which updates it
+ * rejects.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StandardSchema } from "@etcd-ts/client";
@@ -7,7 +10,10 @@ import { EtcdServer } from "./index.ts";
 
 type Job = { id: string; timeout: number; tries: number };
 
-/** A schema function for a job: it drops unknown fields, converts `timeout` from seconds to milliseconds, and defaults `tries` to 0. */
+/**
+ * A schema function for a job: it drops unknown fields, converts `timeout` from seconds to milliseconds, and defaults
+ * `tries` to 0.
+ */
 const readJob = ({ id, timeout, tries = 0 }: Job): Job => ({ id, timeout: timeout * 1000, tries });
 const readJobs = (jobs: Job[]): Job[] => jobs.map(readJob);
 const a = { id: "a", timeout: 30, owner: "ann" };
@@ -23,7 +29,10 @@ async function fixture() {
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });
 
-  /** Returns a function that puts `stored`, updates it with `change` through the schema `read`, and resolves to the new value. */
+  /**
+   * Returns a function that puts `stored`, updates it with `change` through the schema `read`, and resolves to the new
+   * value.
+   */
   const updater =
     <Output>(stored: unknown, read: (stored: never) => Output) =>
     async (change: (current: Output) => unknown) => {

@@ -10,7 +10,10 @@ export class ClusterFaults {
   readonly #world: EmbeddedWorld;
   readonly #members: readonly RestartableMember[];
   readonly #isolated = new Set<RestartableMember>();
-  /** Errors of failed restarts. Without a quorum, `restart` returns before the member is up, so a later call may throw the error. */
+  /**
+   * Errors of failed restarts. Without a quorum, `restart` returns before the member is up, so a later call may throw
+   * the error.
+   */
   readonly #startErrors: unknown[] = [];
   #isClosed = false;
 
@@ -76,7 +79,10 @@ export class ClusterFaults {
     return this.#members.filter((member) => (member.isRunning || member.isStarting) && !isCutOff(member));
   }
 
-  /** Returns whether `group` is a quorum according to the member list of any of its members. A client may have changed the list. */
+  /**
+   * Returns whether `group` is a quorum according to the member list of any of its members. A client may have changed
+   * the list.
+   */
   #isQuorum(group: readonly RestartableMember[]): boolean {
     const ids = new Set(group.map(idOf));
     return group.some(({ latest }) => {

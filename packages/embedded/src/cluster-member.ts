@@ -3,8 +3,9 @@ import type { EtcdClient } from "@etcd-ts/client";
 import type { LocalClientOptions } from "./server-options.ts";
 
 /**
- * One member of an embedded server or cluster, for failover tests. `stop`, `restart`, `isolate` and `reconnect` resolve once the
- * connected members have a leader, or without waiting if they lack a quorum. They reject if there is no leader after 30 s.
+ * One member of an embedded server or cluster, for failover tests. `stop`, `restart`, `isolate` and `reconnect` resolve
+ * once the connected members have a leader, or without waiting if they lack a quorum. They reject if there is no leader
+ * after 30 s.
  */
 export interface ClusterMember {
   /** The name in the member list: by default `m1`, `m2` and so on. */
@@ -19,7 +20,9 @@ export interface ClusterMember {
   stop(): Promise<void>;
   /** Stops the member if it runs, and starts it with its data. It serves clients once it has reached a quorum. */
   restart(): Promise<void>;
-  /** Partitions the member from the other members until `reconnect`. Clients can still reach it. Rejects on PostgreSQL. */
+  /**
+   * Partitions the member from the other members until `reconnect`. Clients can still reach it. Rejects on PostgreSQL.
+   */
   isolate(): Promise<void>;
   /** Ends the isolation of this member. */
   reconnect(): Promise<void>;

@@ -3,7 +3,10 @@ import { usesJournal } from "./flag-rules.ts";
 import type { EtcdServerOptions } from "./server-options.ts";
 
 const sizeMax = 9;
-/** Default Raft timeouts in ms. They can be short: there is no network latency, and a busy process delays all members alike. */
+/**
+ * Default Raft timeouts in ms. They can be short: there is no network latency, and a busy process delays all members
+ * alike.
+ */
 const raftTimeouts = { "heartbeat-interval": 10, "election-timeout": 100 };
 
 /**

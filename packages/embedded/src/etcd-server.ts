@@ -1,6 +1,7 @@
 /**
- * An in-process etcd server for tests, and for services that coordinate through PostgreSQL. It reads no environment variables, installs no signal
- * handlers, logs only through the `log` option, and shares no state with other servers in the process.
+ * An in-process etcd server for tests, and for services that coordinate through PostgreSQL. It reads no environment
+ * variables, installs no signal handlers, logs only through the `log` option, and shares no state with other servers in
+ * the process.
  */
 import type { EtcdClient } from "@etcd-ts/client";
 import { checkOptions } from "./check-options.ts";
@@ -27,7 +28,10 @@ export class EtcdServer implements AsyncDisposable {
     return new EtcdServer(await MemberGroup.start([memberOptionsOf(checked)]));
   }
 
-  /** Starts a cluster of `size` members (1 to 9) that communicate in memory. Each gets its own subdirectory of `dataDir`. */
+  /**
+   * Starts a cluster of `size` members (1 to 9) that communicate in memory. Each gets its own subdirectory of
+   * `dataDir`.
+   */
   static async startCluster(size: number, options: EtcdServerOptions = {}): Promise<EtcdServer> {
     const checked = checkOptions(options, { isCluster: true });
     return new EtcdServer(await MemberGroup.start(embeddedCluster(size, checked).map(memberOptionsOf)));
@@ -54,14 +58,17 @@ export class EtcdServer implements AsyncDisposable {
   }
 
   /**
-   * Ends a client from `client()` as if its process had died: it is closed, and releases nothing, even when its `withLock`
-   * functions end. Its locks and registrations last until their TTL has passed, which `advance` can skip.
+   * Ends a client from `client()` as if its process had died: it is closed, and releases nothing, even when its
+   * `withLock` functions end. Its locks and registrations last until their TTL has passed, which `advance` can skip.
    */
   async crash(client: EtcdClient): Promise<void> {
     await this.#members.crash(client);
   }
 
-  /** Starts an independent server with a copy of the current data, for example one per test. Rejects with `dataDir` or `postgres`. */
+  /**
+   * Starts an independent server with a copy of the current data, for example one per test. Rejects with `dataDir` or
+   * `postgres`.
+   */
   async clone(): Promise<EtcdServer> {
     return new EtcdServer(await this.#members.clone());
   }

@@ -1,4 +1,6 @@
-/** The members of one in-process cluster, together with their in-memory clients. Stopping the group stops all of them. */
+/**
+ * The members of one in-process cluster, together with their in-memory clients. Stopping the group stops all of them.
+ */
 import { type ClientPorts, type ClockJumps, EtcdClient, type Target } from "@etcd-ts/client";
 import type { EmbeddedMember, EmbeddedOptions, EmbeddedWorld } from "@etcd-ts/server";
 import { emitWarning } from "./adapters/index.ts";

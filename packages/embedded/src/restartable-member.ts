@@ -4,7 +4,9 @@ import { usesJournal } from "./flag-rules.ts";
 
 type Start = (options: EmbeddedOptions) => Promise<EmbeddedMember>;
 
-/** Starts and stops one member. Calls run one at a time, in order, and `stop` cancels a start that waits for a quorum. */
+/**
+ * Starts and stops one member. Calls run one at a time, in order, and `stop` cancels a start that waits for a quorum.
+ */
 export class RestartableMember {
   /** The options of the first start, and of any clone. */
   readonly options: EmbeddedOptions;
@@ -12,8 +14,8 @@ export class RestartableMember {
   #latest: EmbeddedMember | undefined;
   #isUp = false;
   /**
-   * A function that copies the in-memory data of the member's last run. Even a run that failed to start counts, because it may
-   * have voted and acknowledged entries.
+   * A function that copies the in-memory data of the member's last run. Even a run that failed to start counts, because
+   * it may have voted and acknowledged entries.
    */
   #copyData: EmbeddedMember["copyData"] | undefined;
   /** Cancels the start in progress, if any. */
@@ -52,8 +54,8 @@ export class RestartableMember {
   }
 
   /**
-   * Starts the member, either for the first time or after `stop` was called. Resolves when the member serves clients, or when the
-   * start is cancelled.
+   * Starts the member, either for the first time or after `stop` was called. Resolves when the member serves clients,
+   * or when the start is cancelled.
    */
   start(): Promise<void> {
     const starting = new AbortController();

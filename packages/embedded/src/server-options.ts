@@ -12,21 +12,32 @@ export interface LogEntry {
 /** Options of an embedded server. By default it starts empty, stores its data in memory, and opens no port. */
 export interface EtcdServerOptions {
   /**
-   * URL of a PostgreSQL database that stores the data: `postgres://USER@HOST/DATABASE`. All servers with this database, in any
-   * process, form one cluster. `dataDir` is then only a cache. An undefined or empty value is an error.
+   * URL of a PostgreSQL database that stores the data: `postgres://USER@HOST/DATABASE`. All servers with this database,
+   * in any process, form one cluster. `dataDir` is then only a cache. An undefined or empty value is an error.
    */
   readonly postgres?: string | undefined;
-  /** Data directory, created if it does not exist. The start fails if another server still uses it after 10 s. Default: the data is stored in memory. */
+  /**
+   * Data directory, created if it does not exist. The start fails if another server still uses it after 10 s. Default:
+   * the data is stored in memory.
+   */
   readonly dataDir?: string;
   /** Listens for clients on TCP: `true` for a free port on 127.0.0.1, a port number on 127.0.0.1, or `host:port`. */
   readonly listen?: boolean | number | string;
-  /** Flags of the `etcd` command by name: `{ "quota-backend-bytes": 1e9 }`. Those that need a peer in another process are refused. */
+  /**
+   * Flags of the `etcd` command by name: `{ "quota-backend-bytes": 1e9 }`. Those that need a peer in another process
+   * are refused.
+   */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /** Called with every log entry. Default: the log is discarded. */
   readonly log?: (entry: LogEntry) => void;
-  /** Called on a fatal error, such as a full disk. The server serves no more requests afterwards. Default: a warning. */
+  /**
+   * Called on a fatal error, such as a full disk. The server serves no more requests afterwards. Default: a warning.
+   */
   readonly onFailure?: (error: Error) => void;
-  /** Called with each warning of the server and of the clients from `client()`, for example while `dataDir` is still in use. */
+  /**
+   * Called with each warning of the server and of the clients from `client()`, for example while `dataDir` is still in
+   * use.
+   */
   readonly onWarning?: (message: string) => void;
 }
 

@@ -1,6 +1,6 @@
-// `npm run generate -w packages/proto`: writes src/generated/*.ts from the .proto files in schema/. Each message gets straight-line code:
-// a constructor, a size function, a writer that works from the back to the front, and a reader. The output is
-// checked in; a test regenerates it and checks that it is unchanged.
+// `npm run generate -w packages/proto`: writes src/generated/*.ts from the .proto files in schema/. Each message gets
+// straight-line code: a constructor, a size function, a writer that works from the back to the front, and a reader. The
+// output is checked in; a test regenerates it and checks that it is unchanged.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -108,14 +108,17 @@ ${fields.map((field) => `  ${fieldInfo(message, field)},\n`).join("")}], { creat
 `;
 }
 
-/** Returns the code before a message's object literal: `return`, or `const result =` if `closing` must still set added fields. */
+/**
+ * Returns the code before a message's object literal: `return`, or `const result =` if `closing` must still set added
+ * fields.
+ */
 function opening({ name, fields }) {
   return fields.some((field) => field.isAdded) ? `const result: ${name} =` : "return";
 }
 
 /**
- * Returns the code that follows a message's object literal. That code sets each `isAdded` field that has a value, and returns the
- * message.
+ * Returns the code that follows a message's object literal. That code sets each `isAdded` field that has a value, and
+ * returns the message.
  */
 function closing({ fields }, sourceOf) {
   const added = fields.filter((field) => field.isAdded);
@@ -178,7 +181,9 @@ function defaultOf(message, field) {
   return zeroOf(field);
 }
 
-/** Returns the condition, as code that tests `v`, under which a singular field is written; "" if it is always written. */
+/**
+ * Returns the condition, as code that tests `v`, under which a singular field is written; "" if it is always written.
+ */
 function presentWhen(field) {
   if (field.presence === "always") return "";
   if (field.presence === "optional" || field.type === "message") return "v !== undefined";
@@ -435,8 +440,8 @@ ${lines.join("")}];
 }
 
 /**
- * Returns the index file, which exports every package as a namespace. The types of the most used packages are also exported
- * directly, so their names must not collide.
+ * Returns the index file, which exports every package as a namespace. The types of the most used packages are also
+ * exported directly, so their names must not collide.
  */
 function indexFile(packages) {
   const namespaces = packages.map((pkg) => `export * as ${pkg.name} from "./${pkg.name}.ts";\n`);

@@ -1,5 +1,6 @@
-// `node packages/proto/scripts/measure.mjs [protobufjs]`: prints the nanoseconds per decode and encode of common messages,
-// as the best of seven rounds. With the argument `protobufjs`, that library (a development dependency) is measured too.
+// `node packages/proto/scripts/measure.mjs [protobufjs]`: prints the nanoseconds per decode and encode of common
+// messages, as the best of seven rounds. With the argument `protobufjs`, that library (a development dependency) is
+// measured too.
 import { randomBytes } from "node:crypto";
 import * as proto from "../dist/index.js";
 

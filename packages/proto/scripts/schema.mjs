@@ -1,5 +1,6 @@
-// Parses the .proto files (see schema/README.md) with protobufjs and converts them to the generator's model: plain objects for
-// packages, enums, messages, fields and services. Rejects the protobuf features that the generator does not implement.
+// Parses the .proto files (see schema/README.md) with protobufjs and converts them to the generator's model: plain
+// objects for packages, enums, messages, fields and services. Rejects the protobuf features that the generator does not
+// implement.
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -13,7 +14,10 @@ const optionsFile = "etcdts_options.proto";
 const scalarTypes = ["bool", "string", "bytes", "int32", "uint32", "int64", "uint64"];
 const protobufjsFolder = dirname(fileURLToPath(import.meta.resolve("protobufjs")));
 
-/** Reads the .proto files below a folder. Returns their packages, sorted by module name, with all type references resolved. */
+/**
+ * Reads the .proto files below a folder. Returns their packages, sorted by module name, with all type references
+ * resolved.
+ */
 export function readSchemas(folder) {
   const paths = readdirSync(folder, { recursive: true })
     .filter((path) => path.endsWith(".proto") && basename(path) !== optionsFile)
@@ -53,7 +57,10 @@ function emptyPackage(protoName) {
   return { name: moduleNames[protoName] ?? protoName, protoName, imports: [], enums: [], messages: [], services: [] };
 }
 
-/** Adds a declaration and its nested declarations to a package. `protoName` is the declaration's name within the package. */
+/**
+ * Adds a declaration and its nested declarations to a package. `protoName` is the declaration's name within the
+ * package.
+ */
 function declare(pkg, node, protoName) {
   if (node instanceof protobuf.Service) pkg.services.push(serviceOf(node));
   else if (node instanceof protobuf.Enum) pkg.enums.push(enumOf(pkg, node, protoName));
@@ -86,8 +93,8 @@ function messageOf(pkg, node, protoName) {
 }
 
 /**
- * Returns the entry message of a map field, and creates it on first use. Protobuf encodes a map as a repeated message with the
- * fields `key` and `value`.
+ * Returns the entry message of a map field, and creates it on first use. Protobuf encodes a map as a repeated message
+ * with the fields `key` and `value`.
  */
 function mapEntryOf(field) {
   const name = `${goNameOf(field.name)}Entry`;
@@ -140,7 +147,10 @@ function integer64Of(node) {
   return allowed === undefined ? undefined : (chosen ?? "SATURATING").toLowerCase();
 }
 
-/** Returns "proto2" or "proto3". protobufjs records the syntax on top-level declarations only, and has no public accessor. */
+/**
+ * Returns "proto2" or "proto3". protobufjs records the syntax on top-level declarations only, and has no public
+ * accessor.
+ */
 function syntaxOf(node) {
   return node._edition ?? syntaxOf(node.parent);
 }
@@ -167,7 +177,9 @@ function optionOf(node, name) {
   return optionValuesOf(node, name).at(-1);
 }
 
-/** Returns the values of a custom option. Rejects undeclared custom options on the node, which protobufjs would accept. */
+/**
+ * Returns the values of a custom option. Rejects undeclared custom options on the node, which protobufjs would accept.
+ */
 function optionValuesOf(node, name) {
   const options = (node.parsedOptions ?? []).flatMap(Object.entries).filter(([key]) => key.startsWith("("));
   for (const [key] of options)
@@ -181,7 +193,8 @@ function link(packages) {
   for (const pkg of packages) {
     for (const field of pkg.messages.flatMap(({ fields }) => fields).filter(({ targetNode }) => targetNode !== null)) {
       field.target = types.get(field.targetNode) ?? fail(field.targetNode, "types of other projects are not supported");
-      // If a singular message field occurs twice, the values are merged, so its type's reader must accept the earlier value as `base`.
+      // If a singular message field occurs twice, the values are merged, so its type's reader must accept the earlier
+      // value as `base`.
       if (field.type === "message" && !field.repeated) field.target.merged = true;
       const home = field.target.pkg;
       if (home !== pkg && !pkg.imports.includes(home.name)) pkg.imports.push(home.name);

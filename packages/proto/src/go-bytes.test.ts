@@ -1,7 +1,7 @@
 // Tests that files written by etcd 3.4.23 can be decoded, and then encode to the same bytes.
 //
-// The files are the used part of a WAL segment and a snapshot file of a single member that was sent a mix of v3, v2, auth, lease
-// and membership calls.
+// The files are the used part of a WAL segment and a snapshot file of a single member that was sent a mix of v3, v2,
+// auth, lease and membership calls.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -20,7 +20,10 @@ import {
 
 const testdata = new URL("../src/testdata/", import.meta.url);
 
-/** Splits a WAL segment into records. Each is preceded by a little-endian 64-bit length whose top byte holds the padding size. */
+/**
+ * Splits a WAL segment into records. Each is preceded by a little-endian 64-bit length whose top byte holds the padding
+ * size.
+ */
 function recordsOf(segment: Buffer): Uint8Array[] {
   const records: Uint8Array[] = [];
   for (let offset = 0; offset < segment.length; ) {
@@ -72,7 +75,9 @@ test("WAL entries and their payloads encode to the same bytes as in Go", () => {
   assert.deepEqual([...kinds].sort(), expected.sort());
 });
 
-/** Asserts that an entry's data round-trips, and returns its InternalRaftRequest field name, or "v2" for a v2 request. */
+/**
+ * Asserts that an entry's data round-trips, and returns its InternalRaftRequest field name, or "v2" for a v2 request.
+ */
 function sameNormalEntry(data: Uint8Array): string {
   if (isV2(data)) {
     const { method, path } = assertSameAgain(Request, data);

@@ -1,26 +1,33 @@
-/** The rules of every gRPC method, for the server, the gateway, the proxy and the client. A method without a row is a compile error. */
+/**
+ * The rules of every gRPC method, for the server, the gateway, the proxy and the client. A method without a row is a
+ * compile error.
+ */
 import type { MethodInfo } from "./codec/index.ts";
 import { services } from "./generated/index.ts";
 
 /**
- * The effect of a request. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream or a long poll.
- * `keepAlive`: renews leases. `login`: Authenticate. `health`: health, version and metrics. `status`: lists members or reports
- * their status. `admin`: everything else, whether it reads or changes (auth, membership, maintenance, quotas).
+ * The effect of a request. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream
+ * or a long poll. `keepAlive`: renews leases. `login`: Authenticate. `health`: health, version and metrics. `status`:
+ * lists members or reports their status. `admin`: everything else, whether it reads or changes (auth, membership,
+ * maintenance, quotas).
  */
 export type RequestKind = "write" | "read" | "watch" | "keepAlive" | "login" | "health" | "status" | "admin";
 
 /** The rules for how one gRPC method is authorized, classified and retried. */
 export interface MethodRules {
   /**
-   * The permission that the method requires. `open`: no authentication. `user`: any authenticated user. `root`: the root role.
-   * `handler`: each request is authorized separately, when it is read or applied.
+   * The permission that the method requires. `open`: no authentication. `user`: any authenticated user. `root`: the
+   * root role. `handler`: each request is authorized separately, when it is read or applied.
    */
   readonly permission: "open" | "user" | "root" | "handler";
   /** The class of the method for admission and the audit log. */
   readonly kind: RequestKind;
   /** Whether the method never changes state, apart from creating a token. */
   readonly isReadOnly: boolean;
-  /** The retry policy after a member fails: `repeat` the call at another member, `resume` the stream there, or `never` retry. */
+  /**
+   * The retry policy after a member fails: `repeat` the call at another member, `resume` the stream there, or `never`
+   * retry.
+   */
   readonly retry: "never" | "repeat" | "resume";
   /** Set if a call may carry a request ID, with which it can be sent again and still takes effect at most once. */
   readonly takesRequestId?: true;
@@ -32,7 +39,9 @@ export interface MethodRules {
   readonly isProposedWithoutUser?: true;
   /** Set if the method accepts a local token, which a member issues while it is isolated from the cluster. */
   readonly allowsLocalLogin?: true;
-  /** Set if a learner serves every call of the method. Not set for Range, which a learner serves only if serializable. */
+  /**
+   * Set if a learner serves every call of the method. Not set for Range, which a learner serves only if serializable.
+   */
   readonly allowsLearner?: true;
   /** Set if a call waits until another client releases a lock or resigns. */
   readonly isBlocking?: true;
@@ -43,8 +52,8 @@ export interface MethodRules {
   /** Set if the request contains a password, in which case not even the request's size may be reported. */
   readonly hasPassword?: true;
   /**
-   * Set if `etcd grpc-proxy` forwards the method unchanged, which is correct only if its messages contain no keys. The proxy
-   * serves any other method only if it has a handler for it.
+   * Set if `etcd grpc-proxy` forwards the method unchanged, which is correct only if its messages contain no keys. The
+   * proxy serves any other method only if it has a handler for it.
    */
   readonly isForwarded?: true;
 }

@@ -1,6 +1,9 @@
 /** Converts a key prefix to the range end of a request, for the server and all clients. */
 
-/** Returns the first key after all keys with a prefix. If there is none, returns a single zero byte, which means no upper bound. */
+/**
+ * Returns the first key after all keys with a prefix. If there is none, returns a single zero byte, which means no
+ * upper bound.
+ */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;

@@ -1,13 +1,16 @@
 /**
- * The Audit service of the proxy. Each member has its own audit log, and a client of the proxy may neither know nor reach the members,
- * so the proxy searches the logs of all members.
+ * The Audit service of the proxy. Each member has its own audit log, and a client of the proxy may neither know nor
+ * reach the members, so the proxy searches the logs of all members.
  */
 import { type inspectpb, services } from "@etcd-ts/proto";
 import { type ForwardParts, optionsOf, serveUnary, statusOf } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 
 const { Audit, Cluster, Maintenance } = services;
-/** Timeout of the Status request sent before searching a member, so that an unreachable member cannot use up the search's timeout. */
+/**
+ * Timeout of the Status request sent before searching a member, so that an unreachable member cannot use up the
+ * search's timeout.
+ */
 const probeTimeoutMs = 5_000;
 
 /** Serves FindChanges for the whole cluster, with the caller's token. */

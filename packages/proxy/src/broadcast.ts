@@ -1,6 +1,7 @@
 /**
- * One upstream watch, shared by all clients that watch the same range. Each client has its own revision, and is sent only later
- * events. A client that needs older revisions gets a separate broadcast, which merges into the shared one when it has caught up.
+ * One upstream watch, shared by all clients that watch the same range. Each client has its own revision, and is sent
+ * only later events. A client that needs older revisions gets a separate broadcast, which merges into the shared one
+ * when it has caught up.
  */
 import { type EtcdError, type Interval, Subscription, type WatchHub } from "@etcd-ts/client";
 import { type Event, FilterType, WatchCreateRequest as WatchCreate, type WatchCreateRequest } from "@etcd-ts/proto";
@@ -25,7 +26,10 @@ export interface Listener {
 export interface SharingCounts {
   /** The number of client watches that have joined an existing upstream watch, at once or after catching up. */
   coalescedWatchers: number;
-  /** The number of upstream events saved by sharing: each event counts once for each client watch of its broadcast after the first. */
+  /**
+   * The number of upstream events saved by sharing: each event counts once for each client watch of its broadcast after
+   * the first.
+   */
   coalescedEvents: number;
 }
 
@@ -34,7 +38,10 @@ class Broadcast {
   readonly listeners = new Set<Listener>();
   readonly subscription: Subscription;
   readonly #counts: SharingCounts;
-  /** Called after each batch of events or progress notification, because this broadcast may have caught up with the shared one. */
+  /**
+   * Called after each batch of events or progress notification, because this broadcast may have caught up with the
+   * shared one.
+   */
   readonly #onAdvance: () => void;
 
   constructor(
@@ -107,7 +114,10 @@ export class Broadcasts {
     this.#counts = counts;
   }
 
-  /** Subscribes a client's watch to all events from its `nextRevision` on. If possible, it shares the broadcast of the same range. */
+  /**
+   * Subscribes a client's watch to all events from its `nextRevision` on. If possible, it shares the broadcast of the
+   * same range.
+   */
   add(listener: Listener): void {
     const name = nameOf(listener.request);
     const common = this.#common.get(name);
@@ -148,7 +158,10 @@ export class Broadcasts {
     broadcast.listeners.add(listener);
   }
 
-  /** Moves the watches of `broadcast` to the range's common (shared) broadcast, if `broadcast` has caught up with the common one. */
+  /**
+   * Moves the watches of `broadcast` to the range's common (shared) broadcast, if `broadcast` has caught up with the
+   * common one.
+   */
   #join(name: string, broadcast: Broadcast): void {
     const common = this.#common.get(name);
     if (common === undefined || common === broadcast || broadcast.listeners.size === 0) return;

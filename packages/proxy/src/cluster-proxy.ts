@@ -1,6 +1,6 @@
 /**
- * The Cluster service of the proxy. MemberList can return the proxies, so that clients keep connecting through them. Proxies
- * with the same `--resolver-prefix` register under it and list each other.
+ * The Cluster service of the proxy. MemberList can return the proxies, so that clients keep connecting through them.
+ * Proxies with the same `--resolver-prefix` register under it and list each other.
  */
 import type { EtcdClient, Lease } from "@etcd-ts/client";
 import { Member, services } from "@etcd-ts/proto";
@@ -11,7 +11,10 @@ const retryMs = 1_000;
 
 /** The settings with which a proxy registers itself in the cluster, so that clients can discover it. */
 export interface Registration {
-  /** The proxy's address that MemberList advertises to clients. If empty, MemberList returns the cluster's members instead. */
+  /**
+   * The proxy's address that MemberList advertises to clients. If empty, MemberList returns the cluster's members
+   * instead.
+   */
   readonly advertisedUrl: string;
   readonly resolverPrefix: string;
   readonly ttlSeconds: number;
@@ -32,7 +35,10 @@ export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient
   });
 }
 
-/** Keeps the proxy registered under `resolverPrefix` until the client is closed. Calls `onRegistered` after each registration. */
+/**
+ * Keeps the proxy registered under `resolverPrefix` until the client is closed. Calls `onRegistered` after each
+ * registration.
+ */
 export async function register(
   client: EtcdClient,
   {

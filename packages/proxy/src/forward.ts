@@ -1,6 +1,6 @@
 /**
- * Forwards calls to a member with the caller's token and deadline. The messages are either passed on unchanged or translated. The
- * caller gets the member's response or error.
+ * Forwards calls to a member with the caller's token and deadline. The messages are either passed on unchanged or
+ * translated. The caller gets the member's response or error.
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
@@ -38,8 +38,8 @@ function rawMethod({
 }
 
 /**
- * Returns the options of the upstream call: the client's deadline and leader requirement, and a signal that aborts if the client
- * cancels.
+ * Returns the options of the upstream call: the client's deadline and leader requirement, and a signal that aborts if
+ * the client cancels.
  */
 export function optionsOf(
   call: ServerCall,
@@ -79,7 +79,10 @@ export interface ForwardParts {
   readonly clock: WireClock;
 }
 
-/** Registers a handler for a unary method. Each call gets the response that `run` resolves to, or the error that it rejects with. */
+/**
+ * Registers a handler for a unary method. Each call gets the response that `run` resolves to, or the error that it
+ * rejects with.
+ */
 export function serveUnary<Request, Response>(
   server: GrpcServer,
   method: MethodInfo<Request, Response>,
@@ -95,7 +98,10 @@ export function serveUnary<Request, Response>(
   });
 }
 
-/** A method, with optional functions that rewrite its requests (`outward`) and responses (`inward`). Either function may throw. */
+/**
+ * A method, with optional functions that rewrite its requests (`outward`) and responses (`inward`). Either function may
+ * throw.
+ */
 export interface Translation<Request, Response> {
   readonly method: MethodInfo<Request, Response>;
   readonly outward?: (request: Request) => Request;
@@ -114,7 +120,10 @@ export function forwardStream(parts: ForwardParts, method: Pick<MethodInfo<never
   translateStream(parts, { method: rawMethod(method) });
 }
 
-/** Registers a handler that forwards the calls of a unary method, and rewrites their messages with `outward` and `inward`. */
+/**
+ * Registers a handler that forwards the calls of a unary method, and rewrites their messages with `outward` and
+ * `inward`.
+ */
 export function translateUnary<Request, Response>(
   { server, identities, clock }: ForwardParts,
   { method, outward = same, inward = same }: Translation<Request, Response>,
@@ -126,7 +135,10 @@ export function translateUnary<Request, Response>(
   });
 }
 
-/** Registers a handler that forwards the calls of a server-streaming method, and rewrites their messages with `outward` and `inward`. */
+/**
+ * Registers a handler that forwards the calls of a server-streaming method, and rewrites their messages with `outward`
+ * and `inward`.
+ */
 export function translateStream<Request, Response>(
   { server, identities, clock }: ForwardParts,
   { method, outward = same, inward = same }: Translation<Request, Response>,

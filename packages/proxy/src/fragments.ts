@@ -6,7 +6,9 @@ const fragmentBytesMax = 2 * 1024 * 1024 - 128;
 /** Maximum size of the tag and the length that precede an event in a response. */
 const eventPrefixBytes = 6;
 
-/** Returns the events in order, in groups that each fit in a fragment. An event that is too large forms its own group. */
+/**
+ * Returns the events in order, in groups that each fit in a fragment. An event that is too large forms its own group.
+ */
 export function fragmentsOf(events: readonly Event[]): Event[][] {
   const fragments: Event[][] = [];
   let roomBytes = 0;

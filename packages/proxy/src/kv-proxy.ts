@@ -66,8 +66,8 @@ export class KvProxy {
   }
 
   /**
-   * Registers the handler of a write method. A response with a new revision clears the cache, so that the next read does not
-   * validate an entry that is known to be stale.
+   * Registers the handler of a write method. A response with a new revision clears the cache, so that the next read
+   * does not validate an entry that is known to be stale.
    */
   #serveWrite<Request, Response extends { readonly header: ResponseHeader | undefined }>(
     method: MethodInfo<Request, Response>,

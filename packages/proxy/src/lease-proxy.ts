@@ -1,6 +1,6 @@
 /**
- * The Lease service of the proxy. Keep-alives of all clients with the same token share one stream to the cluster; a refused keep-alive
- * fails only the client that sent it.
+ * The Lease service of the proxy. Keep-alives of all clients with the same token share one stream to the cluster; a
+ * refused keep-alive fails only the client that sent it.
  */
 import { type EtcdClient, EtcdError, type MessageStream } from "@etcd-ts/client";
 import { grpcCodes, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, services } from "@etcd-ts/proto";
@@ -82,8 +82,8 @@ type Listener = (result: LeaseKeepAliveResponse | EtcdError) => void;
 type Stream = MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
 /**
- * The LeaseKeepAlive stream to the cluster for one token, which is open while that token has clients. A member responds in the
- * order of the requests.
+ * The LeaseKeepAlive stream to the cluster for one token, which is open while that token has clients. A member responds
+ * in the order of the requests.
  */
 class Renewer {
   readonly #client: EtcdClient;

@@ -1,5 +1,6 @@
 /**
- * The Lock and Election services of the proxy. Lock names, election names and their keys are store keys, so they get the namespace prefix.
+ * The Lock and Election services of the proxy. Lock names, election names and their keys are store keys, so they get
+ * the namespace prefix.
  */
 import { services, type v3electionpb } from "@etcd-ts/proto";
 import { type ForwardParts, translateStream, translateUnary } from "./forward.ts";

@@ -1,5 +1,6 @@
 /**
- * The `--namespace` prefix: added to every key on its way to the cluster, and removed on its way back. With an empty prefix nothing changes.
+ * The `--namespace` prefix: added to every key on its way to the cluster, and removed on its way back. With an empty
+ * prefix nothing changes.
  */
 import { EtcdError, type Interval, KeySpace } from "@etcd-ts/client";
 import { type KeyValue, wireErrors } from "@etcd-ts/proto";
@@ -20,7 +21,10 @@ export class Namespace {
     return this.#keys.prefix.length === 0;
   }
 
-  /** Prepends the prefix to a client's key. Throws `emptyKey` for an empty key, which the member could not detect once prefixed. */
+  /**
+   * Prepends the prefix to a client's key. Throws `emptyKey` for an empty key, which the member could not detect once
+   * prefixed.
+   */
   keyOf(key: Uint8Array): Uint8Array {
     if (key.length === 0 && !this.isRoot) throw new EtcdError(wireErrors.emptyKey);
     return this.#keys.keyOf(key);
@@ -31,7 +35,10 @@ export class Namespace {
     return this.#keys.keyOf(name);
   }
 
-  /** Adds the namespace prefix to the range of a request. A range without an upper bound ends at the end of the namespace. */
+  /**
+   * Adds the namespace prefix to the range of a request. A range without an upper bound ends at the end of the
+   * namespace.
+   */
   rangeOf<Request extends Interval>(request: Request): Request {
     if (this.isRoot) return request;
     const { key, rangeEnd } = request;

@@ -14,7 +14,9 @@ const requestTimeoutMs = 10_000;
 
 /** A client's stream that has requested progress. */
 export interface ProgressWaiter {
-  /** Reports the revision to the client and returns true, unless one of the stream's watches is behind or ahead of it. */
+  /**
+   * Reports the revision to the client and returns true, unless one of the stream's watches is behind or ahead of it.
+   */
   offerProgress(revision: number): boolean;
 }
 

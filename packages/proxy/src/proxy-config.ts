@@ -71,7 +71,9 @@ export type ProxyFlags = { readonly [Name in FlagName]: Values[(typeof table)[Na
 /** The result of parsing a command line: flags, a help text, or an error. */
 export type ParsedFlags = { readonly flags: ProxyFlags } | { readonly help: string } | { readonly error: string };
 
-/** Parses a flag value with the server's parser, by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration. */
+/**
+ * Parses a flag value with the server's parser, by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration.
+ */
 function parseValue(name: FlagName, text: string): ReturnType<typeof parseFlagValue> {
   const [kind, value] = table[name];
   if (kind === "list") return { ok: true, value: splitListFlag(text) };
@@ -96,7 +98,10 @@ export function proxyUsage(): string {
   return `Usage:\n  etcd grpc-proxy start [flags]\n\nFlags:\n${lines.join("\n")}\n`;
 }
 
-/** Parses the words after `etcd grpc-proxy`. Flags may precede the command, and a repeated list flag adds to the list, as in etcd. */
+/**
+ * Parses the words after `etcd grpc-proxy`. Flags may precede the command, and a repeated list flag adds to the list,
+ * as in etcd.
+ */
 export function parseProxyFlags(words: readonly string[], warn?: (line: string) => void): ParsedFlags {
   const given: Record<string, unknown> = {};
   const asked = parseSubcommandLine(words, {
@@ -127,7 +132,8 @@ function problemOf(flags: ProxyFlags): string | undefined {
   const ttl = flags["resolver-ttl"];
   if (flags["resolver-prefix"] !== "" && ttl < 1) return `invalid resolver-ttl ${ttl}`;
   if (flags["resolver-prefix"] === "" && ttl > 0) return 'invalid resolver-prefix ""';
-  // Reject the flag: Go proxies with the same leasing prefix cache reads, and would miss the writes of a proxy that ignored it.
+  // Reject the flag: Go proxies with the same leasing prefix cache reads, and would miss the writes of a proxy that
+  // ignored it.
   if (flags["experimental-leasing-prefix"] !== "")
     return "--experimental-leasing-prefix is not supported by this proxy";
   return tlsProblemOf(flags);

@@ -1,6 +1,6 @@
 /**
- * The Quota service of the proxy. Quota prefixes get the namespace prefix, but rate limits and client statistics apply to the
- * whole cluster.
+ * The Quota service of the proxy. Quota prefixes get the namespace prefix, but rate limits and client statistics apply
+ * to the whole cluster.
  */
 import { type quotapb, services } from "@etcd-ts/proto";
 import { type ForwardParts, translateUnary } from "./forward.ts";

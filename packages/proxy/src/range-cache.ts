@@ -1,14 +1,17 @@
 /**
- * Cached responses to range requests, all from one revision of the store. The proxy cannot see writes that bypass it, expired
- * leases, expired tokens or revoked permissions. An entry is therefore served only after a member has authorized the caller and
- * reported that the store is still at that revision.
+ * Cached responses to range requests, all from one revision of the store. The proxy cannot see writes that bypass it,
+ * expired leases, expired tokens or revoked permissions. An entry is therefore served only after a member has
+ * authorized the caller and reported that the store is still at that revision.
  */
 import type { ResponseHeader } from "@etcd-ts/proto";
 import { bytesName } from "./bytes-name.ts";
 
 const entryCountMax = 2_048;
 const totalBytesMax = 64 * 1024 * 1024;
-/** Maximum size in bytes of a request whose response is cached. Larger requests are rare, and would be slow to use as `Map` keys. */
+/**
+ * Maximum size in bytes of a request whose response is cached. Larger requests are rare, and would be slow to use as
+ * `Map` keys.
+ */
 const requestBytesMax = 4_096;
 
 /** An LRU cache from encoded range requests to their encoded responses. */
@@ -26,8 +29,9 @@ export class RangeCache {
   }
 
   /**
-   * Returns the cached response to a request if it is still current. To check that, it calls `validate`, which reads the range's
-   * response header from a member with the caller's credentials. If `validate` rejects, so does this method.
+   * Returns the cached response to a request if it is still current. To check that, it calls `validate`, which reads
+   * the range's response header from a member with the caller's credentials. If `validate` rejects, so does this
+   * method.
    */
   async get(request: Uint8Array, validate: () => Promise<ResponseHeader | undefined>): Promise<Uint8Array | undefined> {
     const name = request.length > requestBytesMax ? undefined : bytesName(request);
@@ -62,7 +66,10 @@ export class RangeCache {
     }
   }
 
-  /** Empties the cache if the revision, cluster ID or term has changed. The revision alone may repeat after a cluster is restored. */
+  /**
+   * Empties the cache if the revision, cluster ID or term has changed. The revision alone may repeat after a cluster is
+   * restored.
+   */
   observe(header: ResponseHeader | undefined): void {
     const known = this.#header;
     this.#header = header;

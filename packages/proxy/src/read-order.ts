@@ -6,12 +6,15 @@ type Revisioned = { readonly revision: number } | undefined;
 /** Tracks the newest revision that the proxy has returned. */
 export class ReadOrder {
   /**
-   * The highest revision that the proxy has returned. It is undefined until the first linearizable response, because an earlier
-   * run of the proxy may have returned any revision.
+   * The highest revision that the proxy has returned. It is undefined until the first linearizable response, because an
+   * earlier run of the proxy may have returned any revision.
    */
   #newest: number | undefined;
 
-  /** Records the revision of a response that the proxy returns. For a serializable read, call it only if `allows` returned true. */
+  /**
+   * Records the revision of a response that the proxy returns. For a serializable read, call it only if `allows`
+   * returned true.
+   */
   observe(header: Revisioned): void {
     if (header !== undefined) this.#newest = Math.max(this.#newest ?? 0, header.revision);
   }

@@ -86,8 +86,8 @@ class ProxiedStream implements ProgressWaiter {
   /** The timer that ends the stream, unless its upstream watches resume at a member that has a leader. */
   #leaderSearch: { cancel(): void } | undefined;
   /**
-   * The tail of the queue of pending create requests. They run one at a time, because clients match the responses to their watches
-   * by order.
+   * The tail of the queue of pending create requests. They run one at a time, because clients match the responses to
+   * their watches by order.
    */
   #creating: Promise<void> = Promise.resolve();
 
@@ -133,7 +133,10 @@ class ProxiedStream implements ProgressWaiter {
     if (this.#listeners.size > 0) this.#parts.progress.request(this);
   }
 
-  /** Creates a client's watch. It first reads the range, to check the client's permission and to learn the current revision. */
+  /**
+   * Creates a client's watch. It first reads the range, to check the client's permission and to learn the current
+   * revision.
+   */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
     const { client, clock, namespace, broadcasts } = this.#parts;
@@ -222,8 +225,8 @@ class ProxiedStream implements ProgressWaiter {
   }
 
   /**
-   * Ends the stream with the status Unavailable. Clients treat a cancelled watch as final, but they resume their watches after
-   * this error. They also log in again when they resume, which the proxy cannot do for them.
+   * Ends the stream with the status Unavailable. Clients treat a cancelled watch as final, but they resume their
+   * watches after this error. They also log in again when they resume, which the proxy cannot do for them.
    */
   #requestReconnect(reason: string): void {
     this.#end({ code: grpcCodes.unavailable, message: reason });

@@ -1,4 +1,5 @@
-// A node's configuration, which is validated once when the node is created. Limits without a stated default are off if omitted.
+// A node's configuration, which is validated once when the node is created. Limits without a stated default are off if
+// omitted.
 
 import type { Storage } from "./log/index.ts";
 import { isStorageThread } from "./message.ts";
@@ -26,11 +27,20 @@ export interface RaftLogger {
 export interface RaftConfig {
   /** The node's ID. It must not be 0n or the ID of a storage thread. */
   id: bigint;
-  /** Ticks without a leader before an election; the actual number is random in `[electionTick, electionTick + electionJitterTick)`. */
+  /**
+   * Ticks without a leader before an election; the actual number is random in
+   * `[electionTick, electionTick + electionJitterTick)`.
+   */
   electionTick: number;
-  /** Size in ticks of the random part of the election timeout, at least 1. Default: `electionTick`, as in the Raft paper. */
+  /**
+   * Size in ticks of the random part of the election timeout, at least 1. Default: `electionTick`, as in the Raft
+   * paper.
+   */
   electionJitterTick?: number | undefined;
-  /** Extra ticks that this node waits before it campaigns, so that other nodes campaign first. Voting is not delayed. Default: 0. */
+  /**
+   * Extra ticks that this node waits before it campaigns, so that other nodes campaign first. Voting is not delayed.
+   * Default: 0.
+   */
   campaignDelayTick?: number | undefined;
   /** Ticks between heartbeats. It must be less than `electionTick`, ideally a tenth of it. */
   heartbeatTick: number;
@@ -39,37 +49,46 @@ export interface RaftConfig {
   /** The last index that the application has applied. Set it on a restart if the application persists its state. */
   applied?: number | undefined;
   /**
-   * If true, storage work is emitted as messages. Each is acknowledged by a response message, independently of Readys, and
-   * `advance` is not used.
+   * If true, storage work is emitted as messages. Each is acknowledged by a response message, independently of Readys,
+   * and `advance` is not used.
    */
   asyncStorageWrites?: boolean | undefined;
   /** Maximum size in bytes of the entries in one append message; 0 means one entry per message. */
   maxSizePerMsg?: number | undefined;
-  /** Maximum size in bytes of the committed entries that are handed out and not yet applied; 0 or absent means `maxSizePerMsg`. */
+  /**
+   * Maximum size in bytes of the committed entries that are handed out and not yet applied; 0 or absent means
+   * `maxSizePerMsg`.
+   */
   maxCommittedSizePerReady?: number | undefined;
-  /** Maximum size in bytes of a leader's uncommitted proposals, beyond which it drops new ones; 0 or absent means no limit. */
+  /**
+   * Maximum size in bytes of a leader's uncommitted proposals, beyond which it drops new ones; 0 or absent means no
+   * limit.
+   */
   maxUncommittedEntriesSize?: number | undefined;
   /** Maximum number of append messages in flight to one follower. Default: 256. */
   maxInflightMsgs?: number | undefined;
   /** Maximum number of bytes in flight to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
   maxInflightBytes?: number | undefined;
-  /** If true, a leader steps down after an election timeout without a quorum, and nodes with an active leader ignore vote requests. */
+  /**
+   * If true, a leader steps down after an election timeout without a quorum, and nodes with an active leader ignore
+   * vote requests.
+   */
   checkQuorum?: boolean | undefined;
   /**
-   * If true, a node holds a pre-vote before it raises its term, so that a node that was cut off does not disturb the others
-   * (thesis, 9.6).
+   * If true, a node holds a pre-vote before it raises its term, so that a node that was cut off does not disturb the
+   * others (thesis, 9.6).
    */
   preVote?: boolean | undefined;
   /**
-   * If true, a response that grants a vote has `index` set to the voter's last log index plus one. This reveals a voter that has
-   * lost its log.
+   * If true, a response that grants a vote has `index` set to the voter's last log index plus one. This reveals a voter
+   * that has lost its log.
    */
   reportsLogWithVotes?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**
-   * If true, a follower adds its term to a read that it forwards. The leader counts such a read as a heartbeat response, so with
-   * three voters a read takes one message each way. etcd's Raft library ignores the term, and confirms the read with a round of
-   * heartbeats.
+   * If true, a follower adds its term to a read that it forwards. The leader counts such a read as a heartbeat
+   * response, so with three voters a read takes one message each way. etcd's Raft library ignores the term, and
+   * confirms the read with a round of heartbeats.
    */
   forwardsTermWithReads?: boolean | undefined;
   /** @deprecated Use `forwardsTermWithReads`. */
@@ -77,8 +96,8 @@ export interface RaftConfig {
   /** If true, followers drop proposals instead of forwarding them to the leader. */
   disableProposalForwarding?: boolean | undefined;
   /**
-   * If true, the leader does not check whether a proposed membership change may follow the previous one. The application must
-   * check that itself.
+   * If true, the leader does not check whether a proposed membership change may follow the previous one. The
+   * application must check that itself.
    */
   disableConfChangeValidation?: boolean | undefined;
   /** If true, a leader steps down when it is removed or made a learner. */
@@ -127,8 +146,8 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
     maxSizePerMsg,
-    // The default is at least one byte, because a limit of 0 would let no entry be applied, whereas 1 lets one entry through at a
-    // time.
+    // The default is at least one byte, because a limit of 0 would let no entry be applied, whereas 1 lets one entry
+    // through at a time.
     maxCommittedSizePerReady: config.maxCommittedSizePerReady || Math.max(1, maxSizePerMsg),
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || Number.POSITIVE_INFINITY,
     maxInflightMsgs: config.maxInflightMsgs ?? 256,
@@ -159,7 +178,8 @@ function problemOf(config: CheckedConfig): string | undefined {
   }
   if (!(config.electionJitterTick > 0)) return `electionJitterTick ${config.electionJitterTick} must be greater than 0`;
   if (!(config.maxInflightMsgs > 0)) return `maxInflightMsgs ${config.maxInflightMsgs} must be greater than 0`;
-  // `maxInflightBytes` is allowed without a finite `maxSizePerMsg`, because it is a soft limit that one message may exceed.
+  // `maxInflightBytes` is allowed without a finite `maxSizePerMsg`, because it is a soft limit that one message may
+  // exceed.
   if (Number.isFinite(config.maxSizePerMsg) && config.maxInflightBytes < config.maxSizePerMsg) {
     return `maxInflightBytes ${config.maxInflightBytes} must be at least maxSizePerMsg ${config.maxSizePerMsg}`;
   }

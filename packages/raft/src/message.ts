@@ -1,5 +1,6 @@
-// Messages between nodes, and between a node and the components that write and apply its log. One flat shape for every type keeps the
-// objects monomorphic; fields a type does not use hold their zero value. Numbers are raftpb's (etcd's raft.proto).
+// Messages between nodes, and between a node and the components that write and apply its log. One flat shape for every
+// type keeps the objects monomorphic; fields a type does not use hold their zero value. Numbers are raftpb's (etcd's
+// raft.proto).
 
 import { type Entry, noBytes, type Snapshot } from "./types.ts";
 
@@ -52,11 +53,13 @@ export interface Message {
 }
 
 /**
- * The value of `to` in `storageAppend` messages. It addresses the component that writes this node's log. The name comes from
- * etcd's Raft library; no thread is required.
+ * The value of `to` in `storageAppend` messages. It addresses the component that writes this node's log. The name comes
+ * from etcd's Raft library; no thread is required.
  */
 export const appendThread = 0xffff_ffff_ffff_ffffn;
-/** The value of `to` in `storageApply` messages. It addresses the component that applies committed entries on this node. */
+/**
+ * The value of `to` in `storageApply` messages. It addresses the component that applies committed entries on this node.
+ */
 export const applyThread = 0xffff_ffff_ffff_fffen;
 
 const noEntries: Entry[] = Object.freeze([]) as unknown as Entry[];
@@ -83,7 +86,9 @@ export function newMessage(type: MessageType, to: bigint): Message {
   };
 }
 
-/** Returns a copy of a message with another recipient. Unlike a spread, it keeps the V8 object shape of other messages. */
+/**
+ * Returns a copy of a message with another recipient. Unlike a spread, it keeps the V8 object shape of other messages.
+ */
 export function readdressed(message: Message, to: bigint): Message {
   const { type, from, term, logTerm, index, entries, commit, snapshot, reject, rejectHint, context, vote, responses } =
     message;

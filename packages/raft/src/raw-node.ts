@@ -1,6 +1,6 @@
 // One Raft node, driven by its owner: pass in ticks, messages and proposals, take the resulting work (a Ready), do it,
-// and report completion. Synchronous and deterministic: the same calls with the same random numbers give the same results.
-// This package's README lists the owner's duties in order.
+// and report completion. Synchronous and deterministic: the same calls with the same random numbers give the same
+// results. This package's README lists the owner's duties in order.
 
 import {
   type ConfChange,
@@ -49,8 +49,8 @@ import { type ConfState, type Entry, EntryType, type HardState, isEmptyHardState
 import { decodeWitnessRecord, type WitnessRequest } from "./witness-record.ts";
 
 /**
- * The result of passing a message to `step`: it was handled, it was a proposal and was dropped, or it was rejected as a local
- * message or as coming from an unknown peer.
+ * The result of passing a message to `step`: it was handled, it was a proposal and was dropped, or it was rejected as a
+ * local message or as coming from an unknown peer.
  */
 export type StepResult = StepOutcome | "local-message" | "unknown-peer";
 
@@ -64,12 +64,18 @@ export interface BootstrapPeer {
 export class RawNode {
   readonly #raft: Raft;
   readonly #config: CheckedConfig;
-  /** Whether unstable entries may be applied. True with synchronous writes, where a Ready is stored before it is applied. */
+  /**
+   * Whether unstable entries may be applied. True with synchronous writes, where a Ready is stored before it is
+   * applied.
+   */
   readonly #appliesUnstable: boolean;
   #leader: bigint;
   #role: Role;
   #hardState: HardState;
-  /** Messages that this node passes to `step` when `advance` is called for the last Ready. Empty when no Ready is outstanding. */
+  /**
+   * Messages that this node passes to `step` when `advance` is called for the last Ready. Empty when no Ready is
+   * outstanding.
+   */
   #onAdvance: Message[] = [];
   #awaitsAdvance = false;
 
@@ -90,8 +96,8 @@ export class RawNode {
   }
 
   /**
-   * Resets the election timer, which postpones a follower's next campaign or a leader's next quorum check. This affects only
-   * liveness, not safety.
+   * Resets the election timer, which postpones a follower's next campaign or a leader's next quorum check. This affects
+   * only liveness, not safety.
    */
   resetElectionTimer(): void {
     this.#raft.electionElapsed = 0;
@@ -102,7 +108,9 @@ export class RawNode {
     hup(this.#raft, timeoutCampaign(this.#raft));
   }
 
-  /** Proposes one entry. A follower forwards it to the leader. "accepted" does not guarantee that it will be committed. */
+  /**
+   * Proposes one entry. A follower forwards it to the leader. "accepted" does not guarantee that it will be committed.
+   */
   propose(data: Uint8Array): ProposeResult {
     return this.#propose([newEntry(EntryType.normal, data)]);
   }
@@ -116,7 +124,10 @@ export class RawNode {
     return this.#propose(entries);
   }
 
-  /** Proposes a membership change. It becomes an empty entry if another may be unapplied, or if it does not fit the joint state. */
+  /**
+   * Proposes a membership change. It becomes an empty entry if another may be unapplied, or if it does not fit the
+   * joint state.
+   */
   proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
     const entry = isConfChangeV2(change)
       ? newEntry(EntryType.confChangeV2, encodeConfChangeV2(change))
@@ -125,18 +136,18 @@ export class RawNode {
   }
 
   /**
-   * Puts a committed membership change into effect, and returns the resulting membership, to be stored in snapshots. Call it
-   * whenever a membership change entry is applied. If the application rejects the change, it must either pass node ID 0n or skip
-   * the call.
+   * Puts a committed membership change into effect, and returns the resulting membership, to be stored in snapshots.
+   * Call it whenever a membership change entry is applied. If the application rejects the change, it must either pass
+   * node ID 0n or skip the call.
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
     return applyConfChange(this.#raft, change);
   }
 
   /**
-   * Holds back the commit of entries above `index`: they are not given to the application to apply, and a leader does not announce
-   * them as committed. The hard state still carries the true commit index, so that the application can make it durable first.
-   * `undefined` lifts the limit.
+   * Holds back the commit of entries above `index`: they are not given to the application to apply, and a leader does
+   * not announce them as committed. The hard state still carries the true commit index, so that the application can
+   * make it durable first. `undefined` lifts the limit.
    */
   limitCommit(index: number | undefined): void {
     limitCommit(this.#raft, index);
@@ -174,8 +185,8 @@ export class RawNode {
   }
 
   /**
-   * Returns the outstanding work as a `Ready`. The caller must perform all of it, and then call `advance` unless storage writes
-   * are asynchronous.
+   * Returns the outstanding work as a `Ready`. The caller must perform all of it, and then call `advance` unless
+   * storage writes are asynchronous.
    */
   ready(): Ready {
     if (this.#awaitsAdvance) fail("ready taken again before the last one was advanced");
@@ -201,8 +212,8 @@ export class RawNode {
   }
 
   /**
-   * Requests a read index for a linearizable read. The result arrives in the `readStates` of a later Ready. The request may be
-   * lost, so retry after a timeout.
+   * Requests a read index for a linearizable read. The result arrives in the `readStates` of a later Ready. The request
+   * may be lost, so retry after a timeout.
    */
   readIndex(context: Uint8Array): void {
     const request = newMessage(MessageType.readIndex, noNode);
@@ -217,7 +228,9 @@ export class RawNode {
     step(this.#raft, request);
   }
 
-  /** Makes a follower forget its leader, so that it may vote for another at once. Has no effect with lease-based reads. */
+  /**
+   * Makes a follower forget its leader, so that it may vote for another at once. Has no effect with lease-based reads.
+   */
   forgetLeader(): void {
     step(this.#raft, newMessage(MessageType.forgetLeader, noNode));
   }
@@ -228,32 +241,37 @@ export class RawNode {
     if (this.#raft.role === Role.leader && progress !== undefined) takeUnreachable(progress);
   }
 
-  /** Reports the result of sending a snapshot. Call it for every snapshot message, or replication to that node stays paused. */
+  /**
+   * Reports the result of sending a snapshot. Call it for every snapshot message, or replication to that node stays
+   * paused.
+   */
   reportSnapshot(id: bigint, ok: boolean): void {
     const progress = this.#raft.tracker.progress(id);
     if (this.#raft.role === Role.leader && progress !== undefined) takeSnapshotStatus(progress, ok);
   }
 
   /**
-   * Sets the epoch of the witness that counts in quorums; 0 means no witness. The epoch is the index of the last applied witness
-   * change that set a witness, or 0 if the voters have changed since. Call this method at startup, after `applyConfChange`, and
-   * when a snapshot is installed, each time before the work is reported as done. With an odd number of voters it has no effect.
+   * Sets the epoch of the witness that counts in quorums; 0 means no witness. The epoch is the index of the last
+   * applied witness change that set a witness, or 0 if the voters have changed since. Call this method at startup,
+   * after `applyConfChange`, and when a snapshot is installed, each time before the work is reported as done. With an
+   * odd number of voters it has no effect.
    */
   setWitness(epoch: number): void {
     setWitness(this.#raft, epoch);
   }
 
   /**
-   * Reports the result of a Ready's `witnessRequest`. `request` must be that same object. `payload` is the record that the witness
-   * stores afterwards, or undefined after a failure or timeout.
+   * Reports the result of a Ready's `witnessRequest`. `request` must be that same object. `payload` is the record that
+   * the witness stores afterwards, or undefined after a failure or timeout.
    */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void {
     takeWitnessResponse(this.#raft, request, payload && decodeWitnessRecord(payload));
   }
 
   /**
-   * Notifies a leader that a follower is about to stop, so that the leader can first hold the witness if it will need the witness
-   * to commit. Returns true once the follower may stop. The announcement expires after an election timeout, so repeat the call.
+   * Notifies a leader that a follower is about to stop, so that the leader can first hold the witness if it will need
+   * the witness to commit. Returns true once the follower may stop. The announcement expires after an election timeout,
+   * so repeat the call.
    */
   announceDeparture(id: bigint): boolean {
     return announceDeparture(this.#raft, id);
@@ -275,9 +293,9 @@ export class RawNode {
   }
 
   /**
-   * Bootstraps a new group. The storage must be empty. Each initial member is written to the log as a committed membership change,
-   * so that all nodes that start with the same `peers` have the same log. A storage that already holds a membership needs no
-   * bootstrap.
+   * Bootstraps a new group. The storage must be empty. Each initial member is written to the log as a committed
+   * membership change, so that all nodes that start with the same `peers` have the same log. A storage that already
+   * holds a membership needs no bootstrap.
    */
   bootstrap(peers: readonly BootstrapPeer[]): void {
     const raft = this.#raft;
@@ -303,7 +321,10 @@ export class RawNode {
     this.#hardState = { term: 0, vote: noNode, commit: 0 };
   }
 
-  /** Sets the randomized election timeout to `ticks`, until the next change of role or term draws a new one. For tests and simulations. */
+  /**
+   * Sets the randomized election timeout to `ticks`, until the next change of role or term draws a new one. For tests
+   * and simulations.
+   */
   pinElectionTimeout(ticks: number): void {
     this.#raft.electionTimeout = ticks;
   }
@@ -344,7 +365,10 @@ export class RawNode {
     if (ready.committedEntries.length > 0) ready.messages.push(storageApply(raft, ready.committedEntries));
   }
 
-  /** Appends the messages that wait for durability to `ready.messages`. Those addressed to this node are kept for `advance`. */
+  /**
+   * Appends the messages that wait for durability to `ready.messages`. Those addressed to this node are kept for
+   * `advance`.
+   */
   #addDeferredMessages(ready: Ready): void {
     const raft = this.#raft;
     for (const message of raft.messagesAfterAppend) {

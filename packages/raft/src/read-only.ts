@@ -1,7 +1,8 @@
-// Linearizable reads without log entries (Raft thesis, section 6.4). For every read, the leader records its commit index, and uses the
-// next heartbeats to check that it is still the leader. Reads are numbered within a term. A heartbeat carries the number of the newest
-// read, and a response that echoes number n confirms every read up to n, so one round confirms any number of reads. At most
-// `maxUnconfirmedReads` reads wait. Further reads are dropped, as any message may be, and their callers retry.
+// Linearizable reads without log entries (Raft thesis, section 6.4). For every read, the leader records its commit
+// index, and uses the next heartbeats to check that it is still the leader. Reads are numbered within a term. A
+// heartbeat carries the number of the newest read, and a response that echoes number n confirms every read up to n, so
+// one round confirms any number of reads. At most `maxUnconfirmedReads` reads wait. Further reads are dropped, as any
+// message may be, and their callers retry.
 
 import type { Message } from "./message.ts";
 import { noBytes } from "./types.ts";
@@ -36,8 +37,8 @@ export class ReadOnlyQueue {
   }
 
   /**
-   * Returns the `context` for heartbeats: the newest read's sequence number as 8 bytes, little endian. It is empty if no read is
-   * waiting.
+   * Returns the `context` for heartbeats: the newest read's sequence number as 8 bytes, little endian. It is empty if
+   * no read is waiting.
    */
   heartbeatContext(): Uint8Array {
     if (this.#waiting.length === 0) return noBytes;

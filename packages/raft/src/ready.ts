@@ -1,13 +1,17 @@
-// Defines and builds a `Ready`: the batch of writes, messages and entries to apply that RawNode gives to the application. With
-// asynchronous storage writes, the same work is also expressed as messages to two storage threads, whose responses take the place of
-// `advance`. Source: Raft thesis, sections 3.8 (what must be durable when) and 10.2 (writing in parallel).
+// Defines and builds a `Ready`: the batch of writes, messages and entries to apply that RawNode gives to the
+// application. With asynchronous storage writes, the same work is also expressed as messages to two storage threads,
+// whose responses take the place of `advance`. Source: Raft thesis, sections 3.8 (what must be durable when) and 10.2
+// (writing in parallel).
 
 import type { Raft } from "./core/index.ts";
 import { appendThread, applyThread, type Message, MessageType, newMessage } from "./message.ts";
 import type { Entry, HardState, ReadState, Snapshot, SoftState } from "./types.ts";
 import type { WitnessRequest } from "./witness-record.ts";
 
-/** One batch of work that the application must perform for a Raft node. Everything in it is immutable and stays valid after `advance`. */
+/**
+ * One batch of work that the application must perform for a Raft node. Everything in it is immutable and stays valid
+ * after `advance`.
+ */
 export interface Ready {
   /** The new leader and role, or undefined if neither has changed. They need not be stored. */
   softState: SoftState | undefined;
@@ -21,17 +25,23 @@ export interface Ready {
   snapshot: Snapshot | undefined;
   /** Entries to apply, in order. Each is already stored, or is being stored. */
   committedEntries: Entry[];
-  /** Messages to send. Without asynchronous storage writes, send them only after the hard state, entries and snapshot are durable. */
+  /**
+   * Messages to send. Without asynchronous storage writes, send them only after the hard state, entries and snapshot
+   * are durable.
+   */
   messages: Message[];
   /** Whether the writes must be durable before anything else happens. */
   mustSync: boolean;
-  /** A request to apply to the witness's record at once, with `stepWitness`. Report its result with `RawNode.reportWitness`. */
+  /**
+   * A request to apply to the witness's record at once, with `stepWitness`. Report its result with
+   * `RawNode.reportWitness`.
+   */
   witnessRequest?: WitnessRequest | undefined;
 }
 
 /**
- * Returns whether a Ready needs an fsync: it has entries, or the term or vote has changed. A changed commit index alone needs
- * none, because it can be recovered.
+ * Returns whether a Ready needs an fsync: it has entries, or the term or vote has changed. A changed commit index alone
+ * needs none, because it can be recovered.
  */
 export function needsSync(ready: { entries: readonly Entry[] }, now: HardState, before: HardState): boolean {
   return ready.entries.length > 0 || now.term !== before.term || now.vote !== before.vote;
@@ -42,7 +52,10 @@ export function sameHardState(a: HardState, b: HardState): boolean {
   return a.term === b.term && a.vote === b.vote && a.commit === b.commit;
 }
 
-/** Returns whether a Ready needs a `storageAppend` message: there is something to write, or messages are waiting for earlier writes. */
+/**
+ * Returns whether a Ready needs a `storageAppend` message: there is something to write, or messages are waiting for
+ * earlier writes.
+ */
 export function needsAppend(raft: Raft, ready: Ready): boolean {
   return (
     ready.entries.length > 0 ||
@@ -53,9 +66,9 @@ export function needsAppend(raft: Raft, ready: Ready): boolean {
 }
 
 /**
- * Returns the `storageAppend` message that makes the append thread write, and then deliver `responses`. Among the responses, the
- * node's own `appResp` precedes the `storageAppendResp`, because handling the `appResp` reads the entries' terms, which are
- * cheaper to look up while the entries are unstable.
+ * Returns the `storageAppend` message that makes the append thread write, and then deliver `responses`. Among the
+ * responses, the node's own `appResp` precedes the `storageAppendResp`, because handling the `appResp` reads the
+ * entries' terms, which are cheaper to look up while the entries are unstable.
  */
 export function storageAppend(raft: Raft, ready: Ready): Message {
   const request = newMessage(MessageType.storageAppend, appendThread);
@@ -73,10 +86,10 @@ export function storageAppend(raft: Raft, ready: Ready): Message {
 }
 
 /**
- * Returns the `storageAppendResp` that reports the whole log as durable, or undefined if the log already is. A response is sent
- * whenever anything is unstable, even if the Ready has no new entries. This is because a response from an earlier term is ignored
- * (its entries may have been replaced while they were being written), so without a new response those entries would stay in memory
- * forever.
+ * Returns the `storageAppendResp` that reports the whole log as durable, or undefined if the log already is. A response
+ * is sent whenever anything is unstable, even if the Ready has no new entries. This is because a response from an
+ * earlier term is ignored (its entries may have been replaced while they were being written), so without a new response
+ * those entries would stay in memory forever.
  */
 export function storageAppendDone(raft: Raft, { snapshot }: Ready): Message | undefined {
   const unstable = raft.log.unstable.entries.length > 0;
@@ -92,7 +105,10 @@ export function storageAppendDone(raft: Raft, { snapshot }: Ready): Message | un
   return done;
 }
 
-/** Returns the `storageApply` message for the apply thread. It has no term, because committed entries stay committed in every term. */
+/**
+ * Returns the `storageApply` message for the apply thread. It has no term, because committed entries stay committed in
+ * every term.
+ */
 export function storageApply(raft: Raft, entries: Entry[]): Message {
   const request = newMessage(MessageType.storageApply, applyThread);
   request.from = raft.id;

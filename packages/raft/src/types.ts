@@ -8,8 +8,8 @@ export const EntryType = { normal: 0, confChange: 1, confChangeV2: 2 } as const;
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
 /**
- * One log entry. It must not be modified once it has been passed to or from Raft. `data` may be a view into a larger buffer, so
- * copy it to keep it for long.
+ * One log entry. It must not be modified once it has been passed to or from Raft. `data` may be a view into a larger
+ * buffer, so copy it to keep it for long.
  */
 export interface Entry {
   term: number;
@@ -25,7 +25,10 @@ export interface HardState {
   commit: number;
 }
 
-/** A membership: the voters and the learners, with IDs in ascending order. `votersOutgoing` is empty unless the membership is joint. */
+/**
+ * A membership: the voters and the learners, with IDs in ascending order. `votersOutgoing` is empty unless the
+ * membership is joint.
+ */
 export interface ConfState {
   voters: bigint[];
   learners: bigint[];

@@ -1,16 +1,20 @@
-// The witness's whole state, and the rules by which it changes (ADR 0030). The witness runs no code: a node that needs it applies
-// `stepWitness` to the stored bytes and stores the result by compare-and-swap.
+// The witness's whole state, and the rules by which it changes (ADR 0030). The witness runs no code: a node that needs
+// it applies `stepWitness` to the stored bytes and stores the result by compare-and-swap.
 //
-// The record is a lock on a casting vote. While it is held, its writer has every committed entry; while it is free, a majority has them.
-// Invariant: (epoch, term, sequence) only grows, so a delayed write never undoes a later one.
+// The record is a lock on a casting vote. While it is held, its writer has every committed entry; while it is free, a
+// majority has them. Invariant: (epoch, term, sequence) only grows, so a delayed write never undoes a later one.
 //
-// Layout, big-endian: | version 1 | isHeld | epoch: 8 bytes | term: 8 | sequence: 8 | writer: 8 |. A new record has no bytes.
+// Layout, big-endian: | version 1 | isHeld | epoch: 8 bytes | term: 8 | sequence: 8 | writer: 8 |. A new record has no
+// bytes.
 
 import { noNode } from "./types.ts";
 
 /** The decoded state of the witness. */
 export interface WitnessRecord {
-  /** The writer's witness epoch: the index of the log entry from which the witness counts in the quorums of the writer's set of voters. */
+  /**
+   * The writer's witness epoch: the index of the log entry from which the witness counts in the quorums of the writer's
+   * set of voters.
+   */
   readonly epoch: number;
   readonly term: number;
   /** The writer's request counter, which orders the writes within one term. */
@@ -33,7 +37,10 @@ export interface WitnessRequest {
 
 const version = 1;
 const recordBytes = 34;
-/** The epoch of a fenced record. No log reaches this index, so every version of etcd-ts refuses all requests to such a record. */
+/**
+ * The epoch of a fenced record. No log reaches this index, so every version of etcd-ts refuses all requests to such a
+ * record.
+ */
 const fencedEpoch = Number.MAX_SAFE_INTEGER;
 
 /** Returns the record in a payload, or undefined if the payload is corrupt or has an unknown version. */
@@ -48,8 +55,8 @@ export function decodeWitnessRecord(payload: Uint8Array): WitnessRecord | undefi
 }
 
 /**
- * Applies a request to the witness's stored payload. Returns the new payload to store, or undefined if nothing is to be written.
- * Throws if the stored payload is corrupt.
+ * Applies a request to the witness's stored payload. Returns the new payload to store, or undefined if nothing is to be
+ * written. Throws if the stored payload is corrupt.
  */
 export function stepWitness(payload: Uint8Array, request: WitnessRequest): Uint8Array | undefined {
   const record = decodeWitnessRecord(payload);
@@ -61,14 +68,17 @@ export function stepWitness(payload: Uint8Array, request: WitnessRequest): Uint8
 /** The node from which a forced quorum recovery continues, and the witness epoch at the end of that node's log. */
 export type Survivor = Pick<WitnessRequest, "from" | "epoch">;
 
-/** Returns whether a forced quorum recovery has fenced the record. The `writer` of a fenced record is the surviving member. */
+/**
+ * Returns whether a forced quorum recovery has fenced the record. The `writer` of a fenced record is the surviving
+ * member.
+ */
 export function isFenced(record: WitnessRecord): boolean {
   return record.epoch === fencedEpoch;
 }
 
 /**
- * Returns whether the record shows that the witness may have helped to commit entries that neither the surviving member nor a
- * majority has.
+ * Returns whether the record shows that the witness may have helped to commit entries that neither the surviving member
+ * nor a majority has.
  */
 export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor): boolean {
   if (isFenced(record)) return record.writer !== from || record.isHeld;
@@ -77,8 +87,9 @@ export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor)
 }
 
 /**
- * Returns a fenced copy of the record, which refuses all later requests. `mayLackCommits` gives `mayLack` for the fenced record, so a
- * recovery can be repeated. `nonce` makes the fence differ from one that another copy of the survivor writes.
+ * Returns a fenced copy of the record, which refuses all later requests. `mayLackCommits` gives `mayLack` for the
+ * fenced record, so a recovery can be repeated. `nonce` makes the fence differ from one that another copy of the
+ * survivor writes.
  */
 export function fenceWitness(
   record: WitnessRecord,
@@ -107,11 +118,13 @@ export function isGranted(record: WitnessRecord, request: WitnessRequest): boole
 }
 
 function permits(record: WitnessRecord, request: WitnessRequest): boolean {
-  // Any request of a newer epoch is permitted. An epoch starts with an entry that a majority has, so no node holds the witness yet.
+  // Any request of a newer epoch is permitted. An epoch starts with an entry that a majority has, so no node holds the
+  // witness yet.
   if (request.epoch !== record.epoch) return request.epoch > record.epoch;
   if (request.term === record.term) return request.from === record.writer && request.sequence > record.sequence;
   if (request.term < record.term) return false;
-  // A leader already has every committed entry. A candidate has them all if the node that holds the witness voted for it.
+  // A leader already has every committed entry. A candidate has them all if the node that holds the witness voted for
+  // it.
   const isLeader = request.type === "hold" || request.type === "release";
   return isLeader || !record.isHeld || request.supporters.includes(record.writer);
 }

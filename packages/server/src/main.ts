@@ -50,8 +50,8 @@ import type { LogLevel } from "./ports/index.ts";
 /** How long in-flight calls may take during a graceful shutdown. */
 const stopGraceMs = 5_000;
 /**
- * Maximum time that in-flight requests get to finish after the member has failed. It is short because those that can complete do
- * so at once.
+ * Maximum time that in-flight requests get to finish after the member has failed. It is short because those that can
+ * complete do so at once.
  */
 const failGraceMs = 500;
 /** The delay before the `settled` event, which lets a new process serve its first requests before V8 is tuned. */
@@ -171,7 +171,10 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
 }
 
-/** Starts to release memory and to resize V8's young generation according to the load. `memory` is undefined with `--memory-limit off`. */
+/**
+ * Starts to release memory and to resize V8's young generation according to the load. `memory` is undefined with
+ * `--memory-limit off`.
+ */
 function fitMemoryToLoad(clock: NodeClock, memory: ReturnType<typeof openProcessMemory>): void {
   if (memory === undefined) return;
 
@@ -187,7 +190,10 @@ function exitAfterFailedStart(log: PinoLogger, error: unknown): never {
   process.exit(1);
 }
 
-/** Loads the installed files that a member would otherwise open much later, so that an upgrade can delete them while it runs. */
+/**
+ * Loads the installed files that a member would otherwise open much later, so that an upgrade can delete them while it
+ * runs.
+ */
 function retainInstallation(): void {
   retainNativeLibraries();
   installedPage.load();

@@ -1,7 +1,7 @@
 /**
- * The probes: invalid or extreme calls that have a defined outcome. Each is sent to etcd-ts and to Go etcd, and by default both must
- * return the same gRPC code and message. For a probe with `codeOnly`, the message is not compared: it comes from Go's libraries
- * (protobuf, gRPC), clients do not depend on it, and it changes between releases.
+ * The probes: invalid or extreme calls that have a defined outcome. Each is sent to etcd-ts and to Go etcd, and by
+ * default both must return the same gRPC code and message. For a probe with `codeOnly`, the message is not compared: it
+ * comes from Go's libraries (protobuf, gRPC), clients do not depend on it, and it changes between releases.
  */
 import { framed, type RawCall } from "./raw-call.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Sends gRPC calls with arbitrary headers and bytes, and raw HTTP/1.1 requests. Each response is reduced to what a client
- * can observe: status, gRPC code and text, body. Used to compare two servers' refusals.
+ * Sends gRPC calls with arbitrary headers and bytes, and raw HTTP/1.1 requests. Each response is reduced to what a
+ * client can observe: status, gRPC code and text, body. Used to compare two servers' refusals.
  */
 import { connect, type OutgoingHttpHeaders } from "node:http2";
 import { talk } from "./raw-socket.ts";

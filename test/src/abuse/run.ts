@@ -1,10 +1,11 @@
 /**
- * The abuse suite, which sends invalid and hostile input. First, every probe runs once, and its error is compared with the real etcd's.
- * Then a storm of attacks and random calls runs for some seconds, during which a normal client must be served, and
- * after which memory and descriptors must return to their earlier levels.
+ * The abuse suite, which sends invalid and hostile input. First, every probe runs once, and its error is compared with
+ * the real etcd's. Then a storm of attacks and random calls runs for some seconds, during which a normal client must be
+ * served, and after which memory and descriptors must return to their earlier levels.
  *
  * Leaks are judged by the heap in use after a forced garbage collection, because RSS also includes garbage and memory
- * that malloc retains. RSS is checked too, with a wide margin, and is the only measure of memory for another binary (`--exec`).
+ * that malloc retains. RSS is checked too, with a wide margin, and is the only measure of memory for another binary
+ * (`--exec`).
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -41,7 +42,10 @@ interface Comparison {
 const attackersAtOnce = 8;
 const honestTimeoutMs = 5_000;
 const growthBytesMost = 200 * 2 ** 20;
-/** Maximum growth of the heap in use. A ten-minute run makes about 24,000 attacks, so a leak of one kilobyte per attack exceeds it. */
+/**
+ * Maximum growth of the heap in use. A ten-minute run makes about 24,000 attacks, so a leak of one kilobyte per attack
+ * exceeds it.
+ */
 const usedGrowthBytesMost = 16 * 2 ** 20;
 const collectionMs = 10_000;
 /** A module that Node preloads. On a signal, it collects garbage and reports the remaining heap. */
@@ -50,7 +54,10 @@ v8.setFlagsFromString("--expose-gc"); const collect = vm.runInNewContext("gc");
 process.on("SIGUSR2", () => { collect(); collect(); const { heapUsed, external } = process.memoryUsage();
 console.error("abuse: in use " + (heapUsed + external)); });`;
 const collectorEnv = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(collector)}` };
-/** Flags for frequent snapshots. The Raft log stays in memory until a snapshot, and the default 100,000 entries would look like a leak. */
+/**
+ * Flags for frequent snapshots. The Raft log stays in memory until a snapshot, and the default 100,000 entries would
+ * look like a leak.
+ */
 const shortLog = ["--snapshot-count", "1000"];
 const descriptorsLeftMost = 10;
 const outputShown = 2_000;
@@ -142,8 +149,8 @@ async function serveHonestly(server: ServerProcess, goesOn: () => boolean): Prom
 }
 
 /**
- * Runs `call`, and runs it again if it fails later than twice its timeout. Such a late failure means that the machine was
- * suspended or overloaded.
+ * Runs `call`, and runs it again if it fails later than twice its timeout. Such a late failure means that the machine
+ * was suspended or overloaded.
  */
 async function unlessStopped<T>(call: () => Promise<T>): Promise<T> {
   const begun = performance.now();
@@ -155,7 +162,9 @@ async function unlessStopped<T>(call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Forces a garbage collection in the server, and returns its memory in use in bytes, or undefined if it reports none. */
+/**
+ * Forces a garbage collection in the server, and returns its memory in use in bytes, or undefined if it reports none.
+ */
 async function usedBytes(server: ServerProcess): Promise<number | undefined> {
   const told = (): RegExpMatchArray[] => [...server.output.matchAll(/abuse: in use (\d+)/g)];
   const before = told().length;
@@ -177,8 +186,8 @@ async function checkUsed(server: ServerProcess, before: number): Promise<string[
 }
 
 /**
- * Waits until the server's number of open file descriptors and its RSS are back within the allowed margins above `before`. Returns
- * a complaint on timeout.
+ * Waits until the server's number of open file descriptors and its RSS are back within the allowed margins above
+ * `before`. Returns a complaint on timeout.
  */
 async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promise<string[]> {
   const deadline = performance.now() + settleMs;
@@ -198,13 +207,14 @@ async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promis
 }
 
 /**
- * Runs the attacks of `runStorm` and checks the server for leaks. Set `hasCollector` only if the server preloads the `collector`
- * module, because SIGUSR2 would otherwise kill it.
+ * Runs the attacks of `runStorm` and checks the server for leaks. Set `hasCollector` only if the server preloads the
+ * `collector` module, because SIGUSR2 would otherwise kill it.
  */
 async function checkStorm(storm: Storm, { hasCollector }: { hasCollector: boolean }): Promise<void> {
   const { server, seconds } = storm;
 
-  // Run the attacks briefly as a warm-up, so that caches and pools reach their full size before resource use is compared.
+  // Run the attacks briefly as a warm-up, so that caches and pools reach their full size before resource use is
+  // compared.
   expectNoComplaints(await runStorm({ ...storm, seconds: Math.min(3, seconds) }));
   const before = processFigures(server.pid);
   const usedBefore = hasCollector ? await usedBytes(server) : undefined;

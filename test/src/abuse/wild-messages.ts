@@ -1,7 +1,7 @@
 /**
- * Generates correctly framed gRPC calls with random content: random protobuf for the methods below, and extreme values in real fields.
- * The server only has to survive them; its responses are not checked. Calls that are known to crash etcd 3.4.23 are left out, so
- * that the same attacks can also be run against that release.
+ * Generates correctly framed gRPC calls with random content: random protobuf for the methods below, and extreme values
+ * in real fields. The server only has to survive them; its responses are not checked. Calls that are known to crash
+ * etcd 3.4.23 are left out, so that the same attacks can also be run against that release.
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { framed, type RawCall } from "./raw-call.ts";
@@ -25,7 +25,10 @@ export function wildCall(random: SeededRandom): RawCall {
   return { path, body: framed(message) };
 }
 
-/** Returns a random protobuf message. Its fields have numbers 1 to 12, and hold extreme varints, short bytes or nested messages. */
+/**
+ * Returns a random protobuf message. Its fields have numbers 1 to 12, and hold extreme varints, short bytes or nested
+ * messages.
+ */
 function wildMessage(random: SeededRandom, depth: number): Uint8Array {
   const parts: Uint8Array[] = [];
   for (let count = random.below(6); count > 0; count--) {

@@ -17,8 +17,8 @@ import { type Audience, clientProbes, type Probe, peerProbes, plainDashboardProb
 import { type Listener, makeCertificates, SecuredMember } from "./secured-member.ts";
 
 /**
- * Whether every credential is tested against every dialect. If false, only the anonymous client is tested against every dialect,
- * and each other credential is tested against one dialect per route.
+ * Whether every credential is tested against every dialect. If false, only the anonymous client is tested against every
+ * dialect, and each other credential is tested against one dialect per route.
  */
 const isFull = process.env["ETCD_TS_FULL_MATRIX"] === "1";
 
@@ -194,7 +194,9 @@ test("with authentication on, non-public routes and unknown paths return 401 to 
 const bytes = new TextEncoder().encode("key");
 const leader = { name: bytes, key: bytes, rev: 1, lease: 1n };
 const { Auth, Election, Health, KV, Lock, Watch } = services;
-/** Map from a gRPC method to a valid request, for the methods that would reject a request with only a key and a name. */
+/**
+ * Map from a gRPC method to a valid request, for the methods that would reject a request with only a key and a name.
+ */
 const requests = new Map<unknown, object>([
   [KV.Txn, { success: [{ requestRange: KV.Range.request.create({ key: bytes }) }] }],
   [Watch.Watch, { createRequest: WatchCreateRequest.create({ key: bytes }) }],

@@ -56,7 +56,10 @@ export function httpCall(
   });
 }
 
-/** Returns whether a response refuses the client's credentials: status 401, or error code 110 (status 400 in dialect 0.2). */
+/**
+ * Returns whether a response refuses the client's credentials: status 401, or error code 110 (status 400 in dialect
+ * 0.2).
+ */
 export function isRefusal({ status, text }: Reply): boolean {
   return status === 401 || text.includes('"errorCode":110');
 }

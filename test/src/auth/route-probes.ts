@@ -1,6 +1,6 @@
 /**
- * Test requests for every row of the route tables, each with the callers that may make it. No request changes the permissions that
- * a later request depends on.
+ * Test requests for every row of the route tables, each with the callers that may make it. No request changes the
+ * permissions that a later request depends on.
  */
 
 /**

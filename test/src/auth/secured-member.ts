@@ -1,4 +1,6 @@
-/** A test member with a plain and a TLS listener for each dialect, and helpers that create its users and credentials. */
+/**
+ * A test member with a plain and a TLS listener for each dialect, and helpers that create its users and credentials.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +20,9 @@ const subjects = {
   nameless: "/O=nameless",
 };
 
-/** Creates the CA and one certificate per entry of `subjects` in `dir`. Returns a TLS credential for each certificate. */
+/**
+ * Creates the CA and one certificate per entry of `subjects` in `dir`. Returns a TLS credential for each certificate.
+ */
 export async function makeCertificates(
   dir: string,
 ): Promise<Record<keyof typeof subjects, Required<Pick<Credential, "tls">>>> {
@@ -40,8 +44,8 @@ export interface Listener {
 }
 
 /**
- * A running member on which authentication is still off. It has the v3 users `root`, `admin` and `alice`. The first two have the role
- * root.
+ * A running member on which authentication is still off. It has the v3 users `root`, `admin` and `alice`. The first two
+ * have the role root.
  */
 export class SecuredMember {
   readonly etcd: EtcdProcess;

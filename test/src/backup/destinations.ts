@@ -1,6 +1,6 @@
 /**
- * The backup destinations that the suite uses: a folder, and a real S3 server on loopback. Each can be stopped and started to
- * simulate an outage.
+ * The backup destinations that the suite uses: a folder, and a real S3 server on loopback. Each can be stopped and
+ * started to simulate an outage.
  */
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

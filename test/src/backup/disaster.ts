@@ -1,7 +1,8 @@
 /**
- * Disaster recovery test. Three members under load go through two leader kills and two outages of the backup destination. Then
- * they are killed, and their data directories are destroyed. The restored cluster must have the original's hash, and every write
- * acknowledged more than 2 s before the kill. Restores to random revisions and times must match the model.
+ * Disaster recovery test. Three members under load go through two leader kills and two outages of the backup
+ * destination. Then they are killed, and their data directories are destroyed. The restored cluster must have the
+ * original's hash, and every write acknowledged more than 2 s before the kill. Restores to random revisions and times
+ * must match the model.
  */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -34,8 +35,8 @@ export async function runDisaster({ destination, points, random }: DisasterOptio
     for (const killsDuringOutage of [false, true])
       await injectFaults(cluster, { destination, load, killsDuringOutage });
     await sleep(lossMsMax + 500);
-    // Keep one follower running, as the reference for the original cluster's history. It cannot add to the backup, because the
-    // destination is stopped.
+    // Keep one follower running, as the reference for the original cluster's history. It cannot add to the backup,
+    // because the destination is stopped.
     const leader = await cluster.leader();
     const witness = cluster.members.find((member) => member !== leader)!;
     const destroyedMs = Date.now();
@@ -148,8 +149,8 @@ async function checkPoints(url: string, { changes, safe, points, random }: Point
 }
 
 /**
- * Restores all members from the backup and starts them. Then checks that they have the original cluster's hash, and that they back
- * up to a second timeline.
+ * Restores all members from the backup and starts them. Then checks that they have the original cluster's hash, and
+ * that they back up to a second timeline.
  */
 async function checkRestoredCluster(
   cluster: ProcessCluster,

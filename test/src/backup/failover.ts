@@ -1,7 +1,7 @@
 /**
- * Failover test with a real kube-apiserver on three members that have an encrypted backup and a replica. While objects are being
- * created, the backup key is rotated and a trial restore runs. Then the primary is destroyed, and the promoted replica must have
- * every object that is older than the replication lag.
+ * Failover test with a real kube-apiserver on three members that have an encrypted backup and a replica. While objects
+ * are being created, the backup key is rotated and a trial restore runs. Then the primary is destroyed, and the
+ * promoted replica must have every object that is older than the replication lag.
  */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -76,7 +76,10 @@ export async function runFailover(dir: string): Promise<string> {
   }
 }
 
-/** Creates a ConfigMap every 100 ms until the returned `stop` is called. `stop` returns the ConfigMaps whose creation was acknowledged. */
+/**
+ * Creates a ConfigMap every 100 ms until the returned `stop` is called. `stop` returns the ConfigMaps whose creation
+ * was acknowledged.
+ */
 function createObjects(api: ApiServer) {
   const created: { name: string; ackedMs: number }[] = [];
   const state = { isStopped: false };
@@ -99,7 +102,10 @@ function createObjects(api: ApiServer) {
   };
 }
 
-/** Restores the archive, and runs the copy with the primary's backup flags until it reports its timeline as a side branch. */
+/**
+ * Restores the archive, and runs the copy with the primary's backup flags until it reports its timeline as a side
+ * branch.
+ */
 async function runDrill(dataDir: string, { url, keys }: { url: string; keys: readonly string[] }): Promise<void> {
   await snapshot(
     "restore",

@@ -1,4 +1,7 @@
-/** Tests one member's encrypted archive with corrupt objects, wrong keys and arguments, a copied data directory, and Go's etcdctl. */
+/**
+ * Tests one member's encrypted archive with corrupt objects, wrong keys and arguments, a copied data directory, and
+ * Go's etcdctl.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * Tests a cluster whose leader runs another etcd binary, which has no continuous backup. The follower with `--backup-url` must
- * archive everything.
+ * Tests a cluster whose leader runs another etcd binary, which has no continuous backup. The follower with
+ * `--backup-url` must archive everything.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -8,8 +8,8 @@ import { ProcessCluster } from "../harness/index.ts";
 import { printed, snapshot } from "./commands.ts";
 
 /**
- * Runs the mixed-cluster scenario in an empty folder, and returns a one-line summary. Two of the three members keep running
- * `binary` throughout.
+ * Runs the mixed-cluster scenario in an empty folder, and returns a one-line summary. Two of the three members keep
+ * running `binary` throughout.
  */
 export async function runMixed(dir: string, binary: string): Promise<string> {
   const url = `file://${join(dir, "archive")}`;

@@ -1,7 +1,7 @@
 /**
- * Tests a point-in-time restore under a real kube-apiserver: a namespace is deleted, and etcd is restored to its state ten seconds
- * earlier. The API server keeps running, so the objects come back only if the restore's revision bump makes its watch caches
- * resync.
+ * Tests a point-in-time restore under a real kube-apiserver: a namespace is deleted, and etcd is restored to its state
+ * ten seconds earlier. The API server keeps running, so the objects come back only if the restore's revision bump makes
+ * its watch caches resync.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -39,8 +39,8 @@ export async function runNamespace(dir: string): Promise<string> {
   let etcd = await start("original");
   try {
     await api.start([`http://${etcd.endpoint}`]);
-    // Wait until kube-apiserver's compactor has written this key in its first round. A running compactor panics if the key later
-    // disappears.
+    // Wait until kube-apiserver's compactor has written this key in its first round. A running compactor panics if the
+    // key later disappears.
     await printed(etcd.endpoint, "get compact_rev_key --keys-only", /compact_rev_key/);
     await send("POST", "/api/v1/namespaces", { metadata: { name: "shop" } });
     for (const name of names) await send("POST", `${namespace}/configmaps`, { metadata: { name }, data: { name } });

@@ -1,6 +1,7 @@
 /**
- * Tests continuous backup with real processes. `--points` random revisions and times are restored from each destination.
- * The `sim` check runs `--seeds` simulated schedules. In the `mixed` check, the leader runs the binary named by `--other`.
+ * Tests continuous backup with real processes. `--points` random revisions and times are restored from each
+ * destination. The `sim` check runs `--seeds` simulated schedules. In the `mixed` check, the leader runs the binary
+ * named by `--other`.
  */
 import assert from "node:assert/strict";
 import { openArchive } from "@etcd-ts/server/node";

@@ -1,4 +1,7 @@
-/** Runs the `console` blocks of docs/backup.md in one shell. Each command must print what the page shows; `…` matches any text. */
+/**
+ * Runs the `console` blocks of docs/backup.md in one shell. Each command must print what the page shows; `…` matches
+ * any text.
+ */
 import { freePorts } from "../harness/index.ts";
 import { runPage } from "../process/index.ts";
 

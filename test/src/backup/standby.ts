@@ -1,6 +1,7 @@
 /**
- * A primary with authentication, a quota and a rate limit backs up to S3. A replica follows it, grows by a member and is promoted.
- * Then a restore is killed halfway and run again. Both copies must enforce the primary's permissions and quota, and list its rate limit.
+ * A primary with authentication, a quota and a rate limit backs up to S3. A replica follows it, grows by a member and
+ * is promoted. Then a restore is killed halfway and run again. Both copies must enforce the primary's permissions and
+ * quota, and list its rate limit.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

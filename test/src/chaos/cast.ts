@@ -1,6 +1,6 @@
 /**
- * Chooses the servers and faults of a round. The members are all etcd-ts, all another server (`--exec`, for comparison), or two of
- * another server with one etcd-ts member (`--beside`).
+ * Chooses the servers and faults of a round. The members are all etcd-ts, all another server (`--exec`, for
+ * comparison), or two of another server with one etcd-ts member (`--beside`).
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { type Episode, episodes, orderOf } from "./episodes.ts";
@@ -16,7 +16,10 @@ export interface Cast {
   readonly hasEtcd: boolean;
   /** Whether all members serve the v2 API. */
   readonly hasV2: boolean;
-  /** Mode of the `Bystander` client, if any. `faults` tolerates unavailable members, and `maintenance` tolerates no failed request. */
+  /**
+   * Mode of the `Bystander` client, if any. `faults` tolerates unavailable members, and `maintenance` tolerates no
+   * failed request.
+   */
   readonly bystander: "faults" | "maintenance" | undefined;
   readonly episodes: ReadonlyMap<string, Episode>;
   /** Returns the names of the episodes in the order in which a round runs them. */

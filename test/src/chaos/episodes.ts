@@ -1,6 +1,6 @@
 /**
- * The fault episodes of the chaos suite. Each starts with a healthy cluster, injects its fault under load, measures the write outage,
- * and leaves a cluster that is healthy, or will be once the network heals.
+ * The fault episodes of the chaos suite. Each starts with a healthy cluster, injects its fault under load, measures the
+ * write outage, and leaves a cluster that is healthy, or will be once the network heals.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, type SeededRandom } from "../harness/index.ts";
@@ -182,8 +182,8 @@ export const episodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
 ]);
 
 /**
- * Returns each fault's name `times` times, in random order. The fault that replaces all members comes last and only once, because
- * it changes the whole cluster.
+ * Returns each fault's name `times` times, in random order. The fault that replaces all members comes last and only
+ * once, because it changes the whole cluster.
  */
 export function orderOf(random: SeededRandom, times: number): string[] {
   const last = "replace all in turn";

@@ -1,7 +1,7 @@
 /**
- * The client load during faults. A few clients each keep one request in flight on a random member, and switch to another member
- * after an error. They send the same kinds of request as the simulation: puts, deletes, transactions, reads of all kinds, leases
- * and compactions.
+ * The client load during faults. A few clients each keep one request in flight on a random member, and switch to
+ * another member after an error. They send the same kinds of request as the simulation: puts, deletes, transactions,
+ * reads of all kinds, leases and compactions.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RequestOp } from "@etcd-ts/proto";
@@ -13,7 +13,9 @@ import { bystanderPrefix, type Recorder, type Seat } from "./recorder.ts";
 const clientCount = 6;
 const pauseMs = 12;
 const timeoutMs = 2_000;
-/** The length in seconds of the generated schedule of requests. It is long enough that no round runs out of requests. */
+/**
+ * The length in seconds of the generated schedule of requests. It is long enough that no round runs out of requests.
+ */
 const planSeconds = 3_000;
 const afterBystander = Uint8Array.of(bystanderPrefix.charCodeAt(0) + 1);
 

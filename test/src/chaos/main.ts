@@ -1,10 +1,10 @@
 /**
- * Runs rounds of faults on real processes, each on a fresh cluster, until `--minutes` have passed. At least one round runs.
- * `--only` selects faults, `--times` repeats them, and `--maintenance` runs `maintenance-episodes.ts` instead.
+ * Runs rounds of faults on real processes, each on a fresh cluster, until `--minutes` have passed. At least one round
+ * runs. `--only` selects faults, `--times` repeats them, and `--maintenance` runs `maintenance-episodes.ts` instead.
  *
  * With `--beside "BINARY FLAG…"`, two of the three initial members run that binary, and the faults are those of
- * `mixed-episodes.ts`. With `--exec`, all three members run another binary, and the rounds continue after a violation, because the
- * purpose is to measure that server's failover times for comparison.
+ * `mixed-episodes.ts`. With `--exec`, all three members run another binary, and the rounds continue after a violation,
+ * because the purpose is to measure that server's failover times for comparison.
  */
 import assert from "node:assert/strict";
 import { type CheckContext, defineSuite, type OptionValues } from "../harness/index.ts";

@@ -8,7 +8,9 @@ import type { Stage } from "./stage.ts";
 
 const timeoutMs = 30_000;
 
-/** Sends each member in turn a Compact request for the latest known revision, and measures the write outage after each. */
+/**
+ * Sends each member in turn a Compact request for the latest known revision, and measures the write outage after each.
+ */
 async function compact(stage: Stage): Promise<void> {
   const { recorder, cluster } = stage;
   for (const seat of stage.seatsOf(cluster.members)) {
@@ -40,7 +42,10 @@ async function saveSnapshots(stage: Stage): Promise<void> {
   }
 }
 
-/** The maintenance episodes by name. Rolling restarts and member changes count as faults instead, because requests may fail. */
+/**
+ * The maintenance episodes by name. Rolling restarts and member changes count as faults instead, because requests may
+ * fail.
+ */
 export const maintenanceEpisodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["compact", compact],
   ["defragment all in turn", defragment],

@@ -1,15 +1,16 @@
 /**
- * Fault episodes for a cluster that mixes etcd-ts with another implementation. A member of each implementation falls behind until
- * it needs a snapshot from the other implementation, leaders are killed, and all members are restarted. Then one member of the
- * other implementation is replaced by an etcd-ts member, so that the majority changes, and the episodes repeat, except the restart.
+ * Fault episodes for a cluster that mixes etcd-ts with another implementation. A member of each implementation falls
+ * behind until it needs a snapshot from the other implementation, leaders are killed, and all members are restarted.
+ * Then one member of the other implementation is replaced by an etcd-ts member, so that the majority changes, and the
+ * episodes repeat, except the restart.
  */
 import { eventually, type SeededRandom, snapshotsSentBy } from "../harness/index.ts";
 import { type Episode, episodes, replace } from "./episodes.ts";
 import type { Stage } from "./stage.ts";
 
 /**
- * Lets a member fall behind until the leader must send it a snapshot. If `isOurs` is true, that member runs etcd-ts and the leader
- * Go etcd; otherwise the reverse.
+ * Lets a member fall behind until the leader must send it a snapshot. If `isOurs` is true, that member runs etcd-ts and
+ * the leader Go etcd; otherwise the reverse.
  */
 async function leaveBehind(stage: Stage, isOurs: boolean): Promise<void> {
   const { members } = stage.cluster;
@@ -20,8 +21,8 @@ async function leaveBehind(stage: Stage, isOurs: boolean): Promise<void> {
   await stage.cluster.outrun(leader);
   const before = await snapshotsSentBy(leader);
   await stage.run(late);
-  // After sending a snapshot, Go etcd does not compact its log for half a minute, so the lagging member may catch up from the log
-  // instead.
+  // After sending a snapshot, Go etcd does not compact its log for half a minute, so the lagging member may catch up
+  // from the log instead.
   if (before > 0 && !stage.isOurs(leader)) return;
   await eventually(`${late.name} gets a snapshot of ${leader.name}`, async () => {
     // Another leader may have sent the snapshot, if leadership changed in the meantime.

@@ -1,10 +1,10 @@
 /**
- * The limits on write outages. A lost leader should be replaced within two election timeouts: followers notice the loss within one
- * timeout, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
- * capacity, failover took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
+ * The limits on write outages. A lost leader should be replaced within two election timeouts: followers notice the loss
+ * within one timeout, campaign within another half, and retry soon after a split vote. On two cores with a load of
+ * fifteen times their capacity, failover took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
  *
- * Time in which the test process was stalled does not count, because it cannot measure then. The suite cannot detect that a member
- * is starved of CPU, so it tolerates one outage per round that exceeds its limit by up to a quarter.
+ * Time in which the test process was stalled does not count, because it cannot measure then. The suite cannot detect
+ * that a member is starved of CPU, so it tolerates one outage per round that exceeds its limit by up to a quarter.
  */
 import type { Outage } from "./probe.ts";
 
@@ -14,7 +14,10 @@ export const electionMs = 1_000;
 export const limits = {
   /** Maximum write outage when the leader is killed, paused or partitioned. */
   failoverMs: 2 * electionMs,
-  /** Maximum write outage when the leader can send but not receive. Its heartbeats prevent an election until its connections fill up. */
+  /**
+   * Maximum write outage when the leader can send but not receive. Its heartbeats prevent an election until its
+   * connections fill up.
+   */
   stepDownMs: 2.5 * electionMs,
   /** Maximum write outage when the leader is shut down or removed, and transfers leadership first. */
   handoverMs: 1.5 * electionMs,
@@ -35,8 +38,8 @@ export interface Measured extends Outage {
 }
 
 /**
- * Returns a complaint for each outage that exceeded its limit. If only one outage did, it is tolerated up to `heldUpFactor` times
- * its limit.
+ * Returns a complaint for each outage that exceeded its limit. If only one outage did, it is tolerated up to
+ * `heldUpFactor` times its limit.
  */
 export function tooLong(measured: readonly Measured[]): string[] {
   const long = measured.filter((one) => netMs(one) > one.limitMs);

@@ -1,7 +1,7 @@
 /**
- * Measures a write outage. It sends a put every few milliseconds to every member that should be able to serve, without waiting for
- * earlier puts, until a put sent after the fault is acknowledged. Stalls of this process are reported separately, because they say
- * nothing about the members.
+ * Measures a write outage. It sends a put every few milliseconds to every member that should be able to serve, without
+ * waiting for earlier puts, until a put sent after the fault is acknowledged. Stalls of this process are reported
+ * separately, because they say nothing about the members.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** One round: bootstraps a cluster, puts it under load, injects the selected faults in the `Cast`'s order, then checks it. */
+/**
+ * One round: bootstraps a cluster, puts it under load, injects the selected faults in the `Cast`'s order, then checks
+ * it.
+ */
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,7 +17,10 @@ import { SideLoad } from "./side-load.ts";
 import { Stage } from "./stage.ts";
 import { Watcher } from "./watcher.ts";
 
-/** Time to wait after the load until all short leases have expired: their TTL, plus a margin for an election and staggered expiry. */
+/**
+ * Time to wait after the load until all short leases have expired: their TTL, plus a margin for an election and
+ * staggered expiry.
+ */
 const expiryMs = shortTtlSeconds * 1_000 + 6_000;
 const watcherCount = 3;
 const quietMs = 400;
@@ -73,7 +79,8 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
   const { measured, recorder } = stage;
   const { history, answered, latest } = recorder;
   const outcome = { history, complaints: stage.complaints, lastCallMs: 0, events: 0, lives: 0 };
-  // Outage limits are not checked if the cluster has Go etcd members, because etcd-ts cannot guarantee their failover time.
+  // Outage limits are not checked if the cluster has Go etcd members, because etcd-ts cannot guarantee their failover
+  // time.
   const complaints = [...checkHistory(outcome), ...(cast.hasEtcd ? [] : tooLong(measured))];
   if (complaints.length > 0)
     print(`the history, and what the members said and stored, are in ${saveEvidence(stage, complaints)}`);
@@ -81,8 +88,8 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
 }
 
 /**
- * Saves data for debugging a failed round, and returns its folder: every violation in full, one line per call or observer's response,
- * the tails of the members' logs, and their data directories.
+ * Saves data for debugging a failed round, and returns its folder: every violation in full, one line per call or
+ * observer's response, the tails of the members' logs, and their data directories.
  */
 function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[]): string {
   const dir = createArtifactsFolder("evidence");
@@ -97,7 +104,10 @@ function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[
   return dir;
 }
 
-/** Runs `act` while clients write, watch, and change users and v2 keys. Then stops the clients and checks that the members agree. */
+/**
+ * Runs `act` while clients write, watch, and change users and v2 keys. Then stops the clients and checks that the
+ * members agree.
+ */
 async function underLoad(
   stage: Stage,
   { seed, cast, print }: Pick<RoundParts, "seed" | "cast" | "print">,
@@ -108,7 +118,8 @@ async function underLoad(
   const logs = [recorder.history.observer, ...watchLogs(recorder)];
   const watchers = logs.map((log) => new Watcher({ recorder, log, pick }));
   const side = new SideLoad({ random, pick, hasV2: cast.hasV2 });
-  // The load starts after the `Bystander` client, so that the load cannot compact the start revision of that client's first watch.
+  // The load starts after the `Bystander` client, so that the load cannot compact the start revision of that client's
+  // first watch.
   const run = (): Promise<void> => {
     const load = new Load({ recorder, random, seed, pick, hasEtcd: cast.hasEtcd });
     return act().finally(() => load.stop());
@@ -123,8 +134,8 @@ async function underLoad(
 }
 
 /**
- * Runs `act` while the `Bystander` client is running. Problems that this client reports count as violations, unless the cluster
- * has Go etcd members, which are known to lose leases.
+ * Runs `act` while the `Bystander` client is running. Problems that this client reports count as violations, unless the
+ * cluster has Go etcd members, which are known to lose leases.
  */
 async function observed(
   stage: Stage,
@@ -179,8 +190,8 @@ async function examine(stage: Stage): Promise<void> {
     { kind: "hashKv", back: 0 },
     { kind: "leases" },
   ] as const) {
-    // Request HashKV only from etcd-ts members, because etcd before 3.6 does not report which revision it hashed. The members' hashes
-    // are compared with each other below.
+    // Request HashKV only from etcd-ts members, because etcd before 3.6 does not report which revision it hashed. The
+    // members' hashes are compared with each other below.
     const asked = cluster.members.filter((member) => spec.kind !== "hashKv" || stage.isOurs(member));
     for (const seat of stage.seatsOf(asked)) {
       const call = await recorder.send(requestOf(spec, recorder), { seat, step: -1, timeoutMs: 10_000 });

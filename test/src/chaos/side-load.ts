@@ -1,6 +1,7 @@
 /**
- * Additional load that the checkers do not see: v2 keys, users and roles, on random members. Its responses are not checked
- * individually. The final state must be equal on all members, and contain every acknowledged v2 key that was not changed again.
+ * Additional load that the checkers do not see: v2 keys, users and roles, on random members. Its responses are not
+ * checked individually. The final state must be equal on all members, and contain every acknowledged v2 key that was
+ * not changed again.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { authpb, type MethodInfo, services } from "@etcd-ts/proto";
@@ -53,7 +54,8 @@ export class SideLoad {
     while (!this.#isStopped) {
       await sleep(this.#parts.random.below(2 * pauseMs));
       const seat = this.#parts.pick();
-      // Ignore errors, such as from a killed member. `examine` checks that all members agree on whether the request took effect.
+      // Ignore errors, such as from a killed member. `examine` checks that all members agree on whether the request
+      // took effect.
       if (seat !== undefined) await act(seat).catch(() => {});
     }
   }

@@ -1,13 +1,16 @@
 /**
- * A client that keeps a watch open throughout all faults, and records what it receives. If its member fails, it resumes the watch
- * on a running member, after the last revision reported to it.
+ * A client that keeps a watch open throughout all faults, and records what it receives. If its member fails, it resumes
+ * the watch on a running member, after the last revision reported to it.
  */
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
 import { eventOf, spanOf, type WatchLog } from "../sim/index.ts";
 import { type Recorder, type Seat, watchMethod } from "./recorder.ts";
 
 const againMs = 50;
-/** Time without a response after which the watch is reopened on a newly picked member, in case the current member is partitioned. */
+/**
+ * Time without a response after which the watch is reopened on a newly picked member, in case the current member is
+ * partitioned.
+ */
 const silentMs = 2_000;
 
 /** Dependencies of a watcher, and the log that it fills. */

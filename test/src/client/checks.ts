@@ -1,6 +1,6 @@
 /**
- * Checks of the TypeScript client against a real server. Each check uses its own keys, so that all of them can run on one server,
- * either etcd-ts or Go etcd.
+ * Checks of the TypeScript client against a real server. Each check uses its own keys, so that all of them can run on
+ * one server, either etcd-ts or Go etcd.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

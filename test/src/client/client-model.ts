@@ -1,8 +1,9 @@
 /**
- * Checks clients against a model, on a seeded schedule of expiring tokens, changed permissions, restarts, pauses and deleted lock keys.
- * The model is the cluster's own history, read at the end:
+ * Checks clients against a model, on a seeded schedule of expiring tokens, changed permissions, restarts, pauses and
+ * deleted lock keys. The model is the cluster's own history, read at the end:
  *
- * - A watch delivers exactly the history of its range. Only a watch below `volatile/` may end, and only with `permissionDenied`.
+ * - A watch delivers exactly the history of its range. Only a watch below `volatile/` may end, and only with
+ *   `permissionDenied`.
  * - A lease's signal aborts before its key disappears. Only a lease with a key below `volatile/` may be lost.
  * - A lock is granted only to the oldest key of its queue, and its holder is signalled when that key is deleted.
  * - The clients open at most `requestsPerSecondMax` streams and logins per second.
@@ -17,8 +18,8 @@ const faultMs = 6_000;
 const ttlSeconds = 12;
 const lockName = "stable/lock";
 /**
- * Time that clients get to recover from faults. It exceeds the keepalive interval plus timeout, which an idle watch needs to move
- * away from a paused member.
+ * Time that clients get to recover from faults. It exceeds the keepalive interval plus timeout, which an idle watch
+ * needs to move away from a paused member.
  */
 const settleMs = 20_000;
 const requestsPerSecondMax = 60;
@@ -31,8 +32,8 @@ interface WatchLog {
 }
 
 /**
- * Runs the random sequence of operations and faults that `seed` determines, and rejects at the first violated guarantee. Resolves
- * to the numbers of events, leases and locks checked.
+ * Runs the random sequence of operations and faults that `seed` determines, and rejects at the first violated
+ * guarantee. Resolves to the numbers of events, leases and locks checked.
  */
 export async function checkAgainstModel(seed: number): Promise<{ events: number; leases: number; locks: number }> {
   using cluster = await SimulatedCluster.start({ seed, tokens: seed % 2 === 0 ? "simple" : "jwt" });

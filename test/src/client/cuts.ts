@@ -1,6 +1,7 @@
 /**
- * Runs the client over a connection that breaks repeatedly. Every watcher must get every change once and in order, a lock must have
- * one holder, a lease must survive, and nothing may leak. The writer has a separate, reliable connection.
+ * Runs the client over a connection that breaks repeatedly. Every watcher must get every change once and in order, a
+ * lock must have one holder, a lease must survive, and nothing may leak. The writer has a separate, reliable
+ * connection.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -25,9 +26,14 @@ export interface CutReport {
 }
 
 const watcherCount = 8;
-/** Maximum number of changes that a watcher may lag, so that the replay after one disconnect finishes before the next. */
+/**
+ * Maximum number of changes that a watcher may lag, so that the replay after one disconnect finishes before the next.
+ */
 const behindMax = 50;
-/** Client options with short timeouts, to detect a hanging connection quickly. A healthy loopback connection responds well in time. */
+/**
+ * Client options with short timeouts, to detect a hanging connection quickly. A healthy loopback connection responds
+ * well in time.
+ */
 const impatient = { keepaliveIntervalMs: 300, keepaliveTimeoutMs: 200, connectTimeoutMs: 2_000 };
 
 /** Runs the client through repeated disconnects, and rejects at the first violated guarantee. */
@@ -58,8 +64,8 @@ export interface Ordeal {
 }
 
 /**
- * Checks that prefix watchers and single-key watchers receive one event for each matching write, and no other events. Returns the
- * total number of events.
+ * Checks that prefix watchers and single-key watchers receive one event for each matching write, and no other events.
+ * Returns the total number of events.
  */
 async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
   const written: string[] = [];
@@ -88,8 +94,8 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
     while (!isOver() && all.some((heard, index) => index % 2 === 0 && heard.length < count - behindMax)) await sleep(1);
   }
   for (let index = 0; index < watcherCount; index++) await direct.put(`w/${index}`, "end");
-  // Each watcher stops at the first "end" value that it receives: prefix watchers at the first one written, and single-key watchers at
-  // the one for their key.
+  // Each watcher stops at the first "end" value that it receives: prefix watchers at the first one written, and
+  // single-key watchers at the one for their key.
   const counts = await Promise.all(hearing);
   return counts.reduce((sum, count) => sum + count, 0);
 }

@@ -1,4 +1,7 @@
-/** Checks that this client and the npm package `etcd3` respect each other's locks and elections, as a migration requires. */
+/**
+ * Checks that this client and the npm package `etcd3` respect each other's locks and elections, as a migration
+ * requires.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, describe, it } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * An unreliable proxy to a server. After a pseudo-random number of bytes, it closes a connection or lets it hang silently, as in a
- * network outage.
+ * An unreliable proxy to a server. After a pseudo-random number of bytes, it closes a connection or lets it hang
+ * silently, as in a network outage.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { SeededRandom } from "../harness/index.ts";

@@ -1,6 +1,7 @@
 /**
- * Runs the client against three members that are killed, restarted and paused one at a time, while old revisions are compacted. Writes
- * may get no response, but the watchers must still see one history that contains every acknowledged write.
+ * Runs the client against three members that are killed, restarted and paused one at a time, while old revisions are
+ * compacted. Writes may get no response, but the watchers must still see one history that contains every acknowledged
+ * write.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** Checks when an unclosed client lets its process exit, and that fake timers do not hang the client. Runs the built packages. */
+/**
+ * Checks when an unclosed client lets its process exit, and that fake timers do not hang the client. Runs the built
+ * packages.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

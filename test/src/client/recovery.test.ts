@@ -185,7 +185,10 @@ test("a released lease stays held until its TTL expires, and then its signal abo
 });
 
 for (const role of ["leader", "follower"]) {
-  /** Returns a client that has already sent a request to a member with the Raft role `role`, and a function that freezes that member. */
+  /**
+   * Returns a client that has already sent a request to a member with the Raft role `role`, and a function that freezes
+   * that member.
+   */
   const connect = async (cluster: SimulatedCluster) => {
     const ann = cluster.client("ann");
     const isInRole = () => cluster.hostOf(ann).life!.member!.isLeader === (role === "leader");

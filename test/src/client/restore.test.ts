@@ -1,6 +1,6 @@
 /**
- * Tests how clients recover when their member restarts with the same cluster ID and older data. They connect both directly and
- * through the gRPC proxy.
+ * Tests how clients recover when their member restarts with the same cluster ID and older data. They connect both
+ * directly and through the gRPC proxy.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -14,7 +14,10 @@ import { startProxy } from "../proxy/index.ts";
 const binary = bin("etcd");
 const ttlSeconds = 600;
 
-/** Starts a mirror, watches, a lock, an election and a registration. Resolves to a function that checks them after the restore. */
+/**
+ * Starts a mirror, watches, a lock, an election and a registration. Resolves to a function that checks them after the
+ * restore.
+ */
 async function follow(client: EtcdClient, name: string): Promise<() => Promise<void>> {
   const mirror = await client.mirror({ prefix: "config/" });
   const watchers = [client.watch({ prefix: "config/" }), client.watch({ prefix: "config/" })];

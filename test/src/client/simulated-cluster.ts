@@ -1,6 +1,6 @@
 /**
- * Three real members with authentication on a simulated clock, disk and network, and real clients that reach them over in-memory
- * HTTP/2. Simulated minutes take about a second, and the same seed reproduces a run exactly.
+ * Three real members with authentication on a simulated clock, disk and network, and real clients that reach them over
+ * in-memory HTTP/2. Simulated minutes take about a second, and the same seed reproduces a run exactly.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -28,7 +28,9 @@ interface Listener {
   readonly streams: ByteStream[];
 }
 
-/** A cluster with the user `root`, and the users `ann` and `bob`, who may use the keys below `stable/` and `volatile/`. */
+/**
+ * A cluster with the user `root`, and the users `ann` and `bob`, who may use the keys below `stable/` and `volatile/`.
+ */
 export class SimulatedCluster {
   readonly world = new World();
   readonly hosts: readonly SimulatedHost[];
@@ -77,7 +79,9 @@ export class SimulatedCluster {
     return this.world.clock.nowMs();
   }
 
-  /** Returns a client that has all members as endpoints and logs in as `username`. The password equals the user name. */
+  /**
+   * Returns a client that has all members as endpoints and logs in as `username`. The password equals the user name.
+   */
   client(username: string, options: Partial<EtcdClientOptions> = {}): EtcdClient {
     const transport = { connect: async (target: Target) => this.#connect(target) };
     const ports = {
@@ -186,7 +190,10 @@ export class SimulatedCluster {
     this.#listeners.delete(index);
   }
 
-  /** Opens an in-memory connection to a member. A paused member accepts it, as its kernel would, but gets no data until it resumes. */
+  /**
+   * Opens an in-memory connection to a member. A paused member accepts it, as its kernel would, but gets no data until
+   * it resumes.
+   */
   #connect({ host }: Target): ByteStream {
     const listener = this.#listeners.get(Number(host.slice(1)));
     if (listener === undefined) throw new Error("connection refused");

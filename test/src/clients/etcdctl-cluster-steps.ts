@@ -83,7 +83,8 @@ const growth: readonly ClusterStep[] = [
   { args: "member add m5 --peer-urls $m1.peer --learner" },
   { args: "member add m5 --peer-urls http://127.0.0.1:1 --learner" },
   ...forms.map((form) => ({ args: `member list -w ${form}`, isUnordered: true })),
-  // m5 gets a second URL, because with only the URL of m4 it would get the same member ID if added within the same second.
+  // m5 gets a second URL, because with only the URL of m4 it would get the same member ID if added within the same
+  // second.
   { args: "member add m5 --peer-urls $m4.peer,http://127.0.0.1:3" },
   { args: "member promote $m4" },
   { args: "member promote $m4", to: "m2" },
@@ -117,8 +118,8 @@ const losses: readonly ClusterStep[] = [
   { args: "member remove $m2", to: "m1" },
   { args: "member remove $m1", to: "m2" },
   { args: "member add m7 --peer-urls http://127.0.0.1:1", to: "m1" },
-  // Moving leadership to a member that is down is not tested: Go etcd waits until its client times out, whereas etcd-ts refuses at
-  // once.
+  // Moving leadership to a member that is down is not tested: Go etcd waits until its client times out, whereas etcd-ts
+  // refuses at once.
   { args: "put still works", to: "m1 m2" },
   { act: { what: "restart", member: "m3" } },
   { args: "get still", to: "m3" },

@@ -1,7 +1,7 @@
 /**
- * Runs a sequence of operator commands on three members, and reduces etcdctl's output to what must be equal between etcd-ts and Go
- * etcd. Both clusters use the same addresses, and so get the same initial IDs. The IDs of members that are added later depend on
- * the time.
+ * Runs a sequence of operator commands on three members, and reduces etcdctl's output to what must be equal between
+ * etcd-ts and Go etcd. Both clusters use the same addresses, and so get the same initial IDs. The IDs of members that
+ * are added later depend on the time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, freePorts, type Place, ProcessCluster, runProgram } from "../harness/index.ts";
@@ -12,7 +12,10 @@ const bootstrapMembers = ["m1", "m2", "m3"];
 const names = [...bootstrapMembers, "m4"];
 const patienceMs = 90_000;
 const againMs = 250;
-/** Time to wait after bootstrap, because membership changes are refused until the members have been connected for five seconds. */
+/**
+ * Time to wait after bootstrap, because membership changes are refused until the members have been connected for five
+ * seconds.
+ */
 const connectedMs = 6_000;
 
 const masks: readonly (readonly [RegExp, string])[] = [

@@ -11,7 +11,9 @@ async function etcdctl({ endpoint }: ServerProcess, command: string): Promise<st
   return stdout;
 }
 
-/** Mirrors the keys below a prefix, and resolves once the destination has their final state. Rejects if it never does. */
+/**
+ * Mirrors the keys below a prefix, and resolves once the destination has their final state. Rejects if it never does.
+ */
 export async function checkMirror(from: ServerProcess, to: ServerProcess, prefix: string): Promise<void> {
   for (const command of ["put P/gone 1", "put P/old 1", "put P/kept 1"]) {
     await etcdctl(from, command.replace("P", prefix));

@@ -1,6 +1,6 @@
 /**
- * Runs etcdctl against a member with TLS, authentication, or both. The output must be the same as against Go etcd. Messages
- * that changed between 3.4 and 3.7 count as equal.
+ * Runs etcdctl against a member with TLS, authentication, or both. The output must be the same as against Go etcd.
+ * Messages that changed between 3.4 and 3.7 count as equal.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,9 @@ export interface Protection {
   readonly hasUsers: boolean;
 }
 
-/** Every combination in which TLS, authentication or both are enabled. etcdctl-steps.ts covers a member with neither. */
+/**
+ * Every combination in which TLS, authentication or both are enabled. etcdctl-steps.ts covers a member with neither.
+ */
 export const protections: readonly Protection[] = [
   { isSecure: true, hasUsers: false },
   { isSecure: false, hasUsers: true },
@@ -49,8 +51,8 @@ const ofRoot = [
 ];
 
 /**
- * Starts a member from `binary` with the given TLS and authentication settings, runs the steps on it, and returns the output of
- * each step.
+ * Starts a member from `binary` with the given TLS and authentication settings, runs the steps on it, and returns the
+ * output of each step.
  */
 export async function showSecured(binary: string, { isSecure, hasUsers }: Protection): Promise<Shown[]> {
   const server = await ServerProcess.start({ binary, isSecure });

@@ -1,6 +1,6 @@
 /**
- * Checks `etcdctl snapshot`. A snapshot of an etcd-ts member must pass `snapshot status`. Go etcd, started on the output of
- * `snapshot restore`, must have the same keys with all versions (`hashkv`), leases, users and roles.
+ * Checks `etcdctl snapshot`. A snapshot of an etcd-ts member must pass `snapshot status`. Go etcd, started on the
+ * output of `snapshot restore`, must have the same keys with all versions (`hashkv`), leases, users and roles.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,8 +20,8 @@ const writing = [
 const listings = ["endpoint hashkv", "get k --prefix", "get long", "lease list", "user get someone", "role get reader"];
 
 /**
- * Saves a snapshot of a fresh member, and restores it into Go etcd. Returns the violations, which are none if Go etcd has the same
- * data.
+ * Saves a snapshot of a fresh member, and restores it into Go etcd. Returns the violations, which are none if Go etcd
+ * has the same data.
  */
 export async function checkSnapshot(binary: string): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-snapshot-"));

@@ -5,7 +5,9 @@
 
 /** One etcdctl command that uses the v3 API. */
 export interface Step {
-  /** Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved. */
+  /**
+   * Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved.
+   */
   readonly args: string | readonly string[];
   /** Text for standard input, which then stays open if `untilLines` is set. */
   readonly stdin?: string;

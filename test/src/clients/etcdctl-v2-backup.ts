@@ -1,7 +1,7 @@
 /**
- * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it. Both Go etcd
- * and etcd-ts must be able to bootstrap a cluster with every key from the backup. Most of the keys are only in the snapshot file,
- * not in the log.
+ * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it.
+ * Both Go etcd and etcd-ts must be able to bootstrap a cluster with every key from the backup. Most of the keys are
+ * only in the snapshot file, not in the log.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -17,8 +17,8 @@ const writing = ["--enable-v2", "--snapshot-count", String(snapshotCount)];
 const keys = 3 * snapshotCount + 5;
 
 /**
- * Backs up a fresh member with the etcdctl binary `program`, and restores the backup with Go etcd and with etcd-ts. Returns the
- * violations, which are none if both have all the data.
+ * Backs up a fresh member with the etcdctl binary `program`, and restores the backup with Go etcd and with etcd-ts.
+ * Returns the violations, which are none if both have all the data.
  */
 export async function checkBackup(binary: string, program = "etcdctl"): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-backup-"));

@@ -1,6 +1,7 @@
 /**
  * The etcdctl v2 calls in order, each running on the state that the earlier ones left. The same table runs against
- * etcd-ts and the real etcd with `--enable-v2`, and the output must be equal except for IDs, addresses, times and Raft's counters.
+ * etcd-ts and the real etcd with `--enable-v2`, and the output must be equal except for IDs, addresses, times and
+ * Raft's counters.
  */
 
 /** One etcdctl command that uses the v2 API. */
@@ -158,5 +159,7 @@ const clusterSteps: readonly V2Step[] = [
   { args: "member list" },
 ];
 
-/** All calls, in the order in which they run. The last calls add a second member that never starts, so quorum is lost. */
+/**
+ * All calls, in the order in which they run. The last calls add a second member that never starts, so quorum is lost.
+ */
 export const etcdctlV2Steps: readonly V2Step[] = [...keySteps, ...watchSteps, ...authSteps, ...clusterSteps];

@@ -99,7 +99,9 @@ async function watchersAt({ endpoint }: ServerProcess): Promise<number> {
   return ((await response.json()) as { watchers: number }).watchers;
 }
 
-/** Sorts the output's lines and the members in `ETCD_INITIAL_CLUSTER`, because Go etcd lists them in random map order. */
+/**
+ * Sorts the output's lines and the members in `ETCD_INITIAL_CLUSTER`, because Go etcd lists them in random map order.
+ */
 function inLineOrder(output: string): string {
   const lines = output.replace(/(?<=ETCD_INITIAL_CLUSTER=").*(?=")/, (list) => list.split(",").sort().join(","));
   return lines.split("\n").sort().join("\n");

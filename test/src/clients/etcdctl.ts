@@ -87,7 +87,10 @@ function withoutHeader(message: Buffer): Buffer {
   return message.subarray(2 + (message[1] ?? 0));
 }
 
-/** Masks the values that differ between any two servers. Table cells that hold a figure are masked, and table borders are removed. */
+/**
+ * Masks the values that differ between any two servers. Table cells that hold a figure are masked, and table borders
+ * are removed.
+ */
 export function mask(output: string): string {
   let text = output;
   for (const [pattern, replacement] of masks) text = text.replace(pattern, replacement);

@@ -1,6 +1,7 @@
 /**
- * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each program has its
- * own server. After every command line, the exit codes, stdout and stores must be equal. Our `etcdctl` runs in this process.
+ * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each
+ * program has its own server. After every command line, the exit codes, stdout and stores must be equal. Our `etcdctl`
+ * runs in this process.
  */
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
@@ -37,7 +38,9 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** Generates command lines from a seed and runs each with both etcdctl programs. Stops as soon as the two stores differ. */
+/**
+ * Generates command lines from a seed and runs each with both etcdctl programs. Stops as soon as the two stores differ.
+ */
 export async function compareGenerated({ binary, real, seed, count }: GeneratedOptions): Promise<GeneratedResult> {
   const { stdout: version } = await runProgram(real, ["version"]);
   const isOlder = !/version: 3\.[7-9]/.test(version);
@@ -114,8 +117,8 @@ class Side {
   }
 
   /**
-   * Grants the leases of `leasePool` that are missing, and returns their IDs. Revokes all leases that are not in `leasePool`,
-   * because their IDs are random.
+   * Grants the leases of `leasePool` that are missing, and returns their IDs. Revokes all leases that are not in
+   * `leasePool`, because their IDs are random.
    */
   async #resetLeases(): Promise<string[]> {
     const ids = (await this.#client.call(Lease.LeaseLeases, {})).leases.map(({ id }) => id);
@@ -159,7 +162,9 @@ async function runOurs({ args, env, stdin, isWatch }: GeneratedLine): Promise<En
   return Promise.race([ended, late]).finally(() => clearTimeout(timer));
 }
 
-/** Runs Go's etcdctl through bash, which turns escapes into raw bytes. Node can pass only UTF-8 arguments to a child. */
+/**
+ * Runs Go's etcdctl through bash, which turns escapes into raw bytes. Node can pass only UTF-8 arguments to a child.
+ */
 async function runReal(program: string, { args, env, stdin, isWatch }: GeneratedLine): Promise<Ended> {
   const spell = (text: string): string => `$'${bytesOf(text).toString("hex").replace(/../g, "\\x$&")}'`;
   const variables = Object.entries({ ETCDCTL_API: "3", ...env }).map(([name, value]) => `${name}=${spell(value)}`);

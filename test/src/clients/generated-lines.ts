@@ -1,13 +1,13 @@
 /**
- * Generates random `etcdctl` command lines from a seed, with standard input and environment. Every text here is a byte string, one
- * character per byte, so that it can hold invalid UTF-8. Most generated arguments are valid, so that a line usually has only one
- * unusual part and still reaches the server.
+ * Generates random `etcdctl` command lines from a seed, with standard input and environment. Every text here is a byte
+ * string, one character per byte, so that it can hold invalid UTF-8. Most generated arguments are valid, so that a line
+ * usually has only one unusual part and still reaches the server.
  */
 import type { SeededRandom } from "../harness/index.ts";
 
 /**
- * One `etcdctl` invocation. A `watch` command is told to run `false` on its first event, which makes etcdctl exit; stdin stays
- * open until then.
+ * One `etcdctl` invocation. A `watch` command is told to run `false` on its first event, which makes etcdctl exit;
+ * stdin stays open until then.
  */
 export interface GeneratedLine {
   readonly args: readonly string[];
@@ -19,7 +19,10 @@ export interface GeneratedLine {
 const utf8 = (text: string): string => Buffer.from(text).toString("latin1");
 const unicodeSpaces = [..."\u0085\u00a0\u2003\u2028\u3000\ufeff"].map(utf8);
 
-/** Keys that exist before each watch. If a key such as `a z` is wrongly split at its whitespace, it becomes a range that includes `m`. */
+/**
+ * Keys that exist before each watch. If a key such as `a z` is wrongly split at its whitespace, it becomes a range that
+ * includes `m`.
+ */
 export const keyPool: readonly string[] = [
   ...["a", "a/b", "m", "z", "k=v", "it's", 'q"q', "a\\n", "a z", "a\tz", "a\vz", "a\rz", "a\xff", "\xff\xff", "\xc2"],
   ...[utf8("\u00e9\u{1f600}"), ...unicodeSpaces.map((space) => `a${space}z`)],

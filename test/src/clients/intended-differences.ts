@@ -1,6 +1,6 @@
 /**
- * The intended differences between our `etcdctl` and Go's. The differential test skips the command lines that show them;
- * `test/src/ctl` tests our behaviour in these cases.
+ * The intended differences between our `etcdctl` and Go's. The differential test skips the command lines that show
+ * them; `test/src/ctl` tests our behaviour in these cases.
  */
 import { isUtf8 } from "node:buffer";
 import type { GeneratedLine } from "./generated-lines.ts";

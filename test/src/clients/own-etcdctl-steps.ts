@@ -5,7 +5,9 @@
 
 /** One command line whose output is compared between our etcdctl and Go's. */
 export interface OwnStep {
-  /** Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved. */
+  /**
+   * Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved.
+   */
   readonly args: string | readonly string[];
   /** Text that is written to standard input. */
   readonly stdin?: string;
@@ -15,7 +17,10 @@ export interface OwnStep {
   readonly untilLines?: number;
   /** A pattern to find in the output, and the name under which its first group is saved for later steps. */
   readonly save?: { readonly name: string; readonly match: RegExp };
-  /** The reason why etcdctl before 3.7 behaves differently. If set, the step is skipped when comparing with such a release. */
+  /**
+   * The reason why etcdctl before 3.7 behaves differently. If set, the step is skipped when comparing with such a
+   * release.
+   */
   readonly since37?: string;
 }
 

@@ -1,7 +1,8 @@
 /**
- * Compares our etcdctl with the real one, command by command: the same command lines against two fresh servers of the same kind. Times,
- * sizes, hashes, ports, Raft counters and lease IDs are masked, because they differ between runs. All other output must be the same,
- * and so must the exit code. Log lines, warnings, and the help and version lines that only our etcdctl has are removed.
+ * Compares our etcdctl with the real one, command by command: the same command lines against two fresh servers of the
+ * same kind. Times, sizes, hashes, ports, Raft counters and lease IDs are masked, because they differ between runs. All
+ * other output must be the same, and so must the exit code. Log lines, warnings, and the help and version lines that
+ * only our etcdctl has are removed.
  */
 import { runProgram, ServerProcess } from "../harness/index.ts";
 import { type OwnStep, ownEtcdctlSteps } from "./own-etcdctl-steps.ts";
@@ -13,8 +14,8 @@ const silenceMs = 300;
 const peerUrl = "http://127.0.0.1:9";
 
 /**
- * The cluster and member IDs, in decimal and hexadecimal. They are derived from the peer URL, so they are not masked. All other
- * IDs are random.
+ * The cluster and member IDs, in decimal and hexadecimal. They are derived from the peer URL, so they are not masked.
+ * All other IDs are random.
  */
 const knownIds = ["14965690091421844185", "cfb0cfd8b5c842d9", "15924974678803371007", "dd00e018a32a53ff"];
 const isKnown = `(?!${knownIds.join("|")})`;
@@ -35,7 +36,8 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/ +(?=.*\u2502)/g, " "],
   // Help lines of the commands that only our etcdctl has.
   [/^ {2}(diff|export|history|import|ls|replica|rollback|top) .*\n/gm, ""],
-  // Help lines of the `get` flags that only our etcdctl has. They widen the flag column, so the next mask collapses its padding.
+  // Help lines of the `get` flags that only our etcdctl has. They widen the flag column, so the next mask collapses its
+  // padding.
   [/^ {6}--(backup-key-file|decode|format|from|nested|show-secrets|timeline|yaml) .*\n/gm, ""],
   [/^( +(?:-\w, )?--[\w-]+(?: \w+)?) {2,}/gm, "$1  "],
   [/^.*shadowed by corresponding.*\n/gm, ""],
@@ -58,7 +60,10 @@ interface Shown {
   readonly text: string;
 }
 
-/** Compares two etcdctl programs, each on its own server started from `binary`. Returns the step count and the differences. */
+/**
+ * Compares two etcdctl programs, each on its own server started from `binary`. Returns the step count and the
+ * differences.
+ */
 export async function compareEtcdctl(
   binary: string,
   programs: { readonly ours: readonly string[]; readonly real: readonly string[] },
@@ -89,8 +94,8 @@ async function showAll(options: {
   readonly isOlder: boolean;
 }): Promise<Shown[]> {
   const names = ["--initial-advertise-peer-urls", peerUrl, "--initial-cluster", `n1=${peerUrl}`];
-  // With an older etcdctl, make the server respond as 3.4. etcdctl 3.4 drops the fields that it does not know from protobuf output,
-  // such as the header's leader, whereas 3.7 and ours keep them.
+  // With an older etcdctl, make the server respond as 3.4. etcdctl 3.4 drops the fields that it does not know from
+  // protobuf output, such as the header's leader, whereas 3.7 and ours keep them.
   const env = options.isOlder ? { ETCD_COMPAT: "3.4" } : {};
   const server = await ServerProcess.start({ binary: options.binary, flags: names, env });
   const saved = new Map<string, string>();

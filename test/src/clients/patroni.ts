@@ -27,8 +27,8 @@ interface PatroniOptions {
   readonly command?: readonly string[];
   readonly login?: { readonly username: string; readonly password: string };
   /**
-   * Returns the value of Patroni's leader key. Set it together with `login`, because the default function reads the key without
-   * authentication.
+   * Returns the value of Patroni's leader key. Set it together with `login`, because the default function reads the key
+   * without authentication.
    */
   readonly readLeader?: () => Promise<string>;
 }
@@ -109,8 +109,8 @@ class PatroniNode {
   }
 
   /**
-   * Returns whether the node holds the leader lock and accepts writes. Both are checked, because PostgreSQL is briefly read-only
-   * after its promotion starts.
+   * Returns whether the node holds the leader lock and accepts writes. Both are checked, because PostgreSQL is briefly
+   * read-only after its promotion starts.
    */
   async leads(): Promise<boolean> {
     return (await this.is("leader")) && (await this.sql("SELECT pg_is_in_recovery()")) === "f";
@@ -172,7 +172,10 @@ function configuration(of: { name: string; folder: string; etcd: object; rest: n
   });
 }
 
-/** Returns the uid and gid of the user postgres. Returns an empty object if this process is not root, and so can run PostgreSQL itself. */
+/**
+ * Returns the uid and gid of the user postgres. Returns an empty object if this process is not root, and so can run
+ * PostgreSQL itself.
+ */
 function asPostgres(): { uid: number; gid: number } | Record<string, never> {
   if (process.getuid?.() !== 0) return {};
   const [uid, gid] = ["-u", "-g"].map((flag) => Number(execFileSync("id", [flag, "postgres"])));

@@ -9,7 +9,10 @@ export interface StepOutput {
   readonly exit: string | undefined;
 }
 
-/** Options of `runCommand`. The command gets SIGINT once it has printed `untilLines` lines, if set, and been silent for `silenceMs`. */
+/**
+ * Options of `runCommand`. The command gets SIGINT once it has printed `untilLines` lines, if set, and been silent for
+ * `silenceMs`.
+ */
 export interface StepOptions extends ProgramOptions {
   readonly untilLines: number | undefined;
   readonly silenceMs: number;

@@ -1,6 +1,7 @@
 /**
- * Runs third-party clients against etcd-ts. etcdctl's output is compared with its output on Go etcd; the Python clients and npm's
- * etcd3 use their own APIs and check what they get. The checks overlap in one process, so none may block it with a synchronous call.
+ * Runs third-party clients against etcd-ts. etcdctl's output is compared with its output on Go etcd; the Python clients
+ * and npm's etcd3 use their own APIs and check what they get. The checks overlap in one process, so none may block it
+ * with a synchronous call.
  */
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
@@ -27,7 +28,10 @@ import { checkNpmEtcd3 } from "./npm-etcd3.ts";
 import { compareEtcdctl } from "./own-etcdctl.ts";
 import { checkPatroni } from "./patroni.ts";
 
-/** Default options. `--etcdctl` is the Go etcdctl to compare ours with; `--seed` and `--lines` select the generated command lines. */
+/**
+ * Default options. `--etcdctl` is the Go etcdctl to compare ours with; `--seed` and `--lines` select the generated
+ * command lines.
+ */
 const defaults = { exec: bin("etcd"), etcdctl: "etcdctl", "with-perf": false, cuts: 100, seed: 1, lines: 400 };
 type Settings = OptionValues<typeof defaults>;
 
@@ -46,7 +50,10 @@ export const main = defineSuite({
   },
 });
 
-/** Returns the checks that compare our etcdctl with Go's. They are CPU-intensive, so they share a lane and run sequentially. */
+/**
+ * Returns the checks that compare our etcdctl with Go's. They are CPU-intensive, so they share a lane and run
+ * sequentially.
+ */
 function ownEtcdctlChecks({ exec: binary, etcdctl: real, seed, lines }: Settings): Check[] {
   const checks: Check[] = [
     {
@@ -141,7 +148,10 @@ function libraryChecks({ exec: binary, cuts }: Settings): Check[] {
   ];
 }
 
-/** Starts a server with the v2 API enabled, calls `use` with it, and returns the result. Throws if the server exited meanwhile. */
+/**
+ * Starts a server with the v2 API enabled, calls `use` with it, and returns the result. Throws if the server exited
+ * meanwhile.
+ */
 async function withServer<T>(binary: string, use: (server: ServerProcess) => Promise<T>): Promise<T> {
   const server = await ServerProcess.start({ binary, flags: ["--enable-v2", "--log-level", "info"] });
   const result = await use(server);
@@ -168,8 +178,8 @@ function expectSame(ours: readonly Shown[], wanted: readonly Shown[]): string {
 }
 
 /**
- * Compares etcdctl's output on an etcd-ts cluster and a Go etcd cluster. The clusters run one after the other on the same ports,
- * so that they get the same IDs.
+ * Compares etcdctl's output on an etcd-ts cluster and a Go etcd cluster. The clusters run one after the other on the
+ * same ports, so that they get the same IDs.
  */
 async function compareClusters(binary: string): Promise<string> {
   const places = await placesForCluster();
@@ -183,7 +193,9 @@ async function mirrorBothWays(server: ServerProcess): Promise<void> {
   expectNoComplaints(ended.flatMap((one) => (one.status === "rejected" ? [String(one.reason)] : [])));
 }
 
-/** Runs a Python script against the server, and throws if it fails, as it does if its client library is not installed. */
+/**
+ * Runs a Python script against the server, and throws if it fails, as it does if its client library is not installed.
+ */
 async function runPython(script: string, { ports }: ServerProcess): Promise<void> {
   const path = fileURLToPath(new URL(`../../src/clients/${script}`, import.meta.url));
   const { code, stdout, stderr } = await runProgram(python, [path, "127.0.0.1", String(ports[0])], {

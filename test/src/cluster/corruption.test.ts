@@ -31,7 +31,10 @@ async function idOf({ client }: ClusterMember): Promise<string> {
   return header.memberId;
 }
 
-/** Changes one letter of a stored value without breaking a checksum, by editing an exported database that the next start imports. */
+/**
+ * Changes one letter of a stored value without breaking a checksum, by editing an exported database that the next start
+ * imports.
+ */
 async function damage(dataDir: string): Promise<void> {
   const { path } = await exportDirectory({ dataDir, walDir: undefined, dropsV2: false }, 0);
   rmSync(join(dataDir, "member", "store"), { recursive: true });

@@ -1,4 +1,7 @@
-/** Tests the commands that `etcdctl doctor` prints for real members that wait after a quorum recovery, by pasting them into a shell. */
+/**
+ * Tests the commands that `etcdctl doctor` prints for real members that wait after a quorum recovery, by pasting them
+ * into a shell.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";

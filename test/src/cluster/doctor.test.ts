@@ -46,7 +46,9 @@ async function doctor(endpoints: string, ...args: string[]): Promise<Diagnosis> 
   return diagnosis;
 }
 
-/** Runs doctor until its findings match all `patterns`, and returns that diagnosis. An empty list expects no findings. */
+/**
+ * Runs doctor until its findings match all `patterns`, and returns that diagnosis. An empty list expects no findings.
+ */
 function expectFindings(endpoints: string, patterns: readonly RegExp[], args = anyDisk): Promise<Diagnosis> {
   return eventually("the findings are as expected", async () => {
     const diagnosis = await doctor(endpoints, ...args);
@@ -96,7 +98,8 @@ test("doctor reports no problem on a healthy cluster, even under load, but repor
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
   // With the default election timeout, a busy machine could move the leader, and with it the backup.
   const { cluster, m1, m3, at } = await startCluster(t, [...flags, "--election-timeout=4000"]);
-  // Wait until m1 uploads, because a new leader cannot report the backup as healthy while it is still taking the backup over.
+  // Wait until m1 uploads, because a new leader cannot report the backup as healthy while it is still taking the backup
+  // over.
   await eventually(
     "m1 uploads",
     async () => /: uploading\n/.exec((await etcdctl(at, "snapshot", "backup-status")).text)?.[0],

@@ -1,6 +1,7 @@
 /**
- * An etcd-ts member bootstraps a cluster with two Go etcd members. Whatever the Go release, no Go member may crash on what etcd-ts
- * writes, and all members must have the same state. `ETCD_TS_PEER` names the Go binary; the default is the installed one.
+ * An etcd-ts member bootstraps a cluster with two Go etcd members. Whatever the Go release, no Go member may crash on
+ * what etcd-ts writes, and all members must have the same state. `ETCD_TS_PEER` names the Go binary; the default is the
+ * installed one.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

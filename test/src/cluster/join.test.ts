@@ -1,4 +1,6 @@
-/** Tests `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication. */
+/**
+ * Tests `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication.
+ */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,6 @@
-/** Tests that a partitioned member sends unmodified gRPC clients elsewhere, and still waits if they have nowhere to go. */
+/**
+ * Tests that a partitioned member sends unmodified gRPC clients elsewhere, and still waits if they have nowhere to go.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";

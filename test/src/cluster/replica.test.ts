@@ -1,4 +1,7 @@
-/** Tests replicas, `etcdctl rollback --from` and the runbooks of docs/replica.md with real processes and a file:// archive. */
+/**
+ * Tests replicas, `etcdctl rollback --from` and the runbooks of docs/replica.md with real processes and a file://
+ * archive.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -58,7 +61,8 @@ test("docs/rollback.md and docs/replica.md print the documented output, and a pr
   assert.match(await nextEvent(), /"compact_revision":"1000000007"/);
   await events.cancel();
 
-  // A replica of the promoted cluster follows the new timeline, and a rollback can reach a revision of the parent timeline.
+  // A replica of the promoted cluster follows the new timeline, and a rollback can reach a revision of the parent
+  // timeline.
   await printed(replica.endpoint, `rollback /app/ --to-revision 1000000008 --from ${url}`, /Nothing to roll back/);
   const next = await start(t, ["--replica-of", url]);
   await printed(next.endpoint, "get /app/color", /green/);

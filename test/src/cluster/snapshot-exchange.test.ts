@@ -44,8 +44,8 @@ async function leaveBehind(leader: ClusterMember): Promise<{ lease: string }> {
 }
 
 /**
- * Returns the number of snapshots sent by all members except `late`. It does not count only the leader's, because leadership may
- * move on a busy machine.
+ * Returns the number of snapshots sent by all members except `late`. It does not count only the leader's, because
+ * leadership may move on a busy machine.
  */
 async function snapshotsFor(late: ClusterMember): Promise<number> {
   const counts = await Promise.all(cluster.members.filter((member) => member !== late).map(snapshotsSentBy));

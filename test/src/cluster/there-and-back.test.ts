@@ -23,13 +23,18 @@ const ofLeaderChange: ReadonlySet<string> = new Set([
   ...["leaderChanged", "noLeader", "notLeader", "timeoutDueToLeaderFail", "timeout"],
 ]);
 
-/** Writes unique keys until stopped. Records each acknowledged key, and each failure that a leader change does not explain. */
+/**
+ * Writes unique keys until stopped. Records each acknowledged key, and each failure that a leader change does not
+ * explain.
+ */
 class Writers {
   readonly written: string[] = [];
   readonly failures: string[] = [];
   readonly #running: Promise<void>[];
   #isOver = false;
-  /** True while a Go member is being replaced. Aborted requests are then expected, because etcd 3.4 does not drain them. */
+  /**
+   * True while a Go member is being replaced. Aborted requests are then expected, because etcd 3.4 does not drain them.
+   */
   isEtcdEnding = false;
 
   constructor(client: EtcdClient) {

@@ -3,8 +3,8 @@ import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
 
 /**
- * Maximum delay of a key's expiry: the election timeout plus the interval at which the leader checks for expired keys. `slackMs`
- * is added to allow for a busy machine.
+ * Maximum delay of a key's expiry: the election timeout plus the interval at which the leader checks for expired keys.
+ * `slackMs` is added to allow for a busy machine.
  */
 const latestMs = 1_000 + 500;
 const slackMs = 2_000;

@@ -1,6 +1,6 @@
 /**
- * Storage of named JSON documents. The collection `PATH` is either a folder with one `NAME.json` per document, or the file
- * `PATH.jsonl.gz` with one document per line.
+ * Storage of named JSON documents. The collection `PATH` is either a folder with one `NAME.json` per document, or the
+ * file `PATH.jsonl.gz` with one document per line.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";

@@ -1,4 +1,6 @@
-/** An HTTP/1.1 client for recordings: it sends paths unchanged, follows no redirects, and exposes incomplete responses. */
+/**
+ * An HTTP/1.1 client for recordings: it sends paths unchanged, follows no redirects, and exposes incomplete responses.
+ */
 import { type Agent, type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
 
 /** An HTTP request. Without an agent, it has a connection of its own. */

@@ -30,8 +30,8 @@ export function mapFields<From, To>(
 }
 
 /**
- * Returns a deep copy with each value replaced by `replace(value)`. Where `replace` returns `undefined`, the value is kept and its
- * children are visited.
+ * Returns a deep copy with each value replaced by `replace(value)`. Where `replace` returns `undefined`, the value is
+ * kept and its children are visited.
  */
 export function rewrite(value: Json, replace: (value: Json) => Json): Json {
   const replacement = replace(value);

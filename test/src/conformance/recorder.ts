@@ -1,4 +1,7 @@
-/** The commands that print and record scenarios. A set of recordings is named `grpc`, or by an HTTP dialect such as `2.3`. */
+/**
+ * The commands that print and record scenarios. A set of recordings is named `grpc`, or by an HTTP dialect such as
+ * `2.3`.
+ */
 import { defineSuite } from "../harness/index.ts";
 import { readDocument } from "./collection.ts";
 import { recordGrpc } from "./grpc/play.ts";
@@ -9,7 +12,10 @@ import { appliesTo, type Dialect, dialects, type HttpScenario } from "./http/sce
 import { grpcFolder, httpFolder } from "./recordings.ts";
 import { scenarioFlags, startGrpcServer, startHttpServer } from "./servers.ts";
 
-/** `show SET NAME` prints a scenario and its responses, one step per line, as JSON that `record` accepts. Returns the exit code. */
+/**
+ * `show SET NAME` prints a scenario and its responses, one step per line, as JSON that `record` accepts. Returns the
+ * exit code.
+ */
 export async function show([setName, name = ""]: readonly string[]): Promise<number> {
   try {
     const set = parseSet(setName);

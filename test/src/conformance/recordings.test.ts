@@ -1,4 +1,7 @@
-/** The committed recordings are compressed, so a diff does not show changes to them. These tests catch unintended changes. */
+/**
+ * The committed recordings are compressed, so a diff does not show changes to them. These tests catch unintended
+ * changes.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -11,7 +11,10 @@ export const testdata: string = fileURLToPath(new URL("../../src/conformance/tes
 /** Tags that are skipped by default: bugs of etcd 3.4, and scenarios that need a specially configured server. */
 export const skippedTags: readonly string[] = ["quirk", "needs:progress-1s"];
 
-/** Name of a scenario that gets the `quirk` tag when read. In it, etcd 3.4 reports a learner as a voter after a URL update. */
+/**
+ * Name of a scenario that gets the `quirk` tag when read. In it, etcd 3.4 reports a learner as a voter after a URL
+ * update.
+ */
 const untaggedQuirk = "gw-cluster";
 
 /** Returns the folder of the v3 recordings. */
@@ -25,8 +28,8 @@ export function httpFolder(): string {
 }
 
 /**
- * Returns the v3 scenarios that etcd-ts must pass. For steps where the recorded etcd 3.4 lacks an authorization check, the
- * expected response is replaced by that of etcd 3.7.1.
+ * Returns the v3 scenarios that etcd-ts must pass. For steps where the recorded etcd 3.4 lacks an authorization check,
+ * the expected response is replaced by that of etcd 3.7.1.
  */
 export function readAmendedScenarios(folder: string): GrpcScenario[] {
   const file = join(testdata, "responses-of-3.7.json");

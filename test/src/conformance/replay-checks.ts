@@ -1,4 +1,7 @@
-/** Divides the recordings into checks of a suite. Each check has its own servers, so that the checks can run concurrently. */
+/**
+ * Divides the recordings into checks of a suite. Each check has its own servers, so that the checks can run
+ * concurrently.
+ */
 import type { Check, CheckContext } from "../harness/index.ts";
 import { replayGrpc } from "./grpc/play.ts";
 import { type GrpcScenario, readGrpcScenarios } from "./grpc/scenario.ts";
@@ -19,7 +22,10 @@ export interface ReplayOptions {
   readonly includes?: (name: string) => boolean;
   readonly skipTags?: readonly string[];
   readonly isStrict?: boolean;
-  /** Returns whether a step's difference from its recording is acceptable. Accepted steps are counted in the output, but do not fail. */
+  /**
+   * Returns whether a step's difference from its recording is acceptable. Accepted steps are counted in the output, but
+   * do not fail.
+   */
   readonly isExpectedDifference?: (result: StepResult) => boolean;
 }
 
@@ -64,7 +70,9 @@ function withPredecessors(selected: readonly HttpRecording[], all: readonly Http
   return all.filter(({ scenario }) => names.has(scenario.name));
 }
 
-/** Returns one check for the scripted scenarios and one for the generated ones. A check without scenarios is omitted. */
+/**
+ * Returns one check for the scripted scenarios and one for the generated ones. A check without scenarios is omitted.
+ */
 function checksOf<Item>(
   items: readonly Item[],
   {
@@ -106,7 +114,8 @@ async function* replayHttpGroup(
   const start = async (more: readonly string[]) =>
     startHttpServer(dialect, { binary, flags: [...((await flags?.()) ?? []), ...more] });
 
-  // Start a new server for each isolated scenario, because it may make its server exit, for example by removing the only member.
+  // Start a new server for each isolated scenario, because it may make its server exit, for example by removing the
+  // only member.
   for (const recording of recordings.filter(({ scenario }) => scenario.isolated)) {
     await using target = await start(scenarioFlags(recording.scenario, dialect));
     yield await replayHttp(recording, { target, isStrict });
@@ -123,7 +132,9 @@ function requireAlive({ program }: Started, scenario: string): void {
   if (!program.alive) throw new Error(`the server exited during ${scenario}: ${program.output.slice(-16_384)}`);
 }
 
-/** Prints each step that differs, and returns the counts. Throws if a difference is unexpected, or nothing was compared. */
+/**
+ * Prints each step that differs, and returns the counts. Throws if a difference is unexpected, or nothing was compared.
+ */
 async function report(
   scenarios: AsyncIterable<StepResult[]>,
   { print, isExpectedDifference }: ReplayOptions & Pick<CheckContext, "print">,

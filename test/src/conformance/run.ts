@@ -1,4 +1,7 @@
-/** `npm run suite -- conformance`: replays, prints and records the responses of Go etcd. `README.md` lists the arguments. */
+/**
+ * `npm run suite -- conformance`: replays, prints and records the responses of Go etcd. `README.md` lists the
+ * arguments.
+ */
 import { defineSuite } from "../harness/index.ts";
 import { dialects } from "./http/scenario.ts";
 import { record, show } from "./recorder.ts";
@@ -12,14 +15,15 @@ const replay = defineSuite({
   options: { exec: "", strict: false, "skip-tags": skippedTags.join() },
   allowPositionals: true,
   usage: `[show|record] [${setNames.join("|")}]…`,
-  // Replaying is mostly waiting, but on two cores a higher concurrency delays responses so much that remaining TTLs no longer match
-  // the recordings.
+  // Replaying is mostly waiting, but on two cores a higher concurrency delays responses so much that remaining TTLs no
+  // longer match the recordings.
   concurrency: 4,
   checks({ options, positionals }) {
     const unknown = positionals.find((name) => !setNames.includes(name));
     if (unknown !== undefined) throw new Error(`"${unknown}" is not one of show, record, ${setNames.join(", ")}`);
 
-    // A binary given with `--exec` implements only one HTTP dialect, so by default only the gRPC recordings are replayed on it.
+    // A binary given with `--exec` implements only one HTTP dialect, so by default only the gRPC recordings are
+    // replayed on it.
     const binary = options.exec || undefined;
     const defaultSets = binary === undefined ? setNames : ["grpc"];
     const sets = positionals.length > 0 ? positionals : defaultSets;

@@ -45,8 +45,8 @@ export async function startGrpcServer(
 }
 
 /**
- * Starts a server for the HTTP scenarios of a dialect. It does not use `ServerProcess`, which cannot produce the flags of the old
- * releases.
+ * Starts a server for the HTTP scenarios of a dialect. It does not use `ServerProcess`, which cannot produce the flags
+ * of the old releases.
  */
 export async function startHttpServer(
   dialect: Dialect,
@@ -82,7 +82,10 @@ export async function startHttpServer(
   throw new Error(`${binary ?? "etcd"} did not start: ${program.output}`);
 }
 
-/** Returns the server flags that a scenario needs in a dialect: its `args` split at unquoted whitespace, with the quotes removed. */
+/**
+ * Returns the server flags that a scenario needs in a dialect: its `args` split at unquoted whitespace, with the quotes
+ * removed.
+ */
 export function scenarioFlags({ args }: HttpScenario, dialect: Dialect): string[] {
   const words = args?.[dialect]?.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
   return words.map((word) => word.replace(/(["'])(.*?)\1/g, "$2"));
@@ -110,8 +113,8 @@ function recordedFlags(target: Target, dataDir: string): string[] {
 }
 
 /**
- * Returns whether the server has finished the writes that it makes at bootstrap. If they happened during a scenario, they would
- * shift its v2 indexes.
+ * Returns whether the server has finished the writes that it makes at bootstrap. If they happened during a scenario,
+ * they would shift its v2 indexes.
  */
 async function isSettled(target: Target): Promise<boolean> {
   const get = (path: string) => new Exchange(target.url, { method: "GET", path }).finish(2000);

@@ -3,7 +3,10 @@ import { setImmediate as afterPendingInput, setTimeout as sleep } from "node:tim
 
 const pollIntervalMs = 5;
 
-/** Sleeps, then lets the event loop handle pending I/O. In a busy process, the timer could fire before data that has arrived is read. */
+/**
+ * Sleeps, then lets the event loop handle pending I/O. In a busy process, the timer could fire before data that has
+ * arrived is read.
+ */
 export async function pause(durationMs: number): Promise<void> {
   await sleep(durationMs);
   await afterPendingInput();

@@ -1,6 +1,6 @@
 /**
- * Checks of Python systems from PyPI that coordinate through etcd. Each check gets the path of the system's virtualenv, and throws
- * on failure.
+ * Checks of Python systems from PyPI that coordinate through etcd. Each check gets the path of the system's virtualenv,
+ * and throws on failure.
  */
 import assert from "node:assert/strict";
 import { chmodSync, cpSync, readdirSync } from "node:fs";
@@ -44,7 +44,8 @@ export async function checkDynamo(stage: Stage, installed: string): Promise<void
 
 /** Checks that Patroni fails over through the JSON gateway, with a login and member discovery. */
 export async function checkPatroni4(stage: Stage, installed: string): Promise<void> {
-  // Copy the packages out of the cache, because under root, Patroni runs as the user postgres, who cannot read root's cache.
+  // Copy the packages out of the cache, because under root, Patroni runs as the user postgres, who cannot read root's
+  // cache.
   const packages = join(stage.folder, "site-packages");
   cpSync(sitePackagesOf(installed), packages, { recursive: true });
   chmodSync(stage.folder, 0o755);
@@ -64,7 +65,8 @@ export async function checkVineyard(stage: Stage, installed: string): Promise<vo
   for (const port of await freePorts(2)) {
     const socket = join(stage.folder, `${port}.sock`);
     const { output } = stage.start(daemon, [...flags, `--socket=${socket}`, `--rpc_socket_port=${port}`]);
-    // Wait for the log line, because the socket exists before the daemon has registered. Daemons that register at once can crash.
+    // Wait for the log line, because the socket exists before the daemon has registered. Daemons that register at once
+    // can crash.
     await until("the daemon listens", () => output().includes("for RPC"));
     sockets.push(socket);
   }

@@ -1,4 +1,7 @@
-/** The consumers suite: runs real systems and client libraries, each against its own member, and most with authentication. */
+/**
+ * The consumers suite: runs real systems and client libraries, each against its own member, and most with
+ * authentication.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { bin, defineSuite } from "../harness/index.ts";
@@ -9,7 +12,9 @@ import { type ConsumerName, install, versions } from "./tools.ts";
 
 type Check = (stage: Stage, installed: string) => Promise<void>;
 
-/** Runs a self-checking program with the endpoint, user name and password as arguments. Throws unless it exits with 0. */
+/**
+ * Runs a self-checking program with the endpoint, user name and password as arguments. Throws unless it exits with 0.
+ */
 async function runProgram(stage: Stage, [program = "", ...args]: readonly string[]): Promise<void> {
   const { exited } = stage.start(program, [...args, stage.endpoint, login.username, login.password]);
   assert.equal(await exited, 0, `${program} failed`);

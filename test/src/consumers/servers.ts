@@ -1,4 +1,7 @@
-/** Checks of servers that keep their configuration or data in etcd. Each check gets the installation folder, and throws on failure. */
+/**
+ * Checks of servers that keep their configuration or data in etcd. Each check gets the installation folder, and throws
+ * on failure.
+ */
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
@@ -106,7 +109,9 @@ export async function checkVault(stage: Stage, installed: string): Promise<void>
   assert.match(await (await request(`${second.url}/cubbyhole/note`, { headers })).text(), /"text":"survives"/);
 }
 
-/** Checks that a SeaweedFS filer stores directory entries, and reads, lists and deletes them after etcd has restarted. */
+/**
+ * Checks that a SeaweedFS filer stores directory entries, and reads, lists and deletes them after etcd has restarted.
+ */
 export async function checkSeaweedFs(stage: Stage, installed: string): Promise<void> {
   stage.write(
     "filer.toml",
@@ -127,8 +132,8 @@ export async function checkSeaweedFs(stage: Stage, installed: string): Promise<v
   ];
   stage.start(join(installed, "bin", "weed"), ["server", ...flags, ...portFlags]);
   const folder = `http://127.0.0.1:${ports[0]}/photos`;
-  // Use a new connection for each request: the first upload waits for a volume, after which the SeaweedFS filer cancels later requests
-  // on the same connection.
+  // Use a new connection for each request: the first upload waits for a volume, after which the SeaweedFS filer cancels
+  // later requests on the same connection.
   const headers = { Connection: "close" };
   const names = ["a", "b", "c"];
   for (const name of names)

@@ -1,4 +1,7 @@
-/** The test fixture for one consumer: a member with authentication, a client, a working directory, and the consumer's processes. */
+/**
+ * The test fixture for one consumer: a member with authentication, a client, a working directory, and the consumer's
+ * processes.
+ */
 import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -31,8 +34,8 @@ export interface Started {
 }
 
 /**
- * The test environment of one consumer: an etcd member, a client, a working directory and the consumer's processes. `close` cleans
- * up all of them.
+ * The test environment of one consumer: an etcd member, a client, a working directory and the consumer's processes.
+ * `close` cleans up all of them.
  */
 export class Stage {
   readonly folder: string;

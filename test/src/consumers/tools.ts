@@ -1,4 +1,7 @@
-/** Installs the consumers into the cache: servers from conda-forge, Python packages from PyPI, and jetcd from Maven Central. */
+/**
+ * Installs the consumers into the cache: servers from conda-forge, Python packages from PyPI, and jetcd from Maven
+ * Central.
+ */
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -39,7 +42,9 @@ async function run(...command: string[]): Promise<void> {
   assert.ok(code === 0, `${command.join(" ")} failed: ${program.output}`);
 }
 
-/** Installs a consumer unless its version is there already, and returns its folder. Needs micromamba, python3 or mvn. */
+/**
+ * Installs a consumer unless its version is there already, and returns its folder. Needs micromamba, python3 or mvn.
+ */
 export async function install(name: ConsumerName): Promise<string> {
   const folder = join(cache, name);
   const version = versions[name];

@@ -52,8 +52,8 @@ async function examineWatcher(
     return [...watcher.complaints, `a watcher stays at ${watcher.revision}, the store is at ${revision}`];
   }
   const complaints = [...watcher.complaints];
-  // A short lease may expire after the Range request. The watcher is then at a later revision than the Range response, so the two
-  // cannot be compared.
+  // A short lease may expire after the Range request. The watcher is then at a later revision than the Range response,
+  // so the two cannot be compared.
   if (watcher.revision > revision) return complaints;
   for (const key of new Set([...stored.keys(), ...watcher.store.keys()])) {
     const inStore = JSON.stringify(stored.get(key));
@@ -64,7 +64,10 @@ async function examineWatcher(
   return complaints;
 }
 
-/** Returns a violation message for each of a writer's acknowledged writes that is missing or different in a watcher's history. */
+/**
+ * Returns a violation message for each of a writer's acknowledged writes that is missing or different in a watcher's
+ * history.
+ */
 function missing(writer: Writer, watcher: Watcher): string[] {
   return writer.acknowledged
     .filter((write) => !isRecorded(write, watcher.history.get(write.revision)))

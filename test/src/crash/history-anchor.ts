@@ -10,7 +10,10 @@ interface Anchor {
   readonly compactRevision: string;
 }
 
-/** Remembers a HashKV result and the last acknowledged compaction, to check after a crash that the history has not changed. */
+/**
+ * Remembers a HashKV result and the last acknowledged compaction, to check after a crash that the history has not
+ * changed.
+ */
 export class HistoryAnchor {
   #anchor: Anchor | undefined;
   /** The revision of the latest acknowledged compaction. */
@@ -58,8 +61,8 @@ export class HistoryAnchor {
     const at = await read(this.#compacted);
     const complaints: string[] = [];
     if (below.code !== grpcOutOfRange) complaints.push(`revision ${this.#compacted - 1} is readable though compacted`);
-    // A later compaction whose response was lost may have removed this revision too, so a "compacted" error is acceptable, but no
-    // other error.
+    // A later compaction whose response was lost may have removed this revision too, so a "compacted" error is
+    // acceptable, but no other error.
     if (at.code !== undefined && at.code !== grpcOutOfRange)
       complaints.push(`Range at ${this.#compacted}: ${String(at)}`);
     return complaints;

@@ -11,7 +11,10 @@ export interface KeyValue {
   readonly version: number;
 }
 
-/** A change to one key. Lists of effects are in the order in which the server applies them. An undefined `value` means a deletion. */
+/**
+ * A change to one key. Lists of effects are in the order in which the server applies them. An undefined `value` means a
+ * deletion.
+ */
 export interface Effect {
   readonly key: string;
   readonly value: string | undefined;

@@ -58,7 +58,10 @@ class CrashRun {
     };
   }
 
-  /** Runs all cycles and returns a summary. Throws at the first cycle that fails, and keeps a copy of the data directory. */
+  /**
+   * Runs all cycles and returns a summary. Throws at the first cycle that fails, and keeps a copy of the data
+   * directory.
+   */
   async run(print: (line: string) => void): Promise<string> {
     const { cycles, dataDir } = this.#plan;
     const [client = 0, peer = 0] = await freePorts(2);
@@ -123,8 +126,8 @@ class CrashRun {
     // `work` is awaited below. Until then, its rejection must not count as unhandled.
     work.catch(() => {});
 
-    // Wait for the run's first acknowledged write. Otherwise, on a slow machine, every kill could come before any write, and the run
-    // would test nothing.
+    // Wait for the run's first acknowledged write. Otherwise, on a slow machine, every kill could come before any
+    // write, and the run would test nothing.
     const hasWritten = async () => writers.some(({ acknowledged }) => acknowledged.length > 0) || undefined;
     if (this.#counts.writes === 0) await Promise.race([eventually("a write is acknowledged", hasWritten), work]);
 
@@ -138,7 +141,10 @@ class CrashRun {
     this.#counts.writes += writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0);
   }
 
-  /** Sometimes records a hash, and sometimes compacts. May return before the compaction finishes, so that the kill interrupts it. */
+  /**
+   * Sometimes records a hash, and sometimes compacts. May return before the compaction finishes, so that the kill
+   * interrupts it.
+   */
   async #maybeCompact(client: EtcdClient): Promise<void> {
     const { watchers, anchor } = this.#memory;
     const seen = Math.min(...watchers.map((watcher) => watcher.revision));

@@ -1,7 +1,7 @@
 /**
- * A watcher of the whole key space that survives server crashes: it resumes one revision after the last it has seen, and rebuilds
- * the store from events alone. Every revision writes at least one key, so the revisions that it sees must be consecutive, with no
- * gap or repetition. No revision may be split across responses.
+ * A watcher of the whole key space that survives server crashes: it resumes one revision after the last it has seen,
+ * and rebuilds the store from events alone. Every revision writes at least one key, so the revisions that it sees must
+ * be consecutive, with no gap or repetition. No revision may be split across responses.
  */
 import type { EtcdClient, Message, Stream } from "../harness/index.ts";
 import type { Effect, KeyValue } from "./key-state.ts";

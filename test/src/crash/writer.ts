@@ -1,13 +1,16 @@
 /**
- * A client that writes its own keys, one operation after the other, and remembers exactly what was acknowledged. Values carry the
- * writer's sequence number and are never used twice, so that a lost, repeated or spurious write can be detected.
+ * A client that writes its own keys, one operation after the other, and remembers exactly what was acknowledged. Values
+ * carry the writer's sequence number and are never used twice, so that a lost, repeated or spurious write can be
+ * detected.
  */
 import type { EtcdClient, Message, SeededRandom } from "../harness/index.ts";
 import { type Acknowledged, applied, type Effect, sameValues } from "./key-state.ts";
 
 const keysOfWriter = 16;
 
-/** A client that writes its own keys. It outlives the server's crashes, and gets a new connection after each restart. */
+/**
+ * A client that writes its own keys. It outlives the server's crashes, and gets a new connection after each restart.
+ */
 export class Writer {
   readonly name: string;
   readonly #random: SeededRandom;
@@ -46,8 +49,8 @@ export class Writer {
   }
 
   /**
-   * Determines from the stored content whether the operation that got no response took effect. Returns a violation if the content
-   * matches neither the state before that operation nor the state after it.
+   * Determines from the stored content whether the operation that got no response took effect. Returns a violation if
+   * the content matches neither the state before that operation nor the state after it.
    */
   reconcile(stored: ReadonlyMap<string, string>): string[] {
     const after = this.#inDoubt === undefined ? this.#values : applied(this.#values, this.#inDoubt);
@@ -99,7 +102,10 @@ export class Writer {
     return `${this.name}/${this.#random.below(keysOfWriter)}`;
   }
 
-  /** Returns a value that was never used before. Some are large, so that a crash can interrupt the write of a WAL record. */
+  /**
+   * Returns a value that was never used before. Some are large, so that a crash can interrupt the write of a WAL
+   * record.
+   */
   #freshValue(): string {
     this.#sequence++;
     const padding = this.#random.below(20) === 0 ? 20_000 : this.#random.below(200);

@@ -2,7 +2,8 @@
 import { after } from "node:test";
 import { bin, Program } from "../harness/index.ts";
 
-// Every command started so far. The `after` hook kills them, because a test that times out never disposes of its commands.
+// Every command started so far. The `after` hook kills them, because a test that times out never disposes of its
+// commands.
 const started: CtlProcess[] = [];
 after(() => {
   for (const one of started) one[Symbol.dispose]();
@@ -11,8 +12,8 @@ after(() => {
 /** A running command and its output so far. Disposing of it kills it and the job it has started. */
 export class CtlProcess extends Program {
   /**
-   * Resolves to the exit code once every process that shares etcdctl's output, including its job and the job's descendants, has
-   * closed that output.
+   * Resolves to the exit code once every process that shares etcdctl's output, including its job and the job's
+   * descendants, has closed that output.
    */
   readonly closed = this.exited.then(({ code }) => code);
 

@@ -8,7 +8,10 @@ import { bin, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 import { type DataServer, startDataServer } from "./data-server.ts";
 
-/** Returns a zip archive as Go writes it: the sizes are only in the central directory, in a Zip64 field for a large file. */
+/**
+ * Returns a zip archive as Go writes it: the sizes are only in the central directory, in a Zip64 field for a large
+ * file.
+ */
 function zipOf(content: Buffer, { isZip64 }: { isZip64: boolean }): Buffer {
   const packed = deflateRawSync(content);
   const local = Buffer.from(`${"PK\x03\x04".padEnd(30, "\0")}s`);

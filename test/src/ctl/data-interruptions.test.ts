@@ -1,4 +1,7 @@
-/** Tests what the process of `etcdctl` reports and leaves behind when a signal, a closed pipe or a full disk ends a data command. */
+/**
+ * Tests what the process of `etcdctl` reports and leaves behind when a signal, a closed pipe or a full disk ends a data
+ * command.
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,7 +25,9 @@ function start(line: string, { endpoint = etcd.endpoint, stdout = "pipe" as "pip
   return { child, ended: once(child, "close").then(([code, signal]) => ({ code, signal, stderr })) };
 }
 
-/** Runs a command through a proxy, and sends it a signal before the first piece of a response for which `isDue` holds. */
+/**
+ * Runs a command through a proxy, and sends it a signal before the first piece of a response for which `isDue` holds.
+ */
 async function interrupt(
   t: TestContext,
   line: string,

@@ -9,8 +9,8 @@ import { type ServerOptions, ServerProcess } from "../harness/index.ts";
 export type DataServer = Awaited<ReturnType<typeof startDataServer>>;
 
 /**
- * Starts a server. The result's `run` and `ctl` methods run an etcdctl command line, split at spaces, against it. `ctl` asserts
- * exit code 0 and returns stdout.
+ * Starts a server. The result's `run` and `ctl` methods run an etcdctl command line, split at spaces, against it. `ctl`
+ * asserts exit code 0 and returns stdout.
  */
 export async function startDataServer(options: ServerOptions) {
   const server = await ServerProcess.start(options);

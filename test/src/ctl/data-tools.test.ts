@@ -11,7 +11,10 @@ import { type DataServer, numberedMap, startDataServer } from "./data-server.ts"
 
 const requestBytesMax = 50_000;
 
-/** Runs `action` once, just before a client in this process calls the RPC `path`. The first `skips` such calls are ignored. */
+/**
+ * Runs `action` once, just before a client in this process calls the RPC `path`. The first `skips` such calls are
+ * ignored.
+ */
 function beforeRequest(
   t: TestContext,
   { path, skips = 0 }: { path: string; skips?: number },

@@ -27,8 +27,8 @@ test("etcdutl export --snapshot of a killed member includes the writes that are 
   await client.call("KV.Compact", { revision: 3 });
   await client.call("KV.Put", { key: Buffer.from("last") });
   await server.kill();
-  // Restore the copy of the store from before the writes, so that they are only in the WAL. Otherwise timing would decide whether the
-  // store was committed before the kill.
+  // Restore the copy of the store from before the writes, so that they are only in the WAL. Otherwise timing would
+  // decide whether the store was committed before the kill.
   rmSync(store, { recursive: true });
   cpSync(earlier, store, { recursive: true });
 

@@ -19,7 +19,10 @@ after(async () => {
 });
 
 const start = (...args: string[]): CtlProcess => new CtlProcess(["--endpoints", server.endpoint, ...args]);
-/** A job whose shell starts a child process. The child keeps stdout open, so the test ends only if the child is signalled too. */
+/**
+ * A job whose shell starts a child process. The child keeps stdout open, so the test ends only if the child is
+ * signalled too.
+ */
 const job = ["--", "sh", "-c", "trap 'echo terminated; exit 0' TERM; sleep 600 & echo started; wait"];
 
 /** Waits until a lock's or election's queue has `count` keys, and returns the lease of its last key. */

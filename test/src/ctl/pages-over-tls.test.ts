@@ -1,4 +1,7 @@
-/** Tests the etcdctl commands that use a member's plain HTTP endpoints, against a member that requires client certificates. */
+/**
+ * Tests the etcdctl commands that use a member's plain HTTP endpoints, against a member that requires client
+ * certificates.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -140,7 +140,10 @@ function watchOf(key: string): WatchCreateRequest {
   return WatchCreateRequest.create({ key: new TextEncoder().encode(key) });
 }
 
-/** Uses up alice's rate limits on read bytes and watches, and checks that gRPC and JSON requests count toward the same limits. */
+/**
+ * Uses up alice's rate limits on read bytes and watches, and checks that gRPC and JSON requests count toward the same
+ * limits.
+ */
 async function checkLimits(endpoint: string): Promise<void> {
   using alice = new EtcdClient({ endpoints: endpoint, auth: { username: "alice", password: "pw" } });
   await alice.get("a");

@@ -11,7 +11,9 @@ import { CtlProcess } from "./ctl-process.ts";
 const binary = bin("etcd");
 const ttl = 15;
 
-/** Starts a member with authentication and a proxy for it. Returns helpers that run etcdctl and invalidate all tokens. */
+/**
+ * Starts a member with authentication and a proxy for it. Returns helpers that run etcdctl and invalidate all tokens.
+ */
 async function createCluster(t: TestContext, tokenKind: "simple" | "jwt") {
   const folder = mkdtempSync(join(tmpdir(), "etcd-tokens-"));
   writeFileSync(join(folder, "key"), "a secret that signs the tokens of this test");
@@ -38,7 +40,10 @@ async function createCluster(t: TestContext, tokenKind: "simple" | "jwt") {
     started.push(new CtlProcess(["--endpoints", at, "--user=root:secret", ...line.split(" ")]));
     return started.at(-1)!;
   };
-  /** Adds a role, which invalidates JWTs, and restarts the member, which invalidates simple tokens and breaks every stream. */
+  /**
+   * Adds a role, which invalidates JWTs, and restarts the member, which invalidates simple tokens and breaks every
+   * stream.
+   */
   const invalidateTokens = async (): Promise<void> => {
     await root.access.addRole("another");
     await server.kill();

@@ -1,6 +1,7 @@
 /**
- * The system's Chromium, driven through playwright-core. Every page records its errors: failed scripts, content security policy
- * violations, and dialogs opened by injected text. All host names resolve to this machine, so no test can reach anything else.
+ * The system's Chromium, driven through playwright-core. Every page records its errors: failed scripts, content
+ * security policy violations, and dialogs opened by injected text. All host names resolve to this machine, so no test
+ * can reach anything else.
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -10,7 +11,9 @@ import { type Browser, type BrowserContextOptions, chromium, type Locator, type 
 const programs = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /** The timeout for an element to appear on a page. */
 const patienceMs = 20_000;
-/** Pattern of the console error to ignore. The browser logs it for requests to members that a test killed on purpose. */
+/**
+ * Pattern of the console error to ignore. The browser logs it for requests to members that a test killed on purpose.
+ */
 const expected = /Failed to load resource/;
 
 /** A browser page and its errors so far. */

@@ -1,6 +1,6 @@
 /**
- * Dashboard scenario that kills the leader of three members. The page must report the loss within 4 s, and a page that is opened
- * later must still show the event.
+ * Dashboard scenario that kills the leader of three members. The page must report the loss within 4 s, and a page that
+ * is opened later must still show the event.
  */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
@@ -63,7 +63,10 @@ export const clusterScenario: Scenario = {
   },
 };
 
-/** Asserts that the request graph of `member` shows the earlier puts, by moving the pointer across the graph and reading its legend. */
+/**
+ * Asserts that the request graph of `member` shows the earlier puts, by moving the pointer across the graph and reading
+ * its legend.
+ */
 async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("link", { name: "Graphs", exact: true }).click();
   await page.getByRole("button", { name: member.name }).click();

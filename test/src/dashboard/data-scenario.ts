@@ -1,6 +1,6 @@
 /**
- * Dashboard scenario in which a user with write access to one prefix reads Kubernetes objects, restores a version of a key and a
- * deleted key, follows a link into a long folder, and exports and imports keys.
+ * Dashboard scenario in which a user with write access to one prefix reads Kubernetes objects, restores a version of a
+ * key and a deleted key, follows a link into a long folder, and exports and imports keys.
  */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";

@@ -1,6 +1,6 @@
 /**
- * Dashboard scenario that checks that another website in the same browser can neither write to the member nor read from it, even
- * under a host name that resolves to the member.
+ * Dashboard scenario that checks that another website in the same browser can neither write to the member nor read from
+ * it, even under a host name that resolves to the member.
  */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
@@ -41,8 +41,8 @@ export const foreignSiteScenario: Scenario = {
 };
 
 /**
- * Runs in a page of another website, and sends requests to the member. Returns "sent" for each `fetch` that resolved, and
- * "refused" for each that rejected.
+ * Runs in a page of another website, and sends requests to the member. Returns "sent" for each `fetch` that resolved,
+ * and "refused" for each that rejected.
  */
 async function attack({ api, key: stolen }: { api: string; key: string }): Promise<string[]> {
   const body = JSON.stringify({ key: stolen, value: stolen });

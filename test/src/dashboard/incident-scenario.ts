@@ -1,6 +1,6 @@
 /**
- * Scenario: an operator inspects three members in one member's dashboard, and sees the quorum loss after the other two members are
- * killed.
+ * Scenario: an operator inspects three members in one member's dashboard, and sees the quorum loss after the other two
+ * members are killed.
  */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";

@@ -1,4 +1,7 @@
-/** Scenario for viewing and editing keys: names that look like markup, concurrent edits, one-megabyte values, and v2 keys. */
+/**
+ * Scenario for viewing and editing keys: names that look like markup, concurrent edits, one-megabyte values, and v2
+ * keys.
+ */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";
@@ -49,7 +52,10 @@ export const keysScenario: Scenario = {
   },
 };
 
-/** Checks that the page reports a conflict, and offers to overwrite, if another client changes a value that is being edited. */
+/**
+ * Checks that the page reports a conflict, and offers to overwrite, if another client changes a value that is being
+ * edited.
+ */
 async function editAtOnce(page: Page, put: (key: string, value: string) => Promise<unknown>): Promise<void> {
   await page.getByRole("treeitem", { name: "app/" }).click();
   await page.getByRole("treeitem", { name: "config" }).click();
@@ -77,7 +83,10 @@ async function createAndDelete(page: Page): Promise<void> {
   await pane.waitFor({ state: "detached" });
 }
 
-/** Checks that keys from other clients appear automatically, and that "Delete all" fails if a key is added during its confirmation. */
+/**
+ * Checks that keys from other clients appear automatically, and that "Delete all" fails if a key is added during its
+ * confirmation.
+ */
 async function followsOthers(page: Page, put: (key: string, value: string) => Promise<unknown>): Promise<void> {
   const tree = page.getByRole("tree", { name: "Keys" });
   await put("new/1", "1");

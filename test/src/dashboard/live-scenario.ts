@@ -1,4 +1,7 @@
-/** Scenario for the live views of changes, leases and locks. It uses a phone's viewport, a reverse proxy and a read-only dashboard. */
+/**
+ * Scenario for the live views of changes, leases and locks. It uses a phone's viewport, a reverse proxy and a read-only
+ * dashboard.
+ */
 import assert from "node:assert/strict";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";

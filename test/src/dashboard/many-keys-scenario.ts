@@ -1,7 +1,7 @@
 /**
- * Dashboard scenario with very many keys. It counts rows, to check that the page loads and draws only the visible ones. The time
- * to the first paint and the longest pause are reported as CPU time of Chromium's main thread, but not checked, because machines
- * differ too much.
+ * Dashboard scenario with very many keys. It counts rows, to check that the page loads and draws only the visible ones.
+ * The time to the first paint and the longest pause are reported as CPU time of Chromium's main thread, but not
+ * checked, because machines differ too much.
  */
 import assert from "node:assert/strict";
 import type { CDPSession, Page } from "playwright-core";
@@ -12,7 +12,10 @@ import type { Scenario } from "./scenario.ts";
 const scrollSteps = 60;
 /** The maximum number of rendered rows: the visible ones, and a few above and below. */
 const rowsMax = 60;
-/** Maximum number of requests for key names per scroll step: one for each unloaded range that became visible, and one in flight. */
+/**
+ * Maximum number of requests for key names per scroll step: one for each unloaded range that became visible, and one in
+ * flight.
+ */
 const loadsPerStepMax = 3;
 /** The keyboard keys to press, in order; undefined means a turn of the mouse wheel. */
 const keys = [undefined, undefined, "PageDown", undefined, "End", undefined, "PageUp", "Home"];
@@ -32,8 +35,8 @@ export const manyKeysScenario: Scenario = {
     try {
       await fill(client, keyCount);
       for (const place of ["#keys/v3", "#keys/v3?prefix=flat"]) {
-        // CPU time is counted only once profiling is on. So first open another URL of this server and turn profiling on there. The
-        // dashboard then reuses that page's thread.
+        // CPU time is counted only once profiling is on. So first open another URL of this server and turn profiling on
+        // there. The dashboard then reuses that page's thread.
         const watched = await openPage(browser, `http://${server.endpoint}/version`);
         const { page } = watched;
         const time = await openThreadTime(page);

@@ -1,6 +1,6 @@
 /**
- * Dashboard scenario in which an operator examines a Kubernetes store: its objects, its size, its limits, its backup and a replica
- * of it.
+ * Dashboard scenario in which an operator examines a Kubernetes store: its objects, its size, its limits, its backup
+ * and a replica of it.
  */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

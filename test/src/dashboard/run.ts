@@ -1,6 +1,7 @@
 /**
- * Tests the dashboard in the system's Chromium. Each scenario has its own servers. `--keys N` sets the size of the many-keys scenario,
- * `--story-shots FOLDER` saves screenshots of the scenarios, and `--shots FOLDER` takes the manual's screenshots instead of testing.
+ * Tests the dashboard in the system's Chromium. Each scenario has its own servers. `--keys N` sets the size of the
+ * many-keys scenario, `--story-shots FOLDER` saves screenshots of the scenarios, and `--shots FOLDER` takes the
+ * manual's screenshots instead of testing.
  */
 import { join } from "node:path";
 import type { Page } from "playwright-core";

@@ -1,4 +1,7 @@
-/** Takes the screenshots of docs/dashboard.md: a cluster under load, in light and dark mode, shortly after a member restart. */
+/**
+ * Takes the screenshots of docs/dashboard.md: a cluster under load, in light and dark mode, shortly after a member
+ * restart.
+ */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";

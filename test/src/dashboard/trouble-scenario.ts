@@ -1,4 +1,7 @@
-/** Scenario with a full store, in dark mode: the page gives advice, lists slow requests, and lets the user open a key by keyboard. */
+/**
+ * Scenario with a full store, in dark mode: the page gives advice, lists slow requests, and lets the user open a key by
+ * keyboard.
+ */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Dashboard scenario with authentication: the page requires a login and shows only what the user may see. The root user can manage
- * users and roles.
+ * Dashboard scenario with authentication: the page requires a login and shows only what the user may see. The root user
+ * can manage users and roles.
  */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
@@ -64,7 +64,10 @@ async function logIn(page: Page, name: string): Promise<void> {
   await page.getByRole("button", { name: "Log in", exact: true }).click();
 }
 
-/** Checks that root's v3 login gives access to the v2 keys, and that the page warns once v2's guest role makes them public. */
+/**
+ * Checks that root's v3 login gives access to the v2 keys, and that the page warns once v2's guest role makes them
+ * public.
+ */
 async function checkV2(page: Page, endpoint: string): Promise<void> {
   await page.goto(`http://${endpoint}/dashboard/#keys/v2`);
   await page.getByRole("treeitem", { name: "old" }).waitFor();

@@ -1,4 +1,6 @@
-/** Scenario for the JSON gateway's WebSocket, opened by a page of an allowed origin and by a page of a foreign origin. */
+/**
+ * Scenario for the JSON gateway's WebSocket, opened by a page of an allowed origin and by a page of a foreign origin.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -7,7 +9,9 @@ import { enableAuth, ProcessCluster } from "../harness/index.ts";
 import { openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** Watches a key and renews a lease with an auth token. Checks that a foreign origin gets HTTP 403 even with that token. */
+/**
+ * Watches a key and renews a lease with an auth token. Checks that a foreign origin gets HTTP 403 even with that token.
+ */
 export const webSocketScenario: Scenario = {
   title: "a page watches and renews a lease over WebSocket, and another website cannot",
   run: async ({ browser, binary }) => {
@@ -43,7 +47,10 @@ export const webSocketScenario: Scenario = {
   },
 };
 
-/** Runs in the page. Sends the requests one at a time. Resolves to the second response, or to "closed" if the socket closes first. */
+/**
+ * Runs in the page. Sends the requests one at a time. Resolves to the second response, or to "closed" if the socket
+ * closes first.
+ */
 function secondResponse({ url, token, requests }: { url: string; token: string; requests: object[] }): Promise<string> {
   const socket = new WebSocket(url, ["Bearer", token]);
   const sendNext = () => requests.length > 0 && socket.send(JSON.stringify(requests.shift()));

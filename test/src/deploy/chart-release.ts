@@ -93,15 +93,18 @@ export class ChartRelease {
     return (await this.pods.etcdctl(0, "member", "list")).match(/^\w+/gm)!.sort();
   }
 
-  /** Writes through pod 0 while `change` runs, and returns the keys written. Checks after each write that a quorum is running. */
+  /**
+   * Writes through pod 0 while `change` runs, and returns the keys written. Checks after each write that a quorum is
+   * running.
+   */
   async whileWriting(change: () => Promise<void>): Promise<string[]> {
     const written: string[] = [];
     let isChanging = true;
     const write = async () => {
       while (isChanging) {
         const key = `written/${written.length}`;
-        // Retry once, because a leader that is being removed may drop a request. The timeout is long enough for an election, so the
-        // retry fails only if quorum is lost.
+        // Retry once, because a leader that is being removed may drop a request. The timeout is long enough for an
+        // election, so the retry fails only if quorum is lost.
         const put = () => this.pods.etcdctl(0, "put", key, "value", "--command-timeout=20s");
         await put().catch(put);
         written.push(key);

@@ -1,4 +1,7 @@
-/** Installs the Helm chart into a real kube-apiserver, runs its pods as local processes, and tests common operator tasks and mistakes. */
+/**
+ * Installs the Helm chart into a real kube-apiserver, runs its pods as local processes, and tests common operator tasks
+ * and mistakes.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -11,10 +14,16 @@ import { ChartRelease, chartDir } from "./chart-release.ts";
 import { until } from "./local-pods.ts";
 import { imagePath, output } from "./programs.ts";
 
-/** Release 1.0.0, from which the chart is upgraded. The upgrade suite uses the same hash, and so the same cached build directory. */
+/**
+ * Release 1.0.0, from which the chart is upgraded. The upgrade suite uses the same hash, and so the same cached build
+ * directory.
+ */
 const firstChart = { commit: "0fb3d1fb", hasAuth: true, isStoreMigrated: false };
 
-/** A scenario's environment: the URL of an S3 server, and a function that runs code with a Helm release in a new namespace. */
+/**
+ * A scenario's environment: the URL of an S3 server, and a function that runs code with a Helm release in a new
+ * namespace.
+ */
 interface Stage {
   readonly s3Url: string;
   release<Result>(namespace: string, use: (release: ChartRelease) => Promise<Result>): Promise<Result>;
@@ -115,7 +124,9 @@ async function awaitBackup({ pods }: ChartRelease): Promise<void> {
   await until("every write is backed up", async () => (await isBackedUp()) || undefined);
 }
 
-/** Scales the cluster up and down under writes, then to zero and back. Returns the written keys once they are backed up. */
+/**
+ * Scales the cluster up and down under writes, then to zero and back. Returns the written keys once they are backed up.
+ */
 async function scale(release: ChartRelease): Promise<string[]> {
   const { pods } = release;
   const ca = (await release.dataOf("secrets/etcd-member"))!["ca.crt"];
@@ -127,8 +138,8 @@ async function scale(release: ChartRelease): Promise<string[]> {
     await release.helm("replicas=3");
     assert.deepEqual(await Promise.all([pods.delete(3), pods.delete(4)]), [0, 0]);
     await release.expectVoters(3);
-    // Pod 3's volume still has the data of its removed member. Scale up so that it rejoins, then kill it and scale down while it is
-    // down.
+    // Pod 3's volume still has the data of its removed member. Scale up so that it rejoins, then kill it and scale down
+    // while it is down.
     await release.helm("replicas=4");
     await release.grow([3], 4);
     await pods.kill(3);
@@ -149,14 +160,16 @@ async function scale(release: ChartRelease): Promise<string[]> {
   return written;
 }
 
-/** Waits until `doctor` passes. It skips the fsync check, because the disk of a busy test machine may really be slow. */
+/**
+ * Waits until `doctor` passes. It skips the fsync check, because the disk of a busy test machine may really be slow.
+ */
 async function expectHealthy({ pods }: ChartRelease): Promise<string> {
   return until("doctor finds nothing", () => pods.etcdctl(0, "doctor", "--skip=fsync"));
 }
 
 /**
- * Checks that a new pod still joins the cluster after it is killed twice: right after it became a learner, and again while the
- * cluster is down.
+ * Checks that a new pod still joins the cluster after it is killed twice: right after it became a learner, and again
+ * while the cluster is down.
  */
 async function joinAfterFailures(release: ChartRelease): Promise<void> {
   const { pods } = release;
@@ -187,9 +200,8 @@ async function scaleDownAfterNewPassword(release: ChartRelease): Promise<void> {
 }
 
 /**
- * Scales to three pods with `kubectl scale`, so Helm's values still specify one replica. After a full outage, pod 0 comes back
- * first with an empty volume, and must not bootstrap a second
- * cluster.
+ * Scales to three pods with `kubectl scale`, so Helm's values still specify one replica. After a full outage, pod 0
+ * comes back first with an empty volume, and must not bootstrap a second cluster.
  */
 async function loseVolumeAfterKubectlScale(release: ChartRelease): Promise<void> {
   const { pods } = release;
@@ -214,7 +226,10 @@ async function turnTlsOn(release: ChartRelease): Promise<void> {
   await expectHealthy(release);
 }
 
-/** Checks quorum recovery from pod 0, after pod 1 has lost its volume and pod 2 is down. Pod 2 later returns with its old data. */
+/**
+ * Checks quorum recovery from pod 0, after pod 1 has lost its volume and pod 2 is down. Pod 2 later returns with its
+ * old data.
+ */
 async function recoverQuorum(release: ChartRelease): Promise<void> {
   const { pods } = release;
   await pods.kill(2);

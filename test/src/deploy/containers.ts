@@ -1,6 +1,6 @@
 /**
- * Builds both images with buildah, in a separate container storage, and runs the installers' containers from them. Needs root. No
- * image is pulled: a Debian root file system, such as `debootstrap` writes, replaces the base images.
+ * Builds both images with buildah, in a separate container storage, and runs the installers' containers from them.
+ * Needs root. No image is pulled: a Debian root file system, such as `debootstrap` writes, replaces the base images.
  */
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
@@ -10,11 +10,17 @@ import { workingTree } from "../upgrade/index.ts";
 import { type ContainerSpec, chartContainer, kubeadmContainer, milvusContainer } from "./container-specs.ts";
 import { type Environment, output, Service } from "./programs.ts";
 
-/** The buildah isolation mode that needs no OCI runtime or cgroups. The containers share the host's network and process IDs. */
+/**
+ * The buildah isolation mode that needs no OCI runtime or cgroups. The containers share the host's network and process
+ * IDs.
+ */
 const isolation = "--isolation=chroot";
 const installers = { kubeadm: kubeadmContainer, Milvus: milvusContainer, chart: chartContainer };
 
-/** Script that saves a snapshot and restores it with a copy of `etcdctl`. The copy must run `etcdutl` without Node on the PATH. */
+/**
+ * Script that saves a snapshot and restores it with a copy of `etcdctl`. The copy must run `etcdutl` without Node on
+ * the PATH.
+ */
 const clientScript = `cd /tmp && cp /usr/local/bin/etcdctl . && etcdctl put a b && etcdctl snapshot save db &&
   ./etcdctl snapshot restore db --data-dir restored`;
 
@@ -56,7 +62,8 @@ async function buildImages({ dir, defer }: Resources, rootfs: string): Promise<s
   await run("copy", "base", rootfs, "/");
   await run("config", "--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "base");
   await run("commit", "base", "docker.io/library/debian:bookworm-slim");
-  // Debian can stand in for the Node image, because the build stage only moves files when it builds from a release archive.
+  // Debian can stand in for the Node image, because the build stage only moves files when it builds from a release
+  // archive.
   await run("tag", "docker.io/library/debian:bookworm-slim", "docker.io/library/node:26-bookworm");
 
   const build = ["build", "--pull-never", isolation, "--file=deploy/docker/Dockerfile"];

@@ -1,4 +1,7 @@
-/** Runs the Dockerfile's instructions and entry point without a container engine. A directory stands in for each stage's file system. */
+/**
+ * Runs the Dockerfile's instructions and entry point without a container engine. A directory stands in for each stage's
+ * file system.
+ */
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,7 +12,10 @@ import { deployDir, output, Service } from "./programs.ts";
 const isRoot = process.getuid?.() === 0;
 /** A uid like the arbitrary one that OpenShift assigns in place of the image's user. */
 const arbitraryUid = 1_000_650_000;
-/** Environment that makes any Node load libatomic, which nodejs.org builds need since Node 25. The base image lacks the library. */
+/**
+ * Environment that makes any Node load libatomic, which nodejs.org builds need since Node 25. The base image lacks the
+ * library.
+ */
 const needsLibatomic = { LD_PRELOAD: "libatomic.so.1" };
 
 /** The result of a Dockerfile build stage: its root directory and the settings for running it. */
@@ -23,8 +29,8 @@ interface Stage {
 }
 
 /**
- * Builds the image from a clone of the working tree's HEAD, or from the release archive. Then checks that it serves a put. Under
- * root, the server runs as an arbitrary user.
+ * Builds the image from a clone of the working tree's HEAD, or from the release archive. Then checks that it serves a
+ * put. Under root, the server runs as an arbitrary user.
  */
 export async function checkImage(dir: string, { fromClone }: { readonly fromClone: boolean }): Promise<void> {
   const context = join(dir, "context");

@@ -1,6 +1,7 @@
 /**
- * Emulates the kubelet for the chart's StatefulSet: runs its container as local processes, with the command, environment, secrets and
- * service account that the API server holds when a pod is created. Only addresses and mount paths are replaced.
+ * Emulates the kubelet for the chart's StatefulSet: runs its container as local processes, with the command,
+ * environment, secrets and service account that the API server holds when a pod is created. Only addresses and mount
+ * paths are replaced.
  */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -34,7 +35,9 @@ interface Pod {
 /** The pods of the StatefulSet `etcd` in one namespace. */
 export class LocalPods {
   readonly pods = new Map<number, Pod>();
-  /** The PATH for pods that are created from now on. It selects their programs, and so simulates their container image. */
+  /**
+   * The PATH for pods that are created from now on. It selects their programs, and so simulates their container image.
+   */
   image = imagePath;
   readonly #api: ApiServer;
   readonly #namespace: string;
@@ -48,7 +51,10 @@ export class LocalPods {
     this.#ports = parts.ports;
   }
 
-  /** Creates an instance without starting pods. `dir` must contain the API server's `ca.pem`; the volumes are created below `dir`. */
+  /**
+   * Creates an instance without starting pods. `dir` must contain the API server's `ca.pem`; the volumes are created
+   * below `dir`.
+   */
   static async open(api: ApiServer, { dir, namespace }: { dir: string; namespace: string }): Promise<LocalPods> {
     mkdirSync(join(dir, namespace));
     copyFileSync(join(dir, "ca.pem"), join(dir, namespace, "ca.crt"));

@@ -1,6 +1,6 @@
 /**
- * Runs the members of the compose file as local processes, plus a replica cluster and a journal server. Scrapes all with a real
- * Prometheus, runs every query of the Grafana dashboard, and reads the metrics that the alert rules use.
+ * Runs the members of the compose file as local processes, plus a replica cluster and a journal server. Scrapes all
+ * with a real Prometheus, runs every query of the Grafana dashboard, and reads the metrics that the alert rules use.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -76,7 +76,10 @@ async function hasData(port: number, query: string): Promise<true | undefined> {
   return data.result.some(({ value }: Message) => Number.isFinite(Number(value[1]))) || undefined;
 }
 
-/** Returns the queries of the dashboard with its variables filled in, and the metrics of the alert rules except `failureMetrics`. */
+/**
+ * Returns the queries of the dashboard with its variables filled in, and the metrics of the alert rules except
+ * `failureMetrics`.
+ */
 function queries(): string[] {
   const { panels, templating } = JSON.parse(readFileSync(join(deployDir, "grafana/dashboard.json"), "utf8"));
   const expressions: string[] = panels.flatMap(({ targets = [] }: Message) => targets.map(({ expr }: Message) => expr));
@@ -91,8 +94,8 @@ function queries(): string[] {
 }
 
 /**
- * Starts the compose file's three services as local processes, as `docker-compose config` resolves them, with backup and the audit
- * log enabled. `ports` lists the client ports first.
+ * Starts the compose file's three services as local processes, as `docker-compose config` resolves them, with backup
+ * and the audit log enabled. `ports` lists the client ports first.
  */
 async function startComposeMembers(
   dir: string,

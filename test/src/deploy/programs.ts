@@ -25,7 +25,10 @@ export async function output(
   return stdout;
 }
 
-/** A long-running program in its own process group. As in a container, everything in the group ends with the first process. */
+/**
+ * A long-running program in its own process group. As in a container, everything in the group ends with the first
+ * process.
+ */
 export class Service {
   isRunning = true;
   /** Resolves with the exit code, or with null if a signal killed the program. */

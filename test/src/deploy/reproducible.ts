@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { workingTree } from "../upgrade/index.ts";
 import { output } from "./programs.ts";
 
-/** Builds the working tree's HEAD in two clones that differ in folder, umask and time zone, and compares the checksums. */
+/**
+ * Builds the working tree's HEAD in two clones that differ in folder, umask and time zone, and compares the checksums.
+ */
 export async function checkReproducible(dir: string): Promise<void> {
   const sums: string[] = [];
   for (const { clone, umask, zone } of [

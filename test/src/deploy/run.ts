@@ -1,7 +1,7 @@
 /**
- * Checks the files in `deploy/`, without a container engine. `--clone` builds the image from a clone instead of the release archive.
- * `--sample` runs only the first scenario of the chart, and builds only one release. `--only containers --rootfs FOLDER` runs
- * the images with buildah.
+ * Checks the files in `deploy/`, without a container engine. `--clone` builds the image from a clone instead of the
+ * release archive. `--sample` runs only the first scenario of the chart, and builds only one release.
+ * `--only containers --rootfs FOLDER` runs the images with buildah.
  */
 import { join } from "node:path";
 import { type Check, defineSuite, kubeApiServer } from "../harness/index.ts";

@@ -1,8 +1,8 @@
 /**
- * Uses strace to fail the system calls of real LMDB with EIO or ENOSPC, one call per run. It covers each write, sync and rename of
- * commits, of a defragmentation and of a store replacement. The process must not die of a signal, or sync a file again after a
- * failed sync. The store must then hold its last durable commit or the one in flight. Finally, a real server gets two such faults,
- * must exit with 1, and must lose no acknowledged put.
+ * Uses strace to fail the system calls of real LMDB with EIO or ENOSPC, one call per run. It covers each write, sync
+ * and rename of commits, of a defragmentation and of a store replacement. The process must not die of a signal, or sync
+ * a file again after a failed sync. The store must then hold its last durable commit or the one in flight. Finally, a
+ * real server gets two such faults, must exit with 1, and must lose no acknowledged put.
  */
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, realpathSync, rmSync } from "node:fs";
@@ -15,7 +15,10 @@ const workload = fileURLToPath(
 );
 const calls = ["pwrite64", "pwritev", "writev", "write", "fdatasync", "fsync", "rename"];
 const errors = ["EIO", "ENOSPC"];
-/** Environment that limits libuv's thread pool to one thread, because strace counts the calls for fault injection per thread. */
+/**
+ * Environment that limits libuv's thread pool to one thread, because strace counts the calls for fault injection per
+ * thread.
+ */
 const env = { ...process.env, UV_THREADPOOL_SIZE: "1" };
 
 interface Ended {
@@ -49,8 +52,8 @@ function strace(trace: string, { paths, fault }: { paths: readonly string[]; fau
 }
 
 /**
- * Runs the workload under strace on a copy of a store, with `fault` injected if given. Checks the outcome, and returns the
- * recorded system calls.
+ * Runs the workload under strace on a copy of a store, with `fault` injected if given. Checks the outcome, and returns
+ * the recorded system calls.
  */
 async function tryFault(template: string, fault?: string): Promise<string[]> {
   const store = `${template}-${fault ?? "none"}`.replaceAll(/[:=]/g, "-");
@@ -119,8 +122,8 @@ async function tryServer(binary: string, { dataDir, fault }: { dataDir: string; 
 }
 
 /**
- * Creates a template store. Returns its path and the faults to inject: one in every `every` of the workload's possible faults,
- * plus all `fdatasync` faults.
+ * Creates a template store. Returns its path and the faults to inject: one in every `every` of the workload's possible
+ * faults, plus all `fdatasync` faults.
  */
 async function planFaults(dir: string, every: number): Promise<{ template: string; faults: string[] }> {
   const template = join(realpathSync(dir), "store");
@@ -139,14 +142,17 @@ async function tryFaults(template: string, faults: readonly string[]): Promise<s
     if (trace.some((line) => line.includes("(INJECTED)"))) injectedCount++;
   }
 
-  // A run that makes fewer calls than the recorded run may never reach the call that is to fail, so require that most faults were
-  // injected.
+  // A run that makes fewer calls than the recorded run may never reach the call that is to fail, so require that most
+  // faults were injected.
   const summary = `${injectedCount} of ${faults.length} faults were injected`;
   assert.ok(injectedCount > faults.length / 2, `only ${summary}`);
   return summary;
 }
 
-/** Runs the faults suite, and returns the exit code. `--every N` injects only every Nth fault, and all `fdatasync` faults. */
+/**
+ * Runs the faults suite, and returns the exit code. `--every N` injects only every Nth fault, and all `fdatasync`
+ * faults.
+ */
 export const main = defineSuite({
   name: "faults",
   options: { every: 1 },

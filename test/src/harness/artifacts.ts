@@ -1,6 +1,6 @@
 /**
- * The logs of one run of a suite: the suite's own output in `output.log`, and a folder for each check with a log for each program.
- * Everything is written as it arrives, so it survives however the run ends.
+ * The logs of one run of a suite: the suite's own output in `output.log`, and a folder for each check with a log for
+ * each program. Everything is written as it arrives, so it survives however the run ends.
  */
 import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -37,7 +37,9 @@ export class Artifacts {
     this.#restoreStreams = [process.stdout, process.stderr].map((stream) => copyWrites(stream, append));
   }
 
-  /** Logs the command line, output and exit of a program that has just been started, in a folder named after `owner`. */
+  /**
+   * Logs the command line, output and exit of a program that has just been started, in a folder named after `owner`.
+   */
   record({ child }: Program, owner: string): void {
     if (this.#isClosed) return;
 

@@ -1,4 +1,7 @@
-/** Tests which lost locks and watches the bystander client excuses and which it reports, with a fake clock and a scripted member. */
+/**
+ * Tests which lost locks and watches the bystander client excuses and which it reports, with a fake clock and a
+ * scripted member.
+ */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { describe, it, type TestContext } from "node:test";
@@ -13,8 +16,8 @@ const reported = { problems: 1, excused: 0 };
 const excused = { problems: 0, excused: 1 };
 
 /**
- * A fixture with a bystander whose lease has a TTL of 2 s, and a fake member. Every read of the lock's key returns nothing, so the
- * lock looks lost.
+ * A fixture with a bystander whose lease has a TTL of 2 s, and a fake member. Every read of the lock's key returns
+ * nothing, so the lock looks lost.
  */
 class Scene {
   readonly view: BystanderView;

@@ -1,7 +1,7 @@
 /**
- * The bystander's lease and the lock on it. A renewal that is not acknowledged within an eighth of the TTL is sent again to the
- * next member. Losing the lease is a violation, unless a full TTL has passed since the last acknowledged renewal and the bystander
- * itself was late in sending a subsequent renewal.
+ * The bystander's lease and the lock on it. A renewal that is not acknowledged within an eighth of the TTL is sent
+ * again to the next member. Losing the lease is a violation, unless a full TTL has passed since the last acknowledged
+ * renewal and the bystander itself was late in sending a subsequent renewal.
  */
 import { status } from "@grpc/grpc-js";
 import type { BystanderView, Contact } from "./bystander-view.ts";
@@ -35,8 +35,8 @@ export class BystanderLease {
   /** Time at which the oldest unacknowledged renewal was sent, on the `BystanderView.nowMs` clock. */
   #pendingSinceMs: number | undefined;
   /**
-   * Time at which the last renewal was sent. `#lateMs` is the last time at which a renewal was late. Both are `performance.now()`
-   * values.
+   * Time at which the last renewal was sent. `#lateMs` is the last time at which a renewal was late. Both are
+   * `performance.now()` values.
    */
   #sentMs = 0;
   #lateMs = Number.NEGATIVE_INFINITY;
@@ -67,7 +67,9 @@ export class BystanderLease {
     stream.write({ ID: this.#held.id });
   }
 
-  /** Reads the lock's key, and records the lock as lost if the key is gone. Resolves to false if no member responded. */
+  /**
+   * Reads the lock's key, and records the lock as lost if the key is gone. Resolves to false if no member responded.
+   */
   async checkLock(): Promise<boolean> {
     const held = this.#held;
     if (held?.isLocked !== true) return true;
@@ -151,7 +153,10 @@ export class BystanderLease {
     return performance.now() - this.#sentMs - this.#ttlMs / (this.#pendingSinceMs === undefined ? 4 : 8);
   }
 
-  /** Records a renewal as late once it is overdue by an eighth of the TTL. A shorter delay still leaves time to try three members. */
+  /**
+   * Records a renewal as late once it is overdue by an eighth of the TTL. A shorter delay still leaves time to try
+   * three members.
+   */
   #noteLateness(): void {
     if (this.#overdueMs > this.#ttlMs / 8) this.#lateMs = performance.now();
   }

@@ -1,4 +1,7 @@
-/** The worker thread of a `Bystander`. It posts one message when it is ready, and posts its report when it receives "stop". */
+/**
+ * The worker thread of a `Bystander`. It posts one message when it is ready, and posts its report when it receives
+ * "stop".
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import type { BystanderCommand, BystanderOptions, BystanderReport } from "./bystander.ts";
@@ -12,7 +15,9 @@ const probeEveryMs = 1_000;
 /** Timeout of a `/health` probe. It is longer than a member takes to detect that it is unhealthy. */
 const healthTimeoutMs = 10_000;
 const reachTimeoutMs = 2_000;
-/** Maximum time without a successful write, or without a healthy member. The limit applies even if faults are expected. */
+/**
+ * Maximum time without a successful write, or without a healthy member. The limit applies even if faults are expected.
+ */
 const outageMs = 15_000;
 
 const view = new BystanderView(workerData as BystanderOptions);
@@ -45,7 +50,8 @@ async function probe(contact: Contact): Promise<void> {
   probing.add(contact);
   const base = `http://${contact.endpoint}`;
   const health = statusOf(`${base}/health`, healthTimeoutMs);
-  // `/version` stands in for a client's keepalive ping, because a member responds to it whenever its process is running.
+  // `/version` stands in for a client's keepalive ping, because a member responds to it whenever its process is
+  // running.
   if ((await statusOf(`${base}/version`, reachTimeoutMs)) === undefined) contact.health = "unreachable";
   else if (contact.health === "unreachable") contact.health = "unhealthy";
   const status = await health;
@@ -89,7 +95,8 @@ async function finish(): Promise<BystanderReport> {
   return { problems, excused, outageCount, pausedMs, slowestRenewalMs, renewalCount, eventCount };
 }
 
-// Probe before the lease is granted, because loading `fetch` and connecting take long enough to make the first renewal late.
+// Probe before the lease is granted, because loading `fetch` and connecting take long enough to make the first renewal
+// late.
 await Promise.all(view.contacts.map(probe));
 await eventually("the first write succeeds", () => write().then(() => written || undefined));
 for (const index of view.contacts.keys()) watches.push(new BystanderWatch(view, { index, revision: written - 1 }));

@@ -1,4 +1,7 @@
-/** The bystander's view of a cluster: a connection to each member, a clock that omits its own pauses, and the record of problems. */
+/**
+ * The bystander's view of a cluster: a connection to each member, a clock that omits its own pauses, and the record of
+ * problems.
+ */
 import type { BystanderOptions } from "./bystander.ts";
 import { EtcdClient, type Message } from "./etcd-client.ts";
 import { isOutage } from "./outage.ts";
@@ -38,7 +41,10 @@ export class BystanderView {
     return this.#ranMs + Math.min(performance.now() - this.#tickedMs, 2 * tickMs);
   }
 
-  /** Total time for which the bystander's thread was paused. `nowMs` excludes it, so it does not count towards deadlines. */
+  /**
+   * Total time for which the bystander's thread was paused. `nowMs` excludes it, so it does not count towards
+   * deadlines.
+   */
   get pausedMs(): number {
     return Math.max(0, performance.now() - this.#startedMs - this.nowMs);
   }
@@ -54,7 +60,10 @@ export class BystanderView {
     return Buffer.from(`${this.options.prefix ?? "bystander/"}${name}`);
   }
 
-  /** Replaces `contacts` with the members at these endpoints. Streams to a former member stay open until that member closes them. */
+  /**
+   * Replaces `contacts` with the members at these endpoints. Streams to a former member stay open until that member
+   * closes them.
+   */
   follow(endpoints: readonly string[]): void {
     this.contacts = endpoints.map((endpoint) => {
       const known = this.contacts.find((contact) => contact.endpoint === endpoint);
@@ -71,7 +80,10 @@ export class BystanderView {
     return this.contacts[(index + 1) % this.contacts.length]!;
   }
 
-  /** Calls an RPC, preferably on a healthy member. Resolves to undefined on an error, which is recorded unless `handle` returns true. */
+  /**
+   * Calls an RPC, preferably on a healthy member. Resolves to undefined on an error, which is recorded unless `handle`
+   * returns true.
+   */
   async call(method: string, request: Message, handle?: (error: Message) => boolean): Promise<Message> {
     const healthy = this.contacts.filter(({ health }) => health === "healthy");
     const choice = healthy.length > 0 ? healthy : this.contacts;
@@ -84,7 +96,10 @@ export class BystanderView {
     }
   }
 
-  /** Records a failed request as a problem. If faults are expected and the error indicates an outage, only counts it in `outageCount`. */
+  /**
+   * Records a failed request as a problem. If faults are expected and the error indicates an outage, only counts it in
+   * `outageCount`.
+   */
   failed(what: string, error: Message): void {
     if (this.options.expectsFaults === true && isOutage(error)) this.outageCount++;
     else this.complain(`refusal: ${what}: ${String(error)}`);

@@ -1,6 +1,7 @@
 /**
- * One watch of the bystander's counter. Every event must carry the key's next version. The watch prefers one member. Like a client,
- * it fails over when its stream ends or the member is unreachable. It returns to the preferred member once that is healthy again.
+ * One watch of the bystander's counter. Every event must carry the key's next version. The watch prefers one member.
+ * Like a client, it fails over when its stream ends or the member is unreachable. It returns to the preferred member
+ * once that is healthy again.
  */
 import type { BystanderView, Contact } from "./bystander-view.ts";
 import type { Message, Stream } from "./etcd-client.ts";
@@ -32,7 +33,10 @@ export class BystanderWatch {
     this.revision = revision;
   }
 
-  /** Opens the watch, or moves it to another member, as needed. `written` is the revision of the last acknowledged write. */
+  /**
+   * Opens the watch, or moves it to another member, as needed. `written` is the revision of the last acknowledged
+   * write.
+   */
   tick(written: number): void {
     const view = this.#view;
     const contact = this.#contact;

@@ -1,10 +1,10 @@
 /**
- * A well-behaved client that takes no part in what a suite does to a cluster, and must not be affected by it. It renews a short
- * lease on time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes the members'
- * health.
+ * A well-behaved client that takes no part in what a suite does to a cluster, and must not be affected by it. It renews
+ * a short lease on time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes
+ * the members' health.
  *
- * It runs in its own thread, so that the suite's load does not delay it. If the machine delays it anyway, a lease that may have
- * expired for that reason is counted, but is not a violation.
+ * It runs in its own thread, so that the suite's load does not delay it. If the machine delays it anyway, a lease that
+ * may have expired for that reason is counted, but is not a violation.
  */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -20,15 +20,18 @@ export interface BystanderOptions {
   /** An auth token with read and write permission for the prefix. */
   readonly token?: string;
   /**
-   * Whether members may stop or be cut off. Then a member may be unavailable or unhealthy, and a watch that has to move may find its
-   * revision compacted. Default: false, so that every failed request is a problem.
+   * Whether members may stop or be cut off. Then a member may be unavailable or unhealthy, and a watch that has to move
+   * may find its revision compacted. Default: false, so that every failed request is a problem.
    */
   readonly expectsFaults?: boolean;
 }
 
 /** The problems and statistics that a bystander has recorded. */
 export interface BystanderReport {
-  /** One line for each lost lease or lock, missed event, stalled watch and rejected request, up to 100. Empty if there were none. */
+  /**
+   * One line for each lost lease or lock, missed event, stalled watch and rejected request, up to 100. Empty if there
+   * were none.
+   */
   readonly problems: readonly string[];
   /** One line for each lost lease, lock or event that does not count as a violation. */
   readonly excused: readonly string[];
@@ -36,7 +39,10 @@ export interface BystanderReport {
   readonly outageCount: number;
   /** Time in which the bystander's thread did not run. */
   readonly pausedMs: number;
-  /** Longest time from a renewal to its acknowledgement by any member, excluding the time for which the bystander was paused. */
+  /**
+   * Longest time from a renewal to its acknowledgement by any member, excluding the time for which the bystander was
+   * paused.
+   */
   readonly slowestRenewalMs: number;
   readonly renewalCount: number;
   readonly eventCount: number;
@@ -46,8 +52,8 @@ export interface BystanderReport {
 export type BystanderCommand = readonly string[] | "stop";
 
 /**
- * A handle to a running bystander, a client in a worker thread that must stay unaffected by a test. The client sends about 4
- * writes per second, and 2 health probes per second to each member.
+ * A handle to a running bystander, a client in a worker thread that must stay unaffected by a test. The client sends
+ * about 4 writes per second, and 2 health probes per second to each member.
  */
 export class Bystander {
   readonly #worker: Worker;
@@ -59,7 +65,9 @@ export class Bystander {
     this.#failed.catch(() => {});
   }
 
-  /** Starts a bystander, and resolves once it holds its lock and has opened its watches. The cluster must be serving. */
+  /**
+   * Starts a bystander, and resolves once it holds its lock and has opened its watches. The cluster must be serving.
+   */
   static async start(options: BystanderOptions): Promise<Bystander> {
     const bystander = new Bystander(options);
     await bystander.#nextMessage();
@@ -71,7 +79,9 @@ export class Bystander {
     this.#worker.postMessage(endpoints satisfies BystanderCommand);
   }
 
-  /** Checks the lock, waits for the last events, revokes the lease, and returns the report. The cluster must be serving. */
+  /**
+   * Checks the lock, waits for the last events, revokes the lease, and returns the report. The cluster must be serving.
+   */
   async stop(): Promise<BystanderReport> {
     this.#worker.postMessage("stop" satisfies BystanderCommand);
     try {

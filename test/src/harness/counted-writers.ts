@@ -1,4 +1,7 @@
-/** Writers for failover tests. Every put uses a new key, so a key with a version above 1 shows that its put was applied twice. */
+/**
+ * Writers for failover tests. Every put uses a new key, so a key with a version above 1 shows that its put was applied
+ * twice.
+ */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EtcdClient, Message } from "./etcd-client.ts";

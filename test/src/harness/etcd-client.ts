@@ -32,8 +32,9 @@ export class EtcdClient {
   token: string | undefined;
 
   /**
-   * Creates a client that connects on its first call. With `tls`, the server's certificate must name `localhost`, because SNI
-   * allows no IP address. An endpoint of the form `ipv4:HOST:PORT,HOST:PORT` balances the calls by round robin.
+   * Creates a client that connects on its first call. With `tls`, the server's certificate must name `localhost`,
+   * because SNI allows no IP address. An endpoint of the form `ipv4:HOST:PORT,HOST:PORT` balances the calls by round
+   * robin.
    */
   constructor(endpoint: string, tls?: TlsClientOptions) {
     this.#client = new grpc.Client(endpoint, credentialsOf(tls), {

@@ -1,4 +1,6 @@
-/** Starts and controls an `etcd` process. It passes the given flags unchanged, whereas `ServerProcess` generates them. */
+/**
+ * Starts and controls an `etcd` process. It passes the given flags unchanged, whereas `ServerProcess` generates them.
+ */
 import { bin, type Exit, Program } from "./program.ts";
 
 /** One parsed JSON line of the server's log. */
@@ -34,7 +36,10 @@ export class EtcdProcess extends Program {
     return lines.map((text) => (text.startsWith("{") ? (JSON.parse(text) as LogLine) : { text }));
   }
 
-  /** Waits for a log line whose `msg` equals `message`. Rejects with the log if the process exits first, or after a minute. */
+  /**
+   * Waits for a log line whose `msg` equals `message`. Rejects with the log if the process exits first, or after a
+   * minute.
+   */
   logged(message: string): Promise<LogLine> {
     return this.until(message, () => this.log.find(({ msg }) => msg === message));
   }

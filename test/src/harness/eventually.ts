@@ -6,8 +6,8 @@ const pollMs = 20;
 const attemptMsMax = 6_000;
 
 /**
- * Calls `attempt` until it returns a value other than undefined, and resolves with that value. If it throws, it is retried, and
- * the last error is reported on timeout.
+ * Calls `attempt` until it returns a value other than undefined, and resolves with that value. If it throws, it is
+ * retried, and the last error is reported on timeout.
  */
 export async function eventually<T>(
   what: string,

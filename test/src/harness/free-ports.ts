@@ -1,14 +1,16 @@
 /**
- * Finds free ports for servers that cannot bind port 0. The ports are below the ephemeral ranges of Linux and macOS, so the kernel
- * assigns none of them before a server starts or while it restarts. To reserve port N against other test processes, a process
- * listens on port N + `portCount` until it exits.
+ * Finds free ports for servers that cannot bind port 0. The ports are below the ephemeral ranges of Linux and macOS, so
+ * the kernel assigns none of them before a server starts or while it restarts. To reserve port N against other test
+ * processes, a process listens on port N + `portCount` until it exits.
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 
 const firstPort = 10_000;
 const portCount = 5_000;
-/** A port that `freePorts` never returns. The Fetch standard blocks it, so `fetch` and browsers cannot connect to it. */
+/**
+ * A port that `freePorts` never returns. The Fetch standard blocks it, so `fetch` and browsers cannot connect to it.
+ */
 const blockedPort = 10_080;
 /** Distance between the first ports that processes with consecutive PIDs try, so that their searches rarely collide. */
 const portsOfProcess = 50;

@@ -5,8 +5,8 @@ import { type ServerOptions, ServerProcess } from "./server-process.ts";
 const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
 
 /**
- * The options of a journal server: the journal URL, the member name, and any server options. Pass `dataDir` and `ports` to restart
- * a server.
+ * The options of a journal server: the journal URL, the member name, and any server options. Pass `dataDir` and `ports`
+ * to restart a server.
  */
 export interface JournalServerOptions extends Partial<ServerOptions> {
   readonly url: string;

@@ -1,7 +1,8 @@
 /**
- * Generates pods and node leases as kube-apiserver stores them: `k8s\0`, then a protobuf envelope around the object. They have the
- * sizes (3 to 20 KiB for a pod) and the redundancy of real ones: pods of one deployment share their spec, and differ in names, IDs
- * and addresses. An object depends only on its arguments. Field numbers: `generated.proto` of k8s.io/api and k8s.io/apimachinery.
+ * Generates pods and node leases as kube-apiserver stores them: `k8s\0`, then a protobuf envelope around the object.
+ * They have the sizes (3 to 20 KiB for a pod) and the redundancy of real ones: pods of one deployment share their spec,
+ * and differ in names, IDs and addresses. An object depends only on its arguments. Field numbers: `generated.proto` of
+ * k8s.io/api and k8s.io/apimachinery.
  */
 import { SeededRandom } from "@etcd-ts/raft/testing";
 
@@ -22,7 +23,10 @@ export function podKey(pod: number): Uint8Array {
   return Buffer.from(`/registry/pods/${namespace}/${podName(replicaSet, pod)}`);
 }
 
-/** Returns the stored form of a pod. Each `version` differs from the previous one in its status, as after a kubelet's update. */
+/**
+ * Returns the stored form of a pod. Each `version` differs from the previous one in its status, as after a kubelet's
+ * update.
+ */
 export function encodePod(pod: number, version = 0): Uint8Array {
   const deployment = deploymentOf(pod);
   const { namespace, replicaSet } = deployment;
@@ -222,7 +226,9 @@ function managedFields(manager: string, { at, fields }: { at: number; fields: st
   return field(17, [...head, field(7, [field(1, fields)])]);
 }
 
-/** Returns field names in the FieldsV1 format of `managedFields`: an object with `.` and a key `f:NAME` for each name. */
+/**
+ * Returns field names in the FieldsV1 format of `managedFields`: an object with `.` and a key `f:NAME` for each name.
+ */
 function marked(names: readonly string[]): object {
   return Object.fromEntries([[".", {}], ...names.map((name) => [`f:${name}`, {}])]);
 }
@@ -236,7 +242,10 @@ function pairField(number: number, [first, second]: readonly [string, string]): 
   return field(number, [field(1, first), field(2, second)]);
 }
 
-/** Encodes a protobuf field: a number becomes a varint, and a string or a list of encoded fields becomes length-delimited. */
+/**
+ * Encodes a protobuf field: a number becomes a varint, and a string or a list of encoded fields becomes
+ * length-delimited.
+ */
 function field(number: number, value: number | string | readonly Uint8Array[]): Uint8Array {
   if (typeof value === "number") return Buffer.from([...varint(number << 3), ...varint(value)]);
   const content = typeof value === "string" ? Buffer.from(value) : Buffer.concat(value);

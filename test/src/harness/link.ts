@@ -1,4 +1,7 @@
-/** A TCP proxy on loopback between a server and a service that it uses, in which either direction can be blocked or delayed. */
+/**
+ * A TCP proxy on loopback between a server and a service that it uses, in which either direction can be blocked or
+ * delayed.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
@@ -8,8 +11,8 @@ export type Direction = "requests" | "responses";
 
 /**
  * A TCP proxy that can block traffic.
- * Blocked bytes are delivered when the link heals, even if their sender has closed the connection meanwhile. An SQL statement can
- * therefore commit long after its server has given up on it.
+ * Blocked bytes are delivered when the link heals, even if their sender has closed the connection meanwhile. An SQL
+ * statement can therefore commit long after its server has given up on it.
  */
 export class Link {
   /** The latency that is added to each direction. */
@@ -28,8 +31,8 @@ export class Link {
   }
 
   /**
-   * Opens a link. `targetPort` is called for each connection. If `via` is set, the link listens on loopback in the network
-   * namespace that the command `via` enters.
+   * Opens a link. `targetPort` is called for each connection. If `via` is set, the link listens on loopback in the
+   * network namespace that the command `via` enters.
    */
   static async open(targetPort: () => number, via: readonly string[] = []): Promise<Link> {
     const link = new Link(targetPort);
@@ -78,8 +81,8 @@ export class Link {
 }
 
 /**
- * Returns a listening socket that a child process has opened. The child runs under the given command prefix, so the socket stays
- * in that command's network namespace.
+ * Returns a listening socket that a child process has opened. The child runs under the given command prefix, so the
+ * socket stays in that command's network namespace.
  */
 async function listenVia([program = "", ...args]: readonly string[]): Promise<Server> {
   const script = 'const s = net.createServer().listen(0, "127.0.0.1", () => process.send("", s, () => s.close()))';

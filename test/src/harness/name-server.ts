@@ -74,7 +74,8 @@ function srvRecord({ host, port }: Service): Buffer {
   const labels = host.split(".").map((label) => Buffer.concat([Buffer.from([label.length]), Buffer.from(label)]));
   const target = Buffer.concat([...labels, Buffer.alloc(1)]);
   const fixed = Buffer.alloc(18);
-  // The 16-bit fields are a pointer to the question's name, type, class, TTL in two halves, length, priority, weight and port.
+  // The 16-bit fields are a pointer to the question's name, type, class, TTL in two halves, length, priority, weight
+  // and port.
   for (const [i, value] of [0xc00c, srvType, 1, 0, 60, 6 + target.length, 0, 0, port].entries())
     fixed.writeUInt16BE(value, 2 * i);
   return Buffer.concat([fixed, target]);

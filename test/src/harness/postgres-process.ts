@@ -1,6 +1,6 @@
 /**
- * A private PostgreSQL server on loopback, in a temporary directory. Its programs are looked for in `ETCD_TS_POSTGRES`, in Debian's
- * folders and on the PATH. PostgreSQL refuses to run as root, so under root it runs as the user `nobody`.
+ * A private PostgreSQL server on loopback, in a temporary directory. Its programs are looked for in `ETCD_TS_POSTGRES`,
+ * in Debian's folders and on the PATH. PostgreSQL refuses to run as root, so under root it runs as the user `nobody`.
  */
 import { execFile } from "node:child_process";
 import { appendFileSync, chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -85,7 +85,9 @@ export class PostgresProcess {
     return server;
   }
 
-  /** Copies this server and starts the copy: as a streaming standby, or as an independent primary with the current data. */
+  /**
+   * Copies this server and starts the copy: as a streaming standby, or as an independent primary with the current data.
+   */
   async copy(
     { isStandby }: { readonly isStandby: boolean },
     settings: PostgresSettings = {},

@@ -1,6 +1,7 @@
 /**
- * A cluster of real processes on loopback, for suites that kill, restart, add and remove members. Data directories belong
- * to the cluster and outlive their processes; `stop`, or the exit of this process, kills the members and removes their data.
+ * A cluster of real processes on loopback, for suites that kill, restart, add and remove members. Data directories
+ * belong to the cluster and outlive their processes; `stop`, or the exit of this process, kills the members and removes
+ * their data.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,12 +15,15 @@ import { clientOptionsFor, ServerProcess, type ServerTls, urlsOf } from "./serve
 import type { TlsFiles } from "./tls-files.ts";
 
 /**
- * Number of entries that `outrun` appends. It exceeds the 5,000 entries that etcd retains behind a snapshot, plus the entries
- * until the next snapshot.
+ * Number of entries that `outrun` appends. It exceeds the 5,000 entries that etcd retains behind a snapshot, plus the
+ * entries until the next snapshot.
  */
 const manyEntries = 7_000;
 const entriesAtATime = 200;
-/** Maximum number of URLs in `--join`. It lists only the first members, like a configuration that is not updated as the cluster grows. */
+/**
+ * Maximum number of URLs in `--join`. It lists only the first members, like a configuration that is not updated as the
+ * cluster grows.
+ */
 const joinUrlsMax = 3;
 const logTailLines = 40;
 const busyMachineWarning = /request stats|took too long|slow fdatasync/;
@@ -48,7 +52,10 @@ export interface ClusterOptions extends ServerTls {
   readonly flags?: readonly string[];
   /** Returns additional flags for the member with this name, which are passed at every start. */
   readonly flagsOf?: (name: string) => readonly string[];
-  /** Value of `--bootstrap-expect`. If it is set, the members find each other with `--join` instead of `--initial-cluster`. */
+  /**
+   * Value of `--bootstrap-expect`. If it is set, the members find each other with `--join` instead of
+   * `--initial-cluster`.
+   */
   readonly bootstrapExpect?: number;
   /** Allocates the host and ports of a member; default: free ports on 127.0.0.1. */
   readonly place?: (name: string) => Promise<Place>;
@@ -82,13 +89,15 @@ export interface MoreFlags {
 }
 
 /**
- * A cluster of real server processes. It allocates addresses for members, and starts and observes them, but never calls the
- * membership API.
+ * A cluster of real server processes. It allocates addresses for members, and starts and observes them, but never calls
+ * the membership API.
  */
 export class ProcessCluster {
   /** The current members, running or not. */
   readonly members: ClusterMember[] = [];
-  /** The cluster's temporary directory. It holds the data directories, and any file that should be removed with them. */
+  /**
+   * The cluster's temporary directory. It holds the data directories, and any file that should be removed with them.
+   */
   readonly dir: string;
   /** Every member ever planned, including those that `forget` removed from `members`. */
   readonly #planned: ClusterMember[] = [];
@@ -108,7 +117,9 @@ export class ProcessCluster {
     return cluster;
   }
 
-  /** Bootstraps a cluster and waits until every member serves. If one does not, stops all and rejects with its output. */
+  /**
+   * Bootstraps a cluster and waits until every member serves. If one does not, stops all and rejects with its output.
+   */
   static async start(count: number, options: ClusterOptions = {}): Promise<ProcessCluster> {
     const cluster = await ProcessCluster.plan(count, options);
     try {
@@ -212,7 +223,10 @@ export class ProcessCluster {
     for (const member of this.#planned) member.peerUrl = urlsOf(member.place, this.#options).peerUrl;
   }
 
-  /** Waits until a member reports that it is the leader, and returns it. If several do, returns the one with the highest term. */
+  /**
+   * Waits until a member reports that it is the leader, and returns it. If several do, returns the one with the highest
+   * term.
+   */
   async leader(): Promise<ClusterMember> {
     return eventually("one member leads", async () => {
       // Tolerate failed status calls, so that a member that is starting or paused does not prevent finding the leader.
@@ -234,7 +248,10 @@ export class ProcessCluster {
     });
   }
 
-  /** Waits until all members, etcd-ts or Go, have the same HashKV at the newest revision that any reports. Clients may keep writing. */
+  /**
+   * Waits until all members, etcd-ts or Go, have the same HashKV at the newest revision that any reports. Clients may
+   * keep writing.
+   */
   async agreeOnKeys(): Promise<void> {
     const hashesAt = (revision: number) =>
       Promise.all(this.members.map(({ client }) => client.call("Maintenance.HashKV", { revision }, 2_000)));
@@ -257,8 +274,8 @@ export class ProcessCluster {
   }
 
   /**
-   * Waits until every running member has the same revision and hash. Go etcd computes other hashes, so use `agreeOnKeys` with Go
-   * members.
+   * Waits until every running member has the same revision and hash. Go etcd computes other hashes, so use
+   * `agreeOnKeys` with Go members.
    */
   async agree(): Promise<void> {
     await eventually("all members hold the same", async () => {

@@ -14,7 +14,9 @@ export interface ProcessFigures {
   readonly descriptors: number;
 }
 
-/** Length in microseconds of the tick in which /proc counts CPU time. It is the same on every Linux that Node supports. */
+/**
+ * Length in microseconds of the tick in which /proc counts CPU time. It is the same on every Linux that Node supports.
+ */
 const tickUs = 10_000;
 const pageBytes = 4096;
 

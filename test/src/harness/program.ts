@@ -1,6 +1,6 @@
 /**
- * Runs the child processes of tests and benchmarks. Their output is collected, and those that still run are killed when this
- * process exits.
+ * Runs the child processes of tests and benchmarks. Their output is collected, and those that still run are killed when
+ * this process exits.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from "node:child_process";
@@ -18,7 +18,10 @@ export function isInstalled(program: string, argument = "--version"): boolean {
   return spawnSync(program, [argument], { stdio: "ignore" }).status === 0;
 }
 
-/** The options of `spawn`, plus options for the program's input and output. `killSignal` is also the default signal of `Program.kill`. */
+/**
+ * The options of `spawn`, plus options for the program's input and output. `killSignal` is also the default signal of
+ * `Program.kill`.
+ */
 export interface ProgramOptions extends Omit<SpawnOptions, "stdio"> {
   /** Data to write to standard input, which is then closed unless `keepsInputOpen` is set. Default: no input. */
   readonly input?: string | Uint8Array;
@@ -46,8 +49,8 @@ export function endAll(): void {
 const observers = new AsyncLocalStorage<(program: Program) => void>();
 
 /**
- * Runs `work` and returns its result. Each program that `work` starts, now or later, is passed to `observer`. If calls are nested,
- * only the innermost observer is notified.
+ * Runs `work` and returns its result. Each program that `work` starts, now or later, is passed to `observer`. If calls
+ * are nested, only the innermost observer is notified.
  */
 export function observePrograms<T>(observer: (program: Program) => void, work: () => T): T {
   return observers.run(observer, work);
@@ -108,7 +111,10 @@ export class Program {
     return this.exited;
   }
 
-  /** Calls `find` on each new output, and resolves with its first defined result. Rejects if the process exits first, or after 60 s. */
+  /**
+   * Calls `find` on each new output, and resolves with its first defined result. Rejects if the process exits first, or
+   * after 60 s.
+   */
   until<T>(what: string, find: () => T | undefined): Promise<T> {
     return new Promise((resolve, reject) => {
       const check = (isLate = false): void => {

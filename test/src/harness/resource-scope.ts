@@ -1,4 +1,6 @@
-/** Owns what one check or fixture creates: its temporary folder, its cleanups, and every program that its code starts. */
+/**
+ * Owns what one check or fixture creates: its temporary folder, its cleanups, and every program that its code starts.
+ */
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,7 +25,10 @@ export class ResourceScope {
     chmodSync(this.#dir, 0o755);
   }
 
-  /** Runs `work`, tracks the programs that it starts, and returns its result. Rejects after `timeoutMs`, but cannot stop `work`. */
+  /**
+   * Runs `work`, tracks the programs that it starts, and returns its result. Rejects after `timeoutMs`, but cannot stop
+   * `work`.
+   */
   async run<T>(work: (resources: Resources) => T, timeoutMs = timerMsMax): Promise<Awaited<T>> {
     const resources: Resources = { dir: this.#dir, defer: (cleanUp) => void this.#cleanups.push(cleanUp) };
     const adopt = (program: Program) => this.#adopt(program);
@@ -40,7 +45,10 @@ export class ResourceScope {
     }
   }
 
-  /** Runs the cleanups, kills the remaining programs and removes the folder. Returns the errors of these steps, and never rejects. */
+  /**
+   * Runs the cleanups, kills the remaining programs and removes the folder. Returns the errors of these steps, and
+   * never rejects.
+   */
   async close(): Promise<unknown[]> {
     const steps = [
       ...this.#cleanups.splice(0).reverse(),

@@ -24,7 +24,9 @@ const prelude = `
   }
 `;
 
-/** Runs a suite in a process of its own, with an empty temporary folder. `body` is the source of its `checks` function. */
+/**
+ * Runs a suite in a process of its own, with an empty temporary folder. `body` is the source of its `checks` function.
+ */
 async function run(t: TestContext, body: string, { args = [] as string[], artifacts = "" } = {}) {
   const dir = mkdtempSync(join(tmpdir(), "etcd-runner-"));
   t.after(() => rmSync(dir, { recursive: true, force: true }));

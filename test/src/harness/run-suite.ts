@@ -1,8 +1,9 @@
 /**
- * The runner of all suites; `suite.ts` shows how to define one. However a run ends, its last line is `NAME: N passed, N failed`.
- * A failed run keeps its artifacts, and a successful one leaves no file behind.
+ * The runner of all suites; `suite.ts` shows how to define one. However a run ends, its last line is
+ * `NAME: N passed, N failed`. A failed run keeps its artifacts, and a successful one leaves no file behind.
  *
- * It is not built on `node:test`, which passes a selection that matches nothing and leaves the processes of a timed-out test running.
+ * It is not built on `node:test`, which passes a selection that matches nothing and leaves the processes of a timed-out
+ * test running.
  */
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
@@ -25,8 +26,9 @@ export function defineSuite<Defaults extends OptionDefaults>(
 }
 
 /**
- * Runs the checks that the command line selects. Returns the exit code: 0 if all passed, 1 if one failed, and 2 for a wrong command line.
- * A signal or an uncaught error exits the process. Otherwise the caller must exit, because a check that timed out may still be running.
+ * Runs the checks that the command line selects. Returns the exit code: 0 if all passed, 1 if one failed, and 2 for a
+ * wrong command line. A signal or an uncaught error exits the process. Otherwise the caller must exit, because a check
+ * that timed out may still be running.
  */
 export async function runSuite<Defaults extends OptionDefaults>(
   suite: Suite<Defaults>,
@@ -180,7 +182,10 @@ function lanesOf(selected: readonly Selected[]): IterableIterator<Selected[]> {
   return lanes.values();
 }
 
-/** Makes a signal, an uncaught error and `process.exit` call `report` and exit with a failure. Returns a function that undoes this. */
+/**
+ * Makes a signal, an uncaught error and `process.exit` call `report` and exit with a failure. Returns a function that
+ * undoes this.
+ */
 function onEarlyExit(report: (reason: string) => void): () => void {
   let reason = "the process exited before the check finished";
   const onSignal = (signal: NodeJS.Signals) => {
@@ -207,7 +212,10 @@ function onEarlyExit(report: (reason: string) => void): () => void {
   };
 }
 
-/** Points `TMPDIR` of this process and its children to a new folder. Returns a function that restores it and removes the folder. */
+/**
+ * Points `TMPDIR` of this process and its children to a new folder. Returns a function that restores it and removes the
+ * folder.
+ */
 function redirectTemporaryFiles(): () => void {
   const previous = tmpdir();
   // The name is short because the path of a Unix socket is limited to about 100 bytes.

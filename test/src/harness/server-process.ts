@@ -1,6 +1,6 @@
 /**
- * One etcd-compatible server as a child process. It is started with etcd's own flags only, so every suite that uses it can be
- * checked against Go etcd. It is killed when this process exits.
+ * One etcd-compatible server as a child process. It is started with etcd's own flags only, so every suite that uses it
+ * can be checked against Go etcd. It is killed when this process exits.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -18,7 +18,10 @@ import { mutualTlsFlags, readTlsFiles, type TlsClientOptions, type TlsFiles } fr
 export interface ServerTls {
   /** Whether to serve clients over TLS with a self-signed certificate (`--auto-tls`). */
   readonly isSecure?: boolean;
-  /** Certificate files with which the server requires mutual TLS of clients. The harness's clients present the same certificate. */
+  /**
+   * Certificate files with which the server requires mutual TLS of clients. The harness's clients present the same
+   * certificate.
+   */
   readonly clientTls?: TlsFiles;
   /** Certificate files with which the server requires mutual TLS of peers. */
   readonly peerTls?: TlsFiles;
@@ -40,7 +43,10 @@ export interface ServerOptions extends ServerTls {
   readonly env?: Readonly<Record<string, string>>;
   /** Client and peer port; default: free ones. */
   readonly ports?: readonly [number, number];
-  /** Whether the server bootstraps a single-member cluster; default: true. Set it to false if `flags` tell it how to find its cluster. */
+  /**
+   * Whether the server bootstraps a single-member cluster; default: true. Set it to false if `flags` tell it how to
+   * find its cluster.
+   */
   readonly bootstrapsAlone?: boolean;
   /** Command-line flags that follow the generated ones, and so override them. */
   readonly flags?: readonly string[];
@@ -120,7 +126,9 @@ export class ServerProcess extends EtcdProcess {
     }
   }
 
-  /** Shuts the server down gracefully, or kills it after 10 s. Removes the data directory unless the caller chose it. */
+  /**
+   * Shuts the server down gracefully, or kills it after 10 s. Removes the data directory unless the caller chose it.
+   */
   override async stop(): Promise<Exit> {
     const exit = await super.stop();
 
@@ -136,7 +144,10 @@ export function urlsOf({ host, ports }: Address, tls: ServerTls): { clientUrl: s
   return { clientUrl: `${clientScheme}://${host}:${ports[0]}`, peerUrl: `${peerScheme}://${host}:${ports[1]}` };
 }
 
-/** Returns the TLS options with which a client connects to a server with these settings, or undefined if it serves clients without TLS. */
+/**
+ * Returns the TLS options with which a client connects to a server with these settings, or undefined if it serves
+ * clients without TLS.
+ */
 export function clientOptionsFor({ isSecure, clientTls }: ServerTls): TlsClientOptions | undefined {
   if (clientTls !== undefined) return readTlsFiles(clientTls);
   return isSecure ? { rejectUnauthorized: false } : undefined;

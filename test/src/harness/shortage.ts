@@ -1,7 +1,7 @@
 /**
- * Loaded into a server before its own modules (`node --import`): limits the total size of the files below SHORTAGE_DIR to the number
- * of bytes in the file SHORTAGE_LIMIT, while that file exists. A write beyond the limit fails with ENOSPC, as on a full disk, and
- * the free space is reported accordingly.
+ * Loaded into a server before its own modules (`node --import`): limits the total size of the files below SHORTAGE_DIR
+ * to the number of bytes in the file SHORTAGE_LIMIT, while that file exists. A write beyond the limit fails with
+ * ENOSPC, as on a full disk, and the free space is reported accordingly.
  */
 import fs, { type StatsFs } from "node:fs";
 import { type FileHandle, open, type statfs } from "node:fs/promises";

@@ -16,7 +16,9 @@ export interface SuitePlan {
   readonly isListing: boolean;
 }
 
-/** Returns the plan for a command line. Throws on an unknown option, a bad value, and a selection that matches nothing. */
+/**
+ * Returns the plan for a command line. Throws on an unknown option, a bad value, and a selection that matches nothing.
+ */
 export async function planSuite<Defaults extends OptionDefaults>(
   suite: Suite<Defaults>,
   { args, fixture }: { args: readonly string[]; fixture: SuiteContext["fixture"] },
@@ -84,8 +86,8 @@ function selectDefault(checks: readonly Check[], isSample: boolean): Selected[] 
 }
 
 /**
- * Returns the checks that `--only` selects. Each comma-separated item selects the check with exactly that name. If there is none,
- * it selects every check and part whose name contains the item.
+ * Returns the checks that `--only` selects. Each comma-separated item selects the check with exactly that name. If
+ * there is none, it selects every check and part whose name contains the item.
  */
 function selectNamed(checks: readonly Check[], only: string): Selected[] {
   const wholeChecks = new Set<Check>();

@@ -1,15 +1,18 @@
 /**
- * The definition of a suite: named checks of real processes, which `runSuite` selects, runs and reports. A suite's `run.ts` is
+ * The definition of a suite: named checks of real processes, which `runSuite` selects, runs and reports. A suite's
+ * `run.ts` is
  *
  *     export const main = defineSuite({
- *       name: "example",
- *       options: { seed: 1 },
- *       checks: ({ options }) => [{ name: "restore", needs: ["rclone"], run: ({ dir }) => checkRestore(dir, options.seed) }],
+ *       name: "example", options: { seed: 1 }, checks: ({ options }) => [{ name: "restore", needs: ["rclone"], run: ({
+ *       dir }) => checkRestore(dir, options.seed) }],
  *     });
  */
 import type { Tool } from "./tools.ts";
 
-/** A suite's own options with their defaults. The type of the default determines whether an option is a flag, an integer or a string. */
+/**
+ * A suite's own options with their defaults. The type of the default determines whether an option is a flag, an integer
+ * or a string.
+ */
 export type OptionDefaults = Readonly<Record<string, boolean | number | string>>;
 
 /** The values of a suite's options, after the command line is applied. */
@@ -21,7 +24,9 @@ export type OptionValues<Defaults extends OptionDefaults> = {
       : string;
 };
 
-/** A list of checks and the command line that it accepts, in addition to `--only`, `--sample`, `--list` and `--jobs`. */
+/**
+ * A list of checks and the command line that it accepts, in addition to `--only`, `--sample`, `--list` and `--jobs`.
+ */
 export interface Suite<Defaults extends OptionDefaults = OptionDefaults> {
   readonly name: string;
   readonly options?: Defaults;
@@ -32,8 +37,8 @@ export interface Suite<Defaults extends OptionDefaults = OptionDefaults> {
   /** How many checks run at the same time, unless `--jobs` says otherwise. Default: 1. */
   readonly concurrency?: number;
   /**
-   * Returns all checks, in the order in which they start. This method must not start anything itself; use `fixture` for that.
-   * Throws if the command line is invalid.
+   * Returns all checks, in the order in which they start. This method must not start anything itself; use `fixture` for
+   * that. Throws if the command line is invalid.
    */
   checks(context: SuiteContext<Defaults>): readonly Check[] | Promise<readonly Check[]>;
 }
@@ -44,8 +49,8 @@ export interface SuiteContext<Defaults extends OptionDefaults = OptionDefaults> 
   readonly positionals: readonly string[];
   readonly isSample: boolean;
   /**
-   * Defines a fixture that checks share: returns a getter that calls `open` on first use. The programs and resources that `open`
-   * acquires are released only after the last check.
+   * Defines a fixture that checks share: returns a getter that calls `open` on first use. The programs and resources
+   * that `open` acquires are released only after the last check.
    */
   readonly fixture: <T>(open: (resources: Resources) => Promise<T>) => () => Promise<T>;
 }

@@ -9,7 +9,10 @@ export type Tool = string | { readonly name: string; readonly isInstalled: () =>
 /** The program that `KUBE_APISERVER` names, or `kube-apiserver` on the PATH. */
 export const kubeApiServer: string = process.env["KUBE_APISERVER"] ?? "kube-apiserver";
 
-/** Declares that a check needs the /proc file system. Without it, `processFigures` returns zeros, so every resource check would pass. */
+/**
+ * Declares that a check needs the /proc file system. Without it, `processFigures` returns zeros, so every resource
+ * check would pass.
+ */
 export const procFileSystem: Tool = { name: "the /proc file system", isInstalled: () => figuresAvailable };
 
 /** Returns the names of the tools that are not installed. */
@@ -36,7 +39,10 @@ function isExecutableFile(path: string): boolean {
   }
 }
 
-/** Returns the `skip` option of a test that needs the tools: the reason if one is missing, and otherwise false. CI fails on a skip. */
+/**
+ * Returns the `skip` option of a test that needs the tools: the reason if one is missing, and otherwise false. CI fails
+ * on a skip.
+ */
 export function skipWithout(...tools: readonly Tool[]): string | false {
   const missing = missingTools(tools);
   return missing.length > 0 && `needs ${missing.join(", ")}`;

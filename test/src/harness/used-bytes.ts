@@ -1,4 +1,7 @@
-/** Measures the size of the files below a directory, for simulated disks. It imports only built-ins, so a server can preload it. */
+/**
+ * Measures the size of the files below a directory, for simulated disks. It imports only built-ins, so a server can
+ * preload it.
+ */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 

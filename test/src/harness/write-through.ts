@@ -14,8 +14,8 @@ export interface MemberFault {
 }
 
 /**
- * Sends a signal to a member while clients write to all other members. Then resumes or restarts that member, and returns the
- * outcome of the writes.
+ * Sends a signal to a member while clients write to all other members. Then resumes or restarts that member, and
+ * returns the outcome of the writes.
  */
 export async function writeThrough(cluster: ProcessCluster, { victim, signal }: MemberFault): Promise<WriteCounts> {
   const clients = cluster.members.filter((member) => member !== victim).map(({ client }) => client);
@@ -30,8 +30,8 @@ export async function writeThrough(cluster: ProcessCluster, { victim, signal }: 
     if (signal !== "SIGSTOP") await exited;
     await writers.expectProgress();
 
-    // A resumed leader reads stale forwarded proposals from its sockets, which could apply a write twice. So bring the victim back
-    // before duplicates are counted.
+    // A resumed leader reads stale forwarded proposals from its sockets, which could apply a write twice. So bring the
+    // victim back before duplicates are counted.
     if (signal === "SIGSTOP") void victim.process!.kill("SIGCONT");
     else await cluster.run(victim);
     await writers.expectProgress();

@@ -43,7 +43,9 @@ export async function createProject(folder: string): Promise<Project> {
   return { folder, env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfCheckout.test(name))) };
 }
 
-/** Adds the package `name` from a tarball or git URL to a project. The manager itself is installed into `tools` first. */
+/**
+ * Adds the package `name` from a tarball or git URL to a project. The manager itself is installed into `tools` first.
+ */
 export async function add(
   project: Project,
   { manager, name, source, tools }: { manager: Manager; name: string; source: string; tools: Project },
@@ -69,7 +71,10 @@ export async function add(
   await run({ ...project, env: { ...project.env, ...settings } }, [...command, ...args]);
 }
 
-/** Lists the repository in the project's settings, as pnpm and Yarn 4 require of a git dependency. Returns the URL to add. */
+/**
+ * Lists the repository in the project's settings, as pnpm and Yarn 4 require of a git dependency. Returns the URL to
+ * add.
+ */
 async function approveGit(
   project: Project,
   { manager, name, url }: { manager: Manager; name: string; url: string },

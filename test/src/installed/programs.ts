@@ -1,18 +1,27 @@
-/** Checks that user programs work with an installed package when they are type-checked, bundled, or run by test frameworks. */
+/**
+ * Checks that user programs work with an installed package when they are type-checked, bundled, or run by test
+ * frameworks.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Project, run } from "./managers.ts";
 
-/** The subject of the tests: an installed package, the checkout that provides the compiler and the bundler, and a server's endpoint. */
+/**
+ * The subject of the tests: an installed package, the checkout that provides the compiler and the bundler, and a
+ * server's endpoint.
+ */
 export interface Subject extends Project {
   readonly name: string;
   readonly root: string;
   readonly endpoint: string;
 }
 
-/** Returns the source of a client program. It never closes its client, which checks that an idle client lets the process exit. */
+/**
+ * Returns the source of a client program. It never closes its client, which checks that an idle client lets the process
+ * exit.
+ */
 const clientProgram = ({ name, endpoint }: Subject) => `import { EtcdClient, EtcdError } from "${name}";
 
 async function main(): Promise<void> {
@@ -50,7 +59,9 @@ export async function checkCompiled(subject: Subject): Promise<void> {
   for (const { file } of files) assert.equal(await run(subject, ["node", file.replace(/ts$/, "js")]), printed, file);
 }
 
-/** Bundles the programs of `checkCompiled` with esbuild. A client's bundle must be small and run without `node_modules`. */
+/**
+ * Bundles the programs of `checkCompiled` with esbuild. A client's bundle must be small and run without `node_modules`.
+ */
 export async function checkBundled(subject: Subject): Promise<void> {
   const elsewhere = await mkdtemp(join(tmpdir(), "etcd-bundled-"));
   const esbuild = [join(subject.root, "node_modules/.bin/esbuild"), "--bundle", "--platform=node", "--target=node20"];

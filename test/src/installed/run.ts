@@ -1,9 +1,10 @@
 /**
- * Tests the packages as users get them: installed into an empty folder by a package manager, from a tarball of `npm pack` or from
- * git. Each installation then runs programs that are type-checked and bundled, and, if it has them, the server and the command line.
+ * Tests the packages as users get them: installed into an empty folder by a package manager, from a tarball of
+ * `npm pack` or from git. Each installation then runs programs that are type-checked and bundled, and, if it has them,
+ * the server and the command line.
  *
- * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further releases of
- * Node. Commit your changes first, because some cases install from git.
+ * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further
+ * releases of Node. Commit your changes first, because some cases install from git.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -78,7 +79,10 @@ async function pack(tools: Project): Promise<{ tarball: string; "client tarball"
   return { tarball: whole.path, "client tarball": client.path };
 }
 
-/** Checks that the package has its README and license, but no tests or build tools, and that the client package has no dependencies. */
+/**
+ * Checks that the package has its README and license, but no tests or build tools, and that the client package has no
+ * dependencies.
+ */
 async function checkContent({ folder }: Project, name: string): Promise<void> {
   const all = await readdir(join(folder, "node_modules", name), { recursive: true });
   const files = all.filter((file) => !file.startsWith("node_modules"));
@@ -104,7 +108,10 @@ async function withNode(project: Project, release: string): Promise<Project> {
   return { ...project, env: { ...project.env, PATH: path } };
 }
 
-/** Runs the CLI, compiler, bundler and test framework checks on a package. The client-only package uses the checkout's server. */
+/**
+ * Runs the CLI, compiler, bundler and test framework checks on a package. The client-only package uses the checkout's
+ * server.
+ */
 async function checkAll(
   project: Project,
   { name, usesFrameworks }: { name: string; usesFrameworks: boolean },

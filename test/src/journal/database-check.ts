@@ -1,4 +1,7 @@
-/** Checks `PostgresJournal` on a real PostgreSQL: `journalDatabaseContract`, PgBouncer, TLS, passwords, privileges and standbys. */
+/**
+ * Checks `PostgresJournal` on a real PostgreSQL: `journalDatabaseContract`, PgBouncer, TLS, passwords, privileges and
+ * standbys.
+ */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -155,7 +158,8 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
       const sql = "SELECT sum(pg_total_relation_size(relid)) AS bytes FROM pg_stat_user_tables";
       sizes.push(Number((await postgres.query(sql, database))[0]!["bytes"]));
     }
-    // Leave a margin, because a VACUUM skips a table that autovacuum is processing. Without any vacuum, the size would quadruple.
+    // Leave a margin, because a VACUUM skips a table that autovacuum is processing. Without any vacuum, the size would
+    // quadruple.
     assert.ok(sizes.at(-1)! < 2 * sizes[4]!, `sizes: ${sizes}`);
   },
 

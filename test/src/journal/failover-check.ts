@@ -1,9 +1,15 @@
-/** Checks that writes succeed without retries while database connections are reset and a synchronous standby is promoted. */
+/**
+ * Checks that writes succeed without retries while database connections are reset and a synchronous standby is
+ * promoted.
+ */
 import assert from "node:assert/strict";
 import { DatabaseArena } from "../chaos/index.ts";
 import { type CheckContext, CountedWriters, EtcdClient, startJournalServer } from "../harness/index.ts";
 
-/** Server flags that raise the request timeout to 25 s, because this failover includes the base backup for a new standby. */
+/**
+ * Server flags that raise the request timeout to 25 s, because this failover includes the base backup for a new
+ * standby.
+ */
 const flags = ["--election-timeout=10000"];
 const deadlineMs = 30_000;
 

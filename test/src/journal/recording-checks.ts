@@ -1,4 +1,7 @@
-/** Replays the conformance recordings on journal servers, except those about Raft membership, which a journal server lacks. */
+/**
+ * Replays the conformance recordings on journal servers, except those about Raft membership, which a journal server
+ * lacks.
+ */
 import { grpcChecks, httpChecks, type ReplayOptions, type StepResult } from "../conformance/index.ts";
 import { type Check, PostgresProcess, type SuiteContext } from "../harness/index.ts";
 
@@ -48,8 +51,8 @@ const sampledScenarios: Record<Kind, readonly string[]> = {
 };
 
 /**
- * Returns, for gRPC and for HTTP, a function that lists the checks that replay recordings. All checks share one PostgreSQL, in
- * which each server gets an empty database.
+ * Returns, for gRPC and for HTTP, a function that lists the checks that replay recordings. All checks share one
+ * PostgreSQL, in which each server gets an empty database.
  */
 export function recordingChecks({
   isAll,
@@ -79,8 +82,8 @@ export function recordingChecks({
 }
 
 /**
- * Returns whether a step is one of the membership requests in the auth scenarios. A journal server responds differently to these
- * requests.
+ * Returns whether a step is one of the membership requests in the auth scenarios. A journal server responds differently
+ * to these requests.
  */
 function isAboutMembership({ scenario, step, request, differences }: StepResult): boolean {
   if (scenario === "auth-enabled") return /"(GET|DELETE) \/v2\/members/.test(request);

@@ -1,7 +1,7 @@
 /**
- * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. The journal has two sets of keys and users: those named
- * `checkpoint` are only in the checkpoint, and those named `batches` are only in the batches after it. The last batch is a login
- * of root.
+ * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. The journal has two sets of keys and users:
+ * those named `checkpoint` are only in the checkpoint, and those named `batches` are only in the batches after it. The
+ * last batch is a login of root.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

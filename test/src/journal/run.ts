@@ -1,4 +1,7 @@
-/** `npm run suite -- journal [chaos|http|checks|grpc…]`: tests the journal on a real PostgreSQL. `README.md` lists the options. */
+/**
+ * `npm run suite -- journal [chaos|http|checks|grpc…]`: tests the journal on a real PostgreSQL. `README.md` lists the
+ * options.
+ */
 
 import { checkersFail, detectsLoss, journalFaultNames, survivesFaults } from "../chaos/index.ts";
 import { type Check, defineSuite, kubeApiServer, PostgresProcess, type SuiteContext } from "../harness/index.ts";

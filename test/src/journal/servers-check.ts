@@ -13,7 +13,9 @@ const status = ({ client }: Served) => client.call("Maintenance.Status", {});
 const namesOn = async ({ client }: Served) =>
   (await client.call("Cluster.MemberList", {})).members.map(({ name }: Message) => name).sort();
 
-/** The checks of journal server processes, by name. Each creates databases of its own, most in the shared PostgreSQL. */
+/**
+ * The checks of journal server processes, by name. Each creates databases of its own, most in the shared PostgreSQL.
+ */
 export const serverChecks: ChecksOn<PostgresProcess> = {
   "servers bootstrap together, share leases and tokens, and outlive a frozen leader": async (t, postgres) => {
     const url = await newJournal(postgres);

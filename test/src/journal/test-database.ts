@@ -1,4 +1,6 @@
-/** The fixture of the database checks: a PostgreSQL with TLS and statement statistics, and a PgBouncer in front of it. */
+/**
+ * The fixture of the database checks: a PostgreSQL with TLS and statement statistics, and a PgBouncer in front of it.
+ */
 import { chmodSync, chownSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -15,7 +17,9 @@ import { makeCa, makeCert } from "../process/index.ts";
 /** The password of the user `app`, with characters that need escaping in a URL or a password file. */
 export const password = "p@ss/w:rd\\%";
 
-/** A PostgreSQL with the user `app`, the database `plain`, and the database `strict`, which defaults to SERIALIZABLE. */
+/**
+ * A PostgreSQL with the user `app`, the database `plain`, and the database `strict`, which defaults to SERIALIZABLE.
+ */
 export interface TestDatabase {
   readonly postgres: PostgresProcess;
   /** The host and port for connecting to PostgreSQL directly, without PgBouncer. */

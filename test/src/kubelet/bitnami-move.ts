@@ -1,6 +1,6 @@
 /**
- * Follows docs/bitnami.md, from three members of Go etcd inside a parent chart. The chart in `testdata/parent` has the names, labels,
- * volumes and settings of Bitnami's chart as APISIX includes it, but neither its image nor its scripts.
+ * Follows docs/bitnami.md, from three members of Go etcd inside a parent chart. The chart in `testdata/parent` has the
+ * names, labels, volumes and settings of Bitnami's chart as APISIX includes it, but neither its image nor its scripts.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -67,7 +67,9 @@ export async function checkApisixValues(cluster: Cluster, resources: Resources):
   await expectApisixRequests(release, { name: "root", password });
 }
 
-/** Sends the kinds of requests that APISIX starts with through the Service: the version, a login and a put, all as JSON. */
+/**
+ * Sends the kinds of requests that APISIX starts with through the Service: the version, a login and a put, all as JSON.
+ */
 async function expectApisixRequests(release: Release, user: { name: string; password: string }): Promise<void> {
   const { endpoint } = await release.target({ hasTls: false });
   const curl = async (path: string, ...args: string[]) =>

@@ -1,4 +1,7 @@
-/** The manual's tasks, and failures of single pods, on a release with the chart's defaults. Each leaves three healthy members. */
+/**
+ * The manual's tasks, and failures of single pods, on a release with the chart's defaults. Each leaves three healthy
+ * members.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -50,7 +53,8 @@ export const chartTasks: Record<string, (release: Release) => Promise<unknown>> 
 
   "a pod is killed at its memory limit": (release) =>
     underWriter(release, async () => {
-      // Many small processes fill the container's memory, so that the kernel kills the largest one, which is the member.
+      // Many small processes fill the container's memory, so that the kernel kills the largest one, which is the
+      // member.
       const holder = "head -c 24M /dev/zero | tail | sleep 60 &";
       const fill = `echo 1000 >/proc/1/oom_score_adj; ${holder.repeat(24)} wait`;
       await assert.rejects(release.kubectl("exec", "etcd-2", "--", "sh", "-c", fill));

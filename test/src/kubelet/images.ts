@@ -1,6 +1,7 @@
 /**
- * Assembles the images that the cluster runs, with the layout of deploy/docker/Dockerfile. They share their layers in one archive,
- * and their base is a few programs of this machine, which takes seconds and no registry. Other suites build the Dockerfile itself.
+ * Assembles the images that the cluster runs, with the layout of deploy/docker/Dockerfile. They share their layers in
+ * one archive, and their base is a few programs of this machine, which takes seconds and no registry. Other suites
+ * build the Dockerfile itself.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -14,7 +15,10 @@ export interface ImageSources {
   readonly previous: string | undefined;
 }
 
-/** The script that writes the layers. Its arguments are the unpacked archive, the earlier build or nothing, and Go etcd's folder. */
+/**
+ * The script that writes the layers. Its arguments are the unpacked archive, the earlier build or nothing, and Go
+ * etcd's folder.
+ */
 const writeLayers = `set -eu
 mkdir -p base/bin base/etc base/tmp server/opt server/usr/local/bin go/usr/local/bin previous/opt/etcd-ts
 chmod 1777 base/tmp
@@ -49,8 +53,8 @@ const images = [
 ];
 
 /**
- * Writes the files of an archive in the format of `docker save` into the folder `images` below `dir`. Go etcd is the program that
- * `ETCD_TS_PEER` names, with its etcdctl in the same folder, or else Debian's.
+ * Writes the files of an archive in the format of `docker save` into the folder `images` below `dir`. Go etcd is the
+ * program that `ETCD_TS_PEER` names, with its etcdctl in the same folder, or else Debian's.
  */
 export async function assembleImages(dir: string, { unpacked, previous }: ImageSources): Promise<void> {
   const cwd = join(dir, "images");

@@ -134,7 +134,10 @@ export class Release {
     return { endpoint, tls: { ca: atob(data["ca.crt"]), cert: atob(data["tls.crt"]), key: atob(data["tls.key"]) } };
   }
 
-  /** Runs `change` under a writer, asserts that no acknowledged write and no lease is lost, and describes the writer's run. */
+  /**
+   * Runs `change` under a writer, asserts that no acknowledged write and no lease is lost, and describes the writer's
+   * run.
+   */
   async whileWriting(target: WriterTarget, change: () => Promise<unknown>): Promise<string> {
     const command = [process.execPath, fileURLToPath(new URL("writer-main.js", import.meta.url))];
     const writer = this.cluster.spawn([...command, JSON.stringify(target)], { input: "", keepsInputOpen: true });

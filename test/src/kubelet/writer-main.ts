@@ -1,6 +1,7 @@
 /**
- * A program that writes numbered keys through a Service and keeps a lease alive, until its standard input closes. It then prints a
- * `WriterReport`. Its argument is a `WriterTarget` as JSON. The client is a plain gRPC client, which repeats no request.
+ * A program that writes numbered keys through a Service and keeps a lease alive, until its standard input closes. It
+ * then prints a `WriterReport`. Its argument is a `WriterTarget` as JSON. The client is a plain gRPC client, which
+ * repeats no request.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { EtcdClient, eventually, type Message } from "../harness/index.ts";

@@ -22,7 +22,9 @@ export class ApiServer {
   #process: Program | undefined;
   #port = 0;
 
-  /** Creates the server object without starting it. `dir` must contain the certificates named `ca` and `kube-apiserver`. */
+  /**
+   * Creates the server object without starting it. `dir` must contain the certificates named `ca` and `kube-apiserver`.
+   */
   constructor(dir: string) {
     this.#dir = dir;
     this.#agent = new Agent({ ca: readFileSync(join(dir, "ca.pem")), keepAlive: true });
@@ -94,7 +96,10 @@ export class ApiServer {
     if (!isReady) throw new Error(`kube-apiserver exited: ${this.#process?.output}`);
   }
 
-  /** Sends a request, and parses the response body if it is JSON. Rejects after 70 s without a response, or if the process has exited. */
+  /**
+   * Sends a request, and parses the response body if it is JSON. Rejects after 70 s without a response, or if the
+   * process has exited.
+   */
   async request({ method = "GET", path, body }: ApiRequest): Promise<{ status: number; body: Message }> {
     if (this.#process?.alive === false) throw new Error(`kube-apiserver exited: ${this.#process.output}`);
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/json" };

@@ -1,4 +1,7 @@
-/** Runs kube-apiserver behind the gRPC proxy, with mutual TLS on both sides. Requests are not retried, and none may fail. */
+/**
+ * Runs kube-apiserver behind the gRPC proxy, with mutual TLS on both sides. Requests are not retried, and none may
+ * fail.
+ */
 import assert from "node:assert/strict";
 import { type CheckContext, EtcdClient, ProcessCluster, readTlsFiles, tlsFilesIn } from "../harness/index.ts";
 import { makeCert } from "../process/index.ts";

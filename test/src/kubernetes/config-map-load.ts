@@ -1,4 +1,6 @@
-/** Writers that create, update and delete ConfigMaps through kube-apiserver, and the record of what was acknowledged. */
+/**
+ * Writers that create, update and delete ConfigMaps through kube-apiserver, and the record of what was acknowledged.
+ */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually, type Message } from "../harness/index.ts";
@@ -11,14 +13,14 @@ const objectsMax = 20_000;
 const deleted = "deleted";
 
 /**
- * Writes ConfigMaps until it is stopped. After a request for a ConfigMap fails, that ConfigMap is abandoned, because its state is
- * unknown.
+ * Writes ConfigMaps until it is stopped. After a request for a ConfigMap fails, that ConfigMap is abandoned, because
+ * its state is unknown.
  */
 export class ConfigMapLoad {
   readonly #server: ApiServer;
   /**
-   * Map from a ConfigMap's name to the states that it may be in: the last acknowledged state, and the state that a later, failed
-   * request tried to write.
+   * Map from a ConfigMap's name to the states that it may be in: the last acknowledged state, and the state that a
+   * later, failed request tried to write.
    */
   readonly #allowed = new Map<string, string[]>();
   readonly #writers: Promise<void>[];

@@ -1,4 +1,6 @@
-/** Writes through kube-apiserver during leader kills and a rolling restart. Writes are not retried, and none may fail. */
+/**
+ * Writes through kube-apiserver during leader kills and a rolling restart. Writes are not retried, and none may fail.
+ */
 import assert from "node:assert/strict";
 import { type CheckContext, type ClusterMember, ProcessCluster } from "../harness/index.ts";
 import { ApiServer } from "./api-server.ts";

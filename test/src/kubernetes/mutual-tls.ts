@@ -1,4 +1,7 @@
-/** The setup of a production cluster: mutual TLS for clients and peers, and administration with `etcdctl` and root's certificate. */
+/**
+ * The setup of a production cluster: mutual TLS for clients and peers, and administration with `etcdctl` and root's
+ * certificate.
+ */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { bin, type ClusterMember, type ClusterOptions, tlsFilesIn } from "../harness/index.ts";
@@ -7,7 +10,10 @@ import { makeCa, makeCert } from "../process/index.ts";
 /** Runs `etcdctl` against one member. Resolves with its output, and rejects if it fails. */
 export type Etcdctl = (member: ClusterMember, args: readonly string[]) => Promise<string>;
 
-/** Creates a CA and certificates for the members, root and one more user in `dir`. Returns the options of a cluster that uses them. */
+/**
+ * Creates a CA and certificates for the members, root and one more user in `dir`. Returns the options of a cluster that
+ * uses them.
+ */
 export async function prepareMutualTls(dir: string, user: string): Promise<ClusterOptions> {
   await makeCa(dir, "ca");
   for (const name of ["member", "root", user]) await makeCert(dir, name, "ca");

@@ -1,6 +1,6 @@
 /**
- * From 1.37 on, kube-apiserver fills its watch cache with one RangeStream over a resource's prefix, then watches from the next revision.
- * The kube-apiserver of CI is older, so this test makes those calls itself.
+ * From 1.37 on, kube-apiserver fills its watch cache with one RangeStream over a resource's prefix, then watches from
+ * the next revision. The kube-apiserver of CI is older, so this test makes those calls itself.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,7 +1,8 @@
 /**
- * Tests a Kubernetes control plane with an upgrade and a corrupt store. Three members of the latest release, with mutual TLS and
- * authentication, serve a real kube-apiserver under load. They are upgraded one at a time; on the way one member's store is corrupted and
- * rebuilt from its peers. No acknowledged write may be lost, and the hashes must be equal. `failover.ts` and `behind-proxy.ts` have the other checks.
+ * Tests a Kubernetes control plane with an upgrade and a corrupt store. Three members of the latest release, with
+ * mutual TLS and authentication, serve a real kube-apiserver under load. They are upgraded one at a time; on the way
+ * one member's store is corrupted and rebuilt from its peers. No acknowledged write may be lost, and the hashes must be
+ * equal. `failover.ts` and `behind-proxy.ts` have the other checks.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -27,7 +28,10 @@ import { type Etcdctl, etcdctlAsRoot, prepareMutualTls } from "./mutual-tls.ts";
 const runFile = promisify(execFile);
 const pageBytes = 4096;
 
-/** Runs the scenarios, and returns the exit code. `--seed N` chooses the corrupted bytes, and `--kills N` the number of kills and of freezes. */
+/**
+ * Runs the scenarios, and returns the exit code. `--seed N` chooses the corrupted bytes, and `--kills N` the number of
+ * kills and of freezes.
+ */
 export const main = defineSuite({
   name: "kubernetes",
   options: { seed: 1, kills: 10 },
@@ -89,7 +93,10 @@ async function upgradeUnderLoad({ dir, defer, print }: CheckContext, random: See
   return `${load.acknowledged} acknowledged writes, none lost; ${load.failed} failed; hash ${hash} on all members`;
 }
 
-/** Enables authentication with two users that log in by certificate common name. kube-apiserver needs the root role to compact. */
+/**
+ * Enables authentication with two users that log in by certificate common name. kube-apiserver needs the root role to
+ * compact.
+ */
 async function enableAuth(member: ClusterMember, etcdctl: Etcdctl): Promise<void> {
   await etcdctl(member, ["role", "add", "root"]);
   for (const user of ["root", "kube-apiserver"]) {
@@ -134,7 +141,8 @@ async function compareMembers(
     assert.deepEqual(keys, names.map((name) => prefix + name).sort(), `${member.name} holds other ConfigMaps`);
     assert.equal(await etcdctl(member, ["alarm", "list"]), "");
   }
-  // kube-apiserver keeps writing and compacting, so take all hashes at one revision, and retry if a compaction happens between them.
+  // kube-apiserver keeps writing and compacting, so take all hashes at one revision, and retry if a compaction happens
+  // between them.
   return eventually("all members have the same hash", async () => {
     const { header } = JSON.parse(await etcdctl(cluster.members[0]!, ["get", "none", "-w", "json"]));
     const args = ["endpoint", "hashkv", "--rev", String(header.revision), "-w", "json"];

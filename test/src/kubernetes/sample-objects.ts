@@ -1,6 +1,6 @@
 /**
- * Kubernetes objects of many kinds, to store through a real kube-apiserver. Together they cover every field type that has a
- * special JSON encoding.
+ * Kubernetes objects of many kinds, to store through a real kube-apiserver. Together they cover every field type that
+ * has a special JSON encoding.
  */
 
 const labels = { app: "web" };

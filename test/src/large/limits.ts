@@ -135,7 +135,10 @@ async function addWatchers(
   return `${count} watchers in ${took}: ${memory} MB; from a put to its event ${median.toFixed(1)} ms at the median`;
 }
 
-/** Measures the memory of `count` long leases. Then grants `count` short leases, and measures how late the last one expires. */
+/**
+ * Measures the memory of `count` long leases. Then grants `count` short leases, and measures how late the last one
+ * expires.
+ */
 async function grantLeases(
   server: ServerProcess,
   { client, count }: { client: GrpcClient; count: number },

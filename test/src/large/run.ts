@@ -133,7 +133,10 @@ async function loopDelay(server: ServerProcess): Promise<string> {
   return lines.map((line) => line.replace("nodejs_eventloop_lag_", "")).join(", ");
 }
 
-/** Runs the suite, and returns the exit code. On a quiet machine, `--mib 1024 --strict` checks the figures of docs/performance.md. */
+/**
+ * Runs the suite, and returns the exit code. On a quiet machine, `--mib 1024 --strict` checks the figures of
+ * docs/performance.md.
+ */
 export const main = defineSuite({
   name: "large",
   options: { mib: 200, "value-kib": 64, exec: bin("etcd"), "growth-mib": 256, "stall-ms": stallMsMax, strict: false },

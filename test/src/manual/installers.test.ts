@@ -1,4 +1,6 @@
-/** Tests that the manual warns about installers that lose data or fail when only the binary or the image is replaced. */
+/**
+ * Tests that the manual warns about installers that lose data or fail when only the binary or the image is replaced.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readText } from "../tidy/index.ts";

@@ -1,4 +1,7 @@
-/** Checks the file and anchor of every relative Markdown link, and of every docs/ path in code, alerts or the Helm chart. */
+/**
+ * Checks the file and anchor of every relative Markdown link, and of every docs/ path in code, alerts or the Helm
+ * chart.
+ */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join, posix } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Finds the metrics that a source file declares through the `Metrics` port. It reads the sources instead of scraping a server,
- * because no single server has every feature, and many series appear only after their first event.
+ * Finds the metrics that a source file declares through the `Metrics` port. It reads the sources instead of scraping a
+ * server, because no single server has every feature, and many series appear only after their first event.
  */
 import ts from "typescript";
 
@@ -12,7 +12,9 @@ export interface MetricDeclaration {
   readonly labels: readonly string[];
 }
 
-/** Map from a parameter or loop variable to the expression that it stands for, on one code path to a metric declaration. */
+/**
+ * Map from a parameter or loop variable to the expression that it stands for, on one code path to a metric declaration.
+ */
 type Bindings = ReadonlyMap<ts.Node, ts.Expression>;
 
 /** Thrown when a value depends on a parameter or loop variable that has no binding yet. */
@@ -28,8 +30,9 @@ class Unbound extends Error {
 const declaringCall = /\.(counter|gauge|histogram)(?:Of)?$/;
 
 /**
- * Returns the metrics that the file declares. Names and help texts may pass through constants, templates, loops over array literals
- * and functions of the same file. Throws, with the file and line, for anything else, so that no metric is left out silently.
+ * Returns the metrics that the file declares. Names and help texts may pass through constants, templates, loops over
+ * array literals and functions of the same file. Throws, with the file and line, for anything else, so that no metric
+ * is left out silently.
  */
 export function findMetricDeclarations(path: string, text: string): MetricDeclaration[] {
   if (!/\.(counter|gauge|histogram)(Of)?\(/.test(text)) return [];
@@ -57,7 +60,9 @@ class MetricsFile {
     visit(source);
   }
 
-  /** Returns one metric declaration for each value that `options`, the argument of a call such as `counter()`, can have. */
+  /**
+   * Returns one metric declaration for each value that `options`, the argument of a call such as `counter()`, can have.
+   */
   expand(options: ts.Expression, { type, bound }: { type: string; bound: Bindings }): MetricDeclaration[] {
     try {
       const fields = this.#fields(options, bound);
@@ -91,7 +96,10 @@ class MetricsFile {
       .map((call) => owner.parameters.map((one, at) => [one, call.arguments[at] ?? one.initializer ?? call]));
   }
 
-  /** Follows identifiers, property accesses, casts and parentheses, and returns the first expression that is none of these. */
+  /**
+   * Follows identifiers, property accesses, casts and parentheses, and returns the first expression that is none of
+   * these.
+   */
   #resolve(node: ts.Expression, bound: Bindings): ts.Expression {
     if (ts.isAsExpression(node) || ts.isNonNullExpression(node) || ts.isParenthesizedExpression(node))
       return this.#resolve(node.expression, bound);

@@ -1,4 +1,7 @@
-/** Tests that docs/metrics.md, the reference of all metrics, matches the declarations in the sources from which it is generated. */
+/**
+ * Tests that docs/metrics.md, the reference of all metrics, matches the declarations in the sources from which it is
+ * generated.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -70,7 +70,9 @@ async function buildSite(): Promise<void> {
   assert.equal(code, 0, stdout + stderr);
 }
 
-/** Opens a page whose requests are served from the built files. A request for anything else is reported as a problem. */
+/**
+ * Opens a page whose requests are served from the built files. A request for anything else is reported as a problem.
+ */
 async function openSite(browser: Browser, device: BrowserContextOptions): Promise<WatchedPage> {
   const watched = await openPage(browser, "about:blank", device);
   await watched.page.route("**/*", async (route) => {

@@ -83,7 +83,10 @@ function filesBelow(root: string, folder: string): string[] {
     .sort();
 }
 
-/** Shares the third-party packages with the repository. The links to the workspaces are relative, so they lead to the copies. */
+/**
+ * Shares the third-party packages with the repository. The links to the workspaces are relative, so they lead to the
+ * copies.
+ */
 function linkDependencies(root: string, folder: string): void {
   const modules = join(root, "node_modules");
   const workspaces = readdirSync(join(modules, "@etcd-ts")).map((name) => join(modules, "@etcd-ts", name));

@@ -1,6 +1,6 @@
 /**
- * Compiles all mutants of a source file into one module, in which a global switch selects the active one (mutant schemata).
- * StrykerJS's instrumenter finds and places the mutants. It is installed into the cache on first use.
+ * Compiles all mutants of a source file into one module, in which a global switch selects the active one (mutant
+ * schemata). StrykerJS's instrumenter finds and places the mutants. It is installed into the cache on first use.
  */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -61,7 +61,10 @@ export async function instrument(file: string, source: string, cache: string): P
   return result;
 }
 
-/** Gives each of Stryker's mutants its original code and a stable ID. Equal changes of equal lines are told apart by their order. */
+/**
+ * Gives each of Stryker's mutants its original code and a stable ID. Equal changes of equal lines are told apart by
+ * their order.
+ */
 export function identify(file: string, source: string, found: readonly StrykerMutant[]): Mutant[] {
   const lines = source.split("\n");
   const counts = new Map<string, number>();
@@ -80,8 +83,8 @@ export function identify(file: string, source: string, found: readonly StrykerMu
 }
 
 /**
- * Replaces the calls of Stryker's helpers with direct use of the `MutantSwitch`, which is much faster in hot loops, and adds
- * `first` to the mutants' numbers.
+ * Replaces the calls of Stryker's helpers with direct use of the `MutantSwitch`, which is much faster in hot loops, and
+ * adds `first` to the mutants' numbers.
  */
 export function link(code: string, first: number): string {
   const numbersIn = (list: string) => list.match(/\d+/g)!.map((id) => first + Number(id));

@@ -72,7 +72,8 @@ export async function judge(mutant: Mutant, { tests, trials, isStatic, budgetMs,
     cpuMs += usedMs;
     if (failure === undefined) continue;
 
-    // The failure counts only if the test still passes without the mutant. An earlier trial may have damaged the process.
+    // The failure counts only if the test still passes without the mutant. An earlier trial may have damaged the
+    // process.
     isolate();
     const control = await trials.run({ file, index, mutant: noMutant }, cpuMsMax);
     if (control.failure === undefined) return { ...verdict(), killer: { file, title, failure } };

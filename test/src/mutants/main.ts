@@ -1,4 +1,6 @@
-/** `npm run suite -- mutants`: draws mutants from a seed, and reports those that the tests do not catch. See README.md. */
+/**
+ * `npm run suite -- mutants`: draws mutants from a seed, and reports those that the tests do not catch. See README.md.
+ */
 import assert from "node:assert/strict";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -72,7 +74,10 @@ async function selectBuild(options: Options, { root, testFiles }: Repository): P
   return openBuild(folder) ?? assert.fail(`--build: "${folder}" is not a folder that an earlier run has printed`);
 }
 
-/** Returns the items whose name contains one of an option's comma-separated words. Throws for a word that matches nothing. */
+/**
+ * Returns the items whose name contains one of an option's comma-separated words. Throws for a word that matches
+ * nothing.
+ */
 function select<T>(items: readonly T[], option: string | true | undefined, nameOf: (item: T) => string): T[] {
   const words = typeof option === "string" ? option.split(",") : [""];
   const matches = (item: T, word: string) => nameOf(item).includes(word);

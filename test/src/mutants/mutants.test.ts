@@ -15,7 +15,10 @@ import { TrialProcess } from "./trial-process.ts";
 
 const mutantOf = (number: number) => ({ id: `id${number}`, number }) as Mutant;
 
-/** A module as Stryker writes it. Mutant 0 is wrong, 1 is harmless, 2 never resolves, 3 loops, 4 is static, and 5 is not reached. */
+/**
+ * A module as Stryker writes it. Mutant 0 is wrong, 1 is harmless, 2 never resolves, 3 loops, 4 is static, and 5 is not
+ * reached.
+ */
 const instrumented = `
 const two = stryMutAct_9fa48("4") ? 3 : (stryCov_9fa48("4"), 2);
 export async function double(x) {

@@ -1,4 +1,6 @@
-/** The first seeds of the cluster simulation as tests, which measure the mutants that the simulation catches by itself. */
+/**
+ * The first seeds of the cluster simulation as tests, which measure the mutants that the simulation catches by itself.
+ */
 import assert from "node:assert/strict";
 import { createPlan, runPlan } from "../sim/index.ts";
 import { test } from "./test-registry.ts";

@@ -1,6 +1,6 @@
 /**
- * Replaces `node:test` in a frozen build. It collects the tests of a file without running them, so that one process can run any
- * test, alone and any number of times. It has only the features that the unit tests use.
+ * Replaces `node:test` in a frozen build. It collects the tests of a file without running them, so that one process can
+ * run any test, alone and any number of times. It has only the features that the unit tests use.
  */
 import { mock } from "node:test";
 

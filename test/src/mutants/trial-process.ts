@@ -1,6 +1,6 @@
 /**
- * Runs trials in a long-lived child process, so that modules are loaded and optimized once. Time limits count CPU time: a busy
- * machine cannot make a test fail.
+ * Runs trials in a long-lived child process, so that modules are loaded and optimized once. Time limits count CPU time:
+ * a busy machine cannot make a test fail.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { processFigures } from "../harness/index.ts";

@@ -1,4 +1,6 @@
-/** The child process that runs trials, one at a time. Its arguments are the build's folder and the number of mutants. */
+/**
+ * The child process that runs trials, one at a time. Its arguments are the build's folder and the number of mutants.
+ */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";

@@ -1,4 +1,6 @@
-/** A private image storage for buildah, in which a Debian root file system stands in for the Dockerfile's base images. */
+/**
+ * A private image storage for buildah, in which a Debian root file system stands in for the Dockerfile's base images.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { output } from "../deploy/index.ts";
@@ -7,7 +9,9 @@ import { debian, debianRoot } from "./tools.ts";
 /** The name under which the storage has the Debian image. */
 const baseImage = "docker.io/library/debian:bookworm-slim";
 
-/** Creates the storage below `dir`, and returns the environment variables that make buildah use it. No image is pulled. */
+/**
+ * Creates the storage below `dir`, and returns the environment variables that make buildah use it. No image is pulled.
+ */
 export async function openImageStorage(dir: string): Promise<Record<string, string>> {
   await debian("buildah");
   const env = { CONTAINERS_STORAGE_CONF: join(dir, "storage.conf") };

@@ -6,8 +6,8 @@ import { bin, eventually, freePorts, Program } from "../harness/index.ts";
 import { npmPackages } from "./tools.ts";
 
 /**
- * Checks that two members from `etcdutl init` serve over mutual TLS on an IPv6 address, with I/O threads if this Node can have
- * them. Returns the Node's version and the number of threads.
+ * Checks that two members from `etcdutl init` serve over mutual TLS on an IPv6 address, with I/O threads if this Node
+ * can have them. Returns the Node's version and the number of threads.
  */
 export async function checkNodeRelease(dir: string, release: string): Promise<string> {
   const name = `node-${process.platform}-${process.arch}`;

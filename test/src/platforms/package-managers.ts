@@ -1,4 +1,7 @@
-/** Installs the npm package as docs/install.md describes, with the package managers that need a newer Node than the oldest supported. */
+/**
+ * Installs the npm package as docs/install.md describes, with the package managers that need a newer Node than the
+ * oldest supported.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { output } from "../deploy/index.ts";
@@ -6,7 +9,10 @@ import { ServerProcess } from "../harness/index.ts";
 import type { ReleaseFiles } from "./release-files.ts";
 import { npmPackages } from "./tools.ts";
 
-/** Checks that a package manager such as `pnpm@11` installs the tarball without any build, and that the server then starts. */
+/**
+ * Checks that a package manager such as `pnpm@11` installs the tarball without any build, and that the server then
+ * starts.
+ */
 export async function checkPackageManager(dir: string, manager: string, { tarball }: ReleaseFiles): Promise<string> {
   const node = `node-${process.platform}-${process.arch}`;
   const modules = await npmPackages(dir, [manager, `${node}@24`]);

@@ -1,4 +1,7 @@
-/** Runs the steps of scripts/publish.mjs against a real container registry on loopback, and against stand-ins for GitHub and npm. */
+/**
+ * Runs the steps of scripts/publish.mjs against a real container registry on loopback, and against stand-ins for GitHub
+ * and npm.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -60,7 +63,10 @@ export async function checkPublishing(resources: Resources, release: ReleaseFile
   await assert.rejects(push(), /have changed since CHECKED/);
 }
 
-/** Starts Debian's container registry, and returns its address. The package is only unpacked, so that it starts no service. */
+/**
+ * Starts Debian's container registry, and returns its address. The package is only unpacked, so that it starts no
+ * service.
+ */
 async function startRegistry(dir: string): Promise<string> {
   const folder = join(dir, "registry");
   mkdirSync(folder);

@@ -15,8 +15,8 @@ export interface ReleaseFiles {
 }
 
 /**
- * Unpacks the release in the folder `given` below `dir`. If `given` is empty, builds a release of the working tree first, and with
- * `isPrebuilt` one that has LMDB's prebuilt addon.
+ * Unpacks the release in the folder `given` below `dir`. If `given` is empty, builds a release of the working tree
+ * first, and with `isPrebuilt` one that has LMDB's prebuilt addon.
  */
 export async function unpackRelease(
   dir: string,

@@ -1,6 +1,7 @@
 /**
- * Runs etcd-ts on platforms other than the build machine's, and the steps that publish a release. Needs Debian on amd64, root and
- * `micromamba`, and installs the rest. `--release FOLDER` uses the files of an earlier `npm run release`.
+ * Runs etcd-ts on platforms other than the build machine's, and the steps that publish a release. Needs Debian on
+ * amd64, root and `micromamba`, and installs the rest. `--release FOLDER` uses the files of an earlier
+ * `npm run release`.
  */
 import { join } from "node:path";
 import { output } from "../deploy/index.ts";

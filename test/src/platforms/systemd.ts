@@ -1,4 +1,6 @@
-/** Boots systemd in a container without a network, and runs the unit in it with a member's folder from `etcdutl init`. */
+/**
+ * Boots systemd in a container without a network, and runs the unit in it with a member's folder from `etcdutl init`.
+ */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

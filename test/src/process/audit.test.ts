@@ -1,4 +1,6 @@
-/** Tests the audit log of real processes. `AUDIT_KILLS` sets how often the failover test kills the leader (default 1). */
+/**
+ * Tests the audit log of real processes. `AUDIT_KILLS` sets how often the failover test kills the leader (default 1).
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -122,8 +124,8 @@ test("history --who finds the audit record of a transaction that was applied but
   using client = new EtcdClient({ endpoints: endpoint });
   await client.put("big/value", "v".repeat(1_500_000));
   const put = (key: string) => ({ request_put: { key, value: "v" } });
-  // The transaction writes into the range both before and after the reads, which forces the server to do the reads while it applies
-  // the transaction.
+  // The transaction writes into the range both before and after the reads, which forces the server to do the reads
+  // while it applies the transaction.
   const ranges = Array.from({ length: 400 }, () => ({ request_range: { key: "big/", range_end: "big0" } }));
   const body = JSON.stringify({ success: [put("big/first"), ...ranges, put("big/last")] });
   const response = await fetch(`http://${endpoint}/v3/kv/txn?encoding=utf8`, { method: "POST", body });
@@ -183,7 +185,8 @@ test("every acknowledged write has exactly one audit line, while leaders are kil
   assert.ok(readdirSync(folder).length > 3, "files were rotated");
   for (const key of [...acknowledged.keys()].slice(0, 6))
     assert.match(await ctl(cluster.endpoints.split(",")[0]!, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/);
-  // `history --who` through the proxy searches the audit logs of all members, whichever member the proxy is connected to.
+  // `history --who` through the proxy searches the audit logs of all members, whichever member the proxy is connected
+  // to.
   const proxy = await startProxy(["--endpoints", cluster.endpoints.split(",")[0]!, "--namespace", "tenant/"]);
   t.after(() => proxy.stop());
   for (const { client } of cluster.members)

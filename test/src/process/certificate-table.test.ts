@@ -37,8 +37,8 @@ function save(name: string, content: string): string {
 let trial: { next: CertificateCase | undefined; hasData: boolean } = { next: undefined, hasData: false };
 
 /**
- * A TLS terminator in front of the member. It presents the certificate under test on the first connection only. A client that
- * retries gets the ordinary certificate, so no client has to wait for a timeout.
+ * A TLS terminator in front of the member. It presents the certificate under test on the first connection only. A
+ * client that retries gets the ordinary certificate, so no client has to wait for a timeout.
  */
 const front = createServer((raw) => {
   const own = trial.next === undefined ? undefined : trial;

@@ -1,6 +1,6 @@
 /**
- * A table of valid and invalid certificates, with the roles (client or server) in which Go accepts them. Each row has its own CAs,
- * so one CA file serves all rows.
+ * A table of valid and invalid certificates, with the roles (client or server) in which Go accepts them. Each row has
+ * its own CAs, so one CA file serves all rows.
  */
 import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
@@ -74,8 +74,8 @@ const rows: Readonly<Record<string, Row>> = {
 };
 
 /**
- * Creates the test certificates, with `dir` as scratch space. Each row yields two cases. In the second, the CA file begins with
- * another CA that has the same name as the chain's root, so that the fallback verification decides.
+ * Creates the test certificates, with `dir` as scratch space. Each row yields two cases. In the second, the CA file
+ * begins with another CA that has the same name as the chain's root, so that the fallback verification decides.
  */
 export function makeCertificateTable(dir: string): CertificateCase[] {
   return Object.entries(rows).flatMap(([title, { validAs, chain }], index) => {

@@ -90,7 +90,10 @@ test("an embedded member installs no signal handlers in its host process", async
   assert.equal(stdout, "[]\n", stderr);
 });
 
-/** Copies `paths` into a new folder with a symlink to `node_modules`, and returns the folder. Run it with `--preserve-symlinks`. */
+/**
+ * Copies `paths` into a new folder with a symlink to `node_modules`, and returns the folder. Run it with
+ * `--preserve-symlinks`.
+ */
 function install(t: TestContext, paths: readonly string[]): string {
   const folder = freshDirectory(t);
   for (const path of ["package.json", ...paths]) cpSync(join(root, path), join(folder, path), { recursive: true });

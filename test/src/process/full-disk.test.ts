@@ -1,4 +1,6 @@
-/** Tests a member on a full disk. The disk is a small tmpfs if this process may mount one, and is simulated otherwise. */
+/**
+ * Tests a member on a full disk. The disk is a small tmpfs if this process may mount one, and is simulated otherwise.
+ */
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -9,7 +9,9 @@ import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 
-/** Sends an HTTP/2 request, and returns the response's body and status. The status is the gRPC status if there is one. */
+/**
+ * Sends an HTTP/2 request, and returns the response's body and status. The status is the gRPC status if there is one.
+ */
 function ask(
   session: ClientHttp2Session,
   headers: Readonly<Record<string, string>>,

@@ -17,7 +17,10 @@ const dataDir = at("data");
 const snapshot = at("saved.db");
 let ports: [number, number];
 
-/** A preload script that counts file operations in the data directory, and kills its process before operation number `KILL_AT`. */
+/**
+ * A preload script that counts file operations in the data directory, and kills its process before operation number
+ * `KILL_AT`.
+ */
 const killer = `
 const fs = require("node:fs");
 let count = 0;

@@ -31,7 +31,8 @@ async function write(client: EtcdClient, numbers: readonly number[], round: numb
 test("I/O threads run where Node supports them, and otherwise the member reports that they are unavailable", async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), [], env);
   const metrics = await (await fetch(`http://${endpoint}/metrics`)).text();
-  // Accept threads even if `hasThreads` is false, because older major versions of Node may gain socket transfer in a later release.
+  // Accept threads even if `hasThreads` is false, because older major versions of Node may gain socket transfer in a
+  // later release.
   if (!hasThreads && metrics.includes("\netcd_ts_io_threads 0\n"))
     await etcd.logged("running without I/O threads: this release of Node cannot transfer sockets");
   else assert.match(metrics, /^etcd_ts_io_threads 2$/m);
@@ -119,7 +120,10 @@ async function startFromCopy(t: TestContext) {
   return { etcd, endpoint: await etcd.serving(), installation };
 }
 
-/** Lists the keys from `k` to `l` with 16 calls in flight, until `isDone`. It discards the responses, so that the member is the bottleneck. */
+/**
+ * Lists the keys from `k` to `l` with 16 calls in flight, until `isDone`. It discards the responses, so that the member
+ * is the bottleneck.
+ */
 async function listUntil(endpoint: string, isDone: () => boolean): Promise<void> {
   const request = Buffer.from("\0\0\0\0\x06\x0a\x01k\x12\x01l", "latin1");
   const headers = { ":method": "POST", ":path": "/etcdserverpb.KV/Range", "content-type": "application/grpc" };
@@ -133,7 +137,8 @@ async function listUntil(endpoint: string, isDone: () => boolean): Promise<void>
   await Promise.all(Array.from({ length: 16 }, list)).finally(() => session.close());
 }
 
-// Skip these tests on older releases of Node, which run no I/O threads. The first test in this file covers those releases.
+// Skip these tests on older releases of Node, which run no I/O threads. The first test in this file covers those
+// releases.
 if (hasThreads) {
   test("--io-threads auto starts threads under heavy reads but not under light load, even if the installed files were deleted", async (t) => {
     const { etcd, endpoint, installation } = await startFromCopy(t);
@@ -142,7 +147,8 @@ if (hasThreads) {
     const hasStarted = () => etcd.log.some(({ msg }) => msg === "starting I/O threads");
     await etcd.logged("I/O threads will start under load");
 
-    // Apply a light load for 4.5 s, which is longer than a heavy load needs to start the threads. Each attempt takes at least 20 ms.
+    // Apply a light load for 4.5 s, which is longer than a heavy load needs to start the threads. Each attempt takes at
+    // least 20 ms.
     const endMs = performance.now() + 4500;
     await eventually("an ordinary load has run", async () => {
       await client.call("KV.Put", { key: Buffer.from("day"), value: Buffer.alloc(2048) });
@@ -177,7 +183,8 @@ if (hasThreads) {
     const { etcd, endpoint } = await startMember(freshDirectory(t), [], env);
     const limitTo = (count: number) => execFileSync("prlimit", [`--pid=${etcd.pid}`, `--nofile=${count}:`]);
 
-    // The member may open or close a file meanwhile. If no descriptor is free, the connection is reset; it must never hang.
+    // The member may open or close a file meanwhile. If no descriptor is free, the connection is reset; it must never
+    // hang.
     const outcome = await eventually("the connection is accepted", async () => {
       let free = 0;
       while (existsSync(`/proc/${etcd.pid}/fdinfo/${free}`)) free++;

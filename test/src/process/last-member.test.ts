@@ -1,6 +1,6 @@
 /**
- * Tests the last member of a cluster after a restart without a quorum: its data can be read and saved, and it reports that it is
- * not ready.
+ * Tests the last member of a cluster after a restart without a quorum: its data can be read and saved, and it reports
+ * that it is not ready.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -6,7 +6,10 @@ import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 
-/** One `name type` line for each metric family that etcd 3.4.23 exports, except those of the Go runtime and the gRPC proxy. */
+/**
+ * One `name type` line for each metric family that etcd 3.4.23 exports, except those of the Go runtime and the gRPC
+ * proxy.
+ */
 const recorded = readFileSync(new URL("../../src/process/testdata/metrics-3.4.23.txt", import.meta.url), "utf8")
   .split("\n")
   .filter((line) => line !== "" && !line.startsWith("#"));

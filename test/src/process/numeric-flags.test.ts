@@ -1,6 +1,7 @@
 /**
- * Runs three-member clusters with generated values for every numeric and duration flag. Each member gets its own values,
- * so three clusters cover every boundary value of every flag. `FLAG_CLUSTERS` sets the number of clusters, and `FLAG_SEED` the seed.
+ * Runs three-member clusters with generated values for every numeric and duration flag. Each member gets its own
+ * values, so three clusters cover every boundary value of every flag. `FLAG_CLUSTERS` sets the number of clusters, and
+ * `FLAG_SEED` the seed.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -21,7 +22,8 @@ const boundaries: Partial<Record<FlagRow["kind"], readonly string[]>> = {
 
 /**
  * Map from a flag to the values to test in place of `boundaries`.
- * For these flags, some boundary values are invalid, or would rightly make a member refuse or delay the test's requests.
+ * For these flags, some boundary values are invalid, or would rightly make a member refuse or delay the test's
+ * requests.
  */
 const restricted: Readonly<Record<string, readonly string[]>> = {
   "quota-backend-bytes": ["0", "-1", "33554433", ...beyond32Bits],
@@ -41,8 +43,8 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * The two timing flags, which depend on each other and must be equal on all members. `timings` lists non-round and extreme pairs
- * of values for them.
+ * The two timing flags, which depend on each other and must be equal on all members. `timings` lists non-round and
+ * extreme pairs of values for them.
  */
 const timingFlags = ["heartbeat-interval", "election-timeout"];
 const timings = [
@@ -66,8 +68,8 @@ const rows = [...flagRows.values()].filter(
 );
 
 /**
- * Yields a flag's test values endlessly, in seeded order. For a flag that is not in `restricted`, each pass over the values adds
- * one random value.
+ * Yields a flag's test values endlessly, in seeded order. For a flag that is not in `restricted`, each pass over the
+ * values adds one random value.
  */
 function* valuesOf({ name, kind }: FlagRow): Generator<string, never> {
   for (;;) {
@@ -83,7 +85,10 @@ const bytes = (text: string) => Buffer.from(text);
 const call = ({ client }: ClusterMember, method: string, request: Message) =>
   eventually<Message>(method, () => client.call(method, request));
 
-/** Exercises the features that the flags configure: writes, transactions, leases, watch progress notifications and compaction. */
+/**
+ * Exercises the features that the flags configure: writes, transactions, leases, watch progress notifications and
+ * compaction.
+ */
 async function exercise(member: ClusterMember): Promise<void> {
   const key = bytes(member.name);
   const watch = member.client.stream("Watch.Watch").on("error", () => {});

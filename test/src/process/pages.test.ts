@@ -1,4 +1,7 @@
-/** Runs those code blocks of the README and of the operator pages that need only a running member, adapted to a test server. */
+/**
+ * Runs those code blocks of the README and of the operator pages that need only a running member, adapted to a test
+ * server.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,8 +23,8 @@ function blocksOf(page: string): string[][] {
 }
 
 /**
- * Starts a server, and returns a function that runs a shell script against it. The script is rewritten to use the server's
- * addresses, and to record pprof profiles for only 1 s.
+ * Starts a server, and returns a function that runs a shell script against it. The script is rewritten to use the
+ * server's addresses, and to record pprof profiles for only 1 s.
  */
 async function serve(
   t: TestContext,

@@ -20,7 +20,9 @@ import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 
-/** Bootstraps two members with peer mTLS. The second member's client certificate is issued for a different IP address. */
+/**
+ * Bootstraps two members with peer mTLS. The second member's client certificate is issued for a different IP address.
+ */
 async function found(t: { after(run: () => void): void }, flags: readonly string[]): Promise<EtcdProcess[]> {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");

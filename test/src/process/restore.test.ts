@@ -1,4 +1,7 @@
-/** Restores one member's snapshot as a cluster of three, and exports a store to Go etcd, with our own command line tools. */
+/**
+ * Restores one member's snapshot as a cluster of three, and exports a store to Go etcd, with our own command line
+ * tools.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";

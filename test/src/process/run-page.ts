@@ -1,4 +1,7 @@
-/** Runs the `console` blocks of a manual page in one shell, and compares what they print with the page. `…` stands for any text within a line. */
+/**
+ * Runs the `console` blocks of a manual page in one shell, and compares what they print with the page. `…` stands for
+ * any text within a line.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { binFolder, runProgram } from "../harness/index.ts";
@@ -14,7 +17,10 @@ export interface PageRun {
   readonly adapt?: (command: string) => string;
 }
 
-/** Runs the examples of a page in `docs/`, and fails unless each prints what the page shows. Returns the number of examples. */
+/**
+ * Runs the examples of a page in `docs/`, and fails unless each prints what the page shows. Returns the number of
+ * examples.
+ */
 export async function runPage(name: string, { heading, cwd, env, adapt = (same) => same }: PageRun): Promise<number> {
   const page = readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
   const text = heading === undefined ? page : page.split(/^## /m).find((section) => section.startsWith(heading));
@@ -40,7 +46,10 @@ export async function runPage(name: string, { heading, cwd, env, adapt = (same) 
   return examples.length;
 }
 
-/** Returns a pattern for the output that the page shows. Table padding may differ, because one member ID in 16 is a digit shorter. */
+/**
+ * Returns a pattern for the output that the page shows. Table padding may differ, because one member ID in 16 is a
+ * digit shorter.
+ */
 function patternOf(shown: string): RegExp {
   const parts = shown
     .split("…")

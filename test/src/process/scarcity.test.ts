@@ -1,6 +1,6 @@
 /**
- * Tests real processes that lack file descriptors or disk space: only maintenance operations fail, with an error that names the
- * cause, and the member keeps serving.
+ * Tests real processes that lack file descriptors or disk space: only maintenance operations fail, with an error that
+ * names the cause, and the member keeps serving.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -32,7 +32,10 @@ const mebibyte = 1024 * 1024;
 const descriptorsMax = 200;
 const limited = ["prlimit", `--nofile=${descriptorsMax}`];
 const frequentSnapshots = ["--snapshot-count=10", "--snapshot-catchup-entries=5", "--log-level=info"];
-/** Data that the leaked connections send before they go silent: nothing, a whole request, half a request, or the HTTP/2 preface. */
+/**
+ * Data that the leaked connections send before they go silent: nothing, a whole request, half a request, or the HTTP/2
+ * preface.
+ */
 const leftovers = [
   "",
   "GET /version HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -73,7 +76,10 @@ const optionalCalls: Readonly<Record<string, (client: EtcdClient) => Promise<unk
   addUser: (client) => client.call("Auth.UserAdd", { name: `u${process.hrtime.bigint()}`, password: "p" }, 60_000),
 };
 
-/** Makes each of `optionalCalls`, followed by a put. Returns a map from the name of each failed call to its error message. */
+/**
+ * Makes each of `optionalCalls`, followed by a put. Returns a map from the name of each failed call to its error
+ * message.
+ */
 async function failuresOf(client: EtcdClient): Promise<Record<string, string>> {
   const failures: Record<string, string> = {};
   for (const [name, run] of Object.entries(optionalCalls)) {
@@ -90,7 +96,10 @@ async function loopback(more: Partial<Place>): Promise<Place> {
   return { host: "127.0.0.1", ports: [client, peer], ...more };
 }
 
-/** Sets the soft limit on the number of open files of a running server. With a limit of 3, the server cannot open any file. */
+/**
+ * Sets the soft limit on the number of open files of a running server. With a limit of 3, the server cannot open any
+ * file.
+ */
 const limitTo = (pid: number, count: number) => execFileSync("prlimit", [`--pid=${pid}`, `--nofile=${count}:`]);
 
 const logged = ({ process }: ClusterMember, pattern: RegExp) =>

@@ -38,8 +38,8 @@ export function freshDirectory(test: Undo): string {
   const path = mkdtempSync(join(tmpdir(), "etcd-process-"));
   const remove = () => rmSync(path, { recursive: true, force: true });
   test.after(() => {
-    // Removal can fail if a server that a later hook stops is still writing to the directory. Throwing would skip that hook, so retry
-    // at exit.
+    // Removal can fail if a server that a later hook stops is still writing to the directory. Throwing would skip that
+    // hook, so retry at exit.
     try {
       remove();
     } catch {

@@ -1,4 +1,6 @@
-/** Tests client TLS as operators set it up, with etcdctl 3.4 and curl. Certificates are made with openssl for each run. */
+/**
+ * Tests client TLS as operators set it up, with etcdctl 3.4 and curl. Certificates are made with openssl for each run.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";

@@ -1,4 +1,7 @@
-/** Tests how the process exits after a WAL fault. `adapters/os/wal-faults.test.ts` covers a fault in every write, sync and file. */
+/**
+ * Tests how the process exits after a WAL fault. `adapters/os/wal-faults.test.ts` covers a fault in every write, sync
+ * and file.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Tests bursts of large puts, and which requests a rate limit delays, rejects or exempts, on a server with a small memory limit. */
+/**
+ * Tests bursts of large puts, and which requests a rate limit delays, rejects or exempts, on a server with a small
+ * memory limit.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";

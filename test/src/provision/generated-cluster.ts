@@ -1,6 +1,7 @@
 /**
- * A cluster that runs as an operator would run it: `etcdutl init` writes the folders, each is copied to a "host" folder, and the members
- * start from those copies in another working directory. Changed certificates reach a member or client only through `distribute`.
+ * A cluster that runs as an operator would run it: `etcdutl init` writes the folders, each is copied to a "host"
+ * folder, and the members start from those copies in another working directory. Changed certificates reach a member or
+ * client only through `distribute`.
  */
 import assert from "node:assert/strict";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -25,7 +26,10 @@ export interface GeneratedClusterOptions {
   readonly via?: readonly string[];
 }
 
-/** Runs `etcdutl` and `etcdctl` on a folder that `etcdutl init` generates, and starts members from copies of that folder. */
+/**
+ * Runs `etcdutl` and `etcdctl` on a folder that `etcdutl init` generates, and starts members from copies of that
+ * folder.
+ */
 export class GeneratedCluster {
   /** The folder in which `etcdutl init` generates the cluster's files. */
   readonly folder: string;
@@ -48,7 +52,10 @@ export class GeneratedCluster {
     return outputOf(await this.tryEtcdutl(line, env));
   }
 
-  /** Runs `etcdctl` in a shell that has sourced the `env` file from the host's copy of a user's folder. Rejects if the command fails. */
+  /**
+   * Runs `etcdctl` in a shell that has sourced the `env` file from the host's copy of a user's folder. Rejects if the
+   * command fails.
+   */
   async etcdctl(line: string, options: { as?: string; program?: string } = {}): Promise<string> {
     return outputOf(await this.tryEtcdctl(line, options));
   }
@@ -88,7 +95,9 @@ export class GeneratedCluster {
     return { ca: join(tls, "ca.crt"), cert: join(tls, "client.crt"), key: join(tls, "client.key") };
   }
 
-  /** Starts a member from the copy of its folder. The command prefix `via` comes before `GeneratedClusterOptions.via`. */
+  /**
+   * Starts a member from the copy of its folder. The command prefix `via` comes before `GeneratedClusterOptions.via`.
+   */
   start(name: string, via: readonly string[] = []): EtcdProcess {
     const member = new EtcdProcess(["--config-file", join(this.copyOf(name), "etcd.yaml")], {
       binary: this.#program("etcd"),
@@ -128,7 +137,10 @@ function outputOf({ code, stdout, stderr }: Finished): string {
   return stdout;
 }
 
-/** Puts a key over a new connection, reading the certificate files afresh. Without `files`, it uses no TLS. It never retries. */
+/**
+ * Puts a key over a new connection, reading the certificate files afresh. Without `files`, it uses no TLS. It never
+ * retries.
+ */
 export async function putOnce(
   endpoint: string,
   { files, key }: { files: TlsFiles | undefined; key: string },

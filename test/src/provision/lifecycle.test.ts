@@ -22,7 +22,10 @@ function newCluster(t: TestContext): GeneratedCluster {
   return cluster;
 }
 
-/** Allocates free ports for `count` members. Returns the `etcdutl init` flags that select them, and the members' addresses. */
+/**
+ * Allocates free ports for `count` members. Returns the `etcdutl init` flags that select them, and the members'
+ * addresses.
+ */
 async function planPorts(count: number): Promise<{ flags: string; clients: string[]; peers: string[] }> {
   const clientPorts = await freePorts(count);
   const peerPorts = await freePorts(count);

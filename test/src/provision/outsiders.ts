@@ -23,8 +23,8 @@ export function memberFiles(
 }
 
 /**
- * A client that tries to put a key on every endpoint until it is stopped. Its certificate passes TLS verification but names no
- * existing user, so only authentication keeps it out.
+ * A client that tries to put a key on every endpoint until it is stopped. Its certificate passes TLS verification but
+ * names no existing user, so only authentication keeps it out.
  */
 export class Outsider {
   readonly #loops: Promise<void>[];
@@ -37,7 +37,10 @@ export class Outsider {
     this.#loops = endpoints.map((endpoint) => this.#poll(endpoint, files));
   }
 
-  /** Waits until every endpoint has denied a request, and asserts that none ever succeeded. Returns the number of attempts. */
+  /**
+   * Waits until every endpoint has denied a request, and asserts that none ever succeeded. Returns the number of
+   * attempts.
+   */
   async expectKeptOut(): Promise<number> {
     const isDecided = () => this.#successes > 0 || this.#deniedBy.size === this.#loops.length;
     await eventually("every member denies the outsider", async () => isDecided() || undefined, 120_000);
@@ -67,7 +70,10 @@ export class Outsider {
   }
 }
 
-/** Asserts that a member's client port accepts the admin's certificate, and that both ports reject certificates not meant for them. */
+/**
+ * Asserts that a member's client port accepts the admin's certificate, and that both ports reject certificates not
+ * meant for them.
+ */
 export async function expectSeparatePorts(
   cluster: GeneratedCluster,
   { name, client, peer }: { name: string; client: string; peer: string },

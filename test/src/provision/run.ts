@@ -1,6 +1,7 @@
 /**
- * `npm run suite -- init`: runs `etcdutl init`, then starts a member in each of three network namespaces, all as an unprivileged
- * user. The suite must be started as root. `--programs FOLDER` names an unpacked release, and `--etcdctl BINARY` Go's etcdctl.
+ * `npm run suite -- init`: runs `etcdutl init`, then starts a member in each of three network namespaces, all as an
+ * unprivileged user. The suite must be started as root. `--programs FOLDER` names an unpacked release, and
+ * `--etcdctl BINARY` Go's etcdctl.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

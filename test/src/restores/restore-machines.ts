@@ -28,7 +28,9 @@ const serveMsMax = 90_000;
 /** How long a restarted member runs before the next is stopped. Its peers have recorded that run by then. */
 const runMs = 6_000;
 
-/** Runs one cell, and returns how the cluster came back. Rejects if it does not, or lacks a write that still existed. */
+/**
+ * Runs one cell, and returns how the cluster came back. Rejects if it does not, or lacks a write that still existed.
+ */
 export async function restoreMachines(cell: Cell, { dir, defer }: CheckContext): Promise<string> {
   const cluster = await ProcessCluster.start(cell.size, {
     parentDir: dir,
@@ -77,7 +79,9 @@ function flagsOf({ size, hasBackup }: Cell, dir: string): string[] {
   return [...(size === 2 ? [folder("witness")] : []), ...(hasBackup ? [folder("backup")] : [])];
 }
 
-/** Waits until the first member serves. If members wait because of the backup, keeps their data, and resolves with true. */
+/**
+ * Waits until the first member serves. If members wait because of the backup, keeps their data, and resolves with true.
+ */
 async function serveOrChoose({ hasBackup }: Cell, members: readonly ClusterMember[]): Promise<boolean> {
   const endMs = Date.now() + serveMsMax;
 

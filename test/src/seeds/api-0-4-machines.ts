@@ -1,6 +1,6 @@
 /**
- * Tests the behaviour that "Cluster Config" and "Remove Machines" in the 0.4 documentation describe only in prose: standby,
- * replacement and return of machines. Also starts a cluster with `-discovery`, and one with TLS.
+ * Tests the behaviour that "Cluster Config" and "Remove Machines" in the 0.4 documentation describe only in prose:
+ * standby, replacement and return of machines. Also starts a cluster with `-discovery`, and one with TLS.
  */
 import { type Chapter, given, type Json, type Run, type Start, type Step } from "./step.ts";
 

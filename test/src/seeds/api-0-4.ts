@@ -1,7 +1,7 @@
 /**
  * The chapters of "etcd API" in the etcd 0.4 documentation. The lock and leader modules are those of 0.3, because 0.4.9
- * removed them. Example indexes taken from unrelated runs, and responses that no release returns as printed, are handled as in
- * `api-v2.ts`. Where a module's chapter describes an error without a command, a command is added.
+ * removed them. Example indexes taken from unrelated runs, and responses that no release returns as printed, are
+ * handled as in `api-v2.ts`. Where a module's chapter describes an error without a command, a command is added.
  */
 import { as04, cluster, config, machineChapters } from "./api-0-4-machines.ts";
 import { type ApiDocument, type Chapter, given, type Json, type Start, type Step } from "./step.ts";

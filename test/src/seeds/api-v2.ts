@@ -1,7 +1,7 @@
 /**
- * The chapters of "etcd API" in the etcd 2 documentation. Its examples come from different servers, so a chapter with indexes
- * first advances the store to its first index, and numbers from other runs are replaced. Where neither etcd 2.3 nor 3.4
- * returns the printed response, the step has a `remark`.
+ * The chapters of "etcd API" in the etcd 2 documentation. Its examples come from different servers, so a chapter with
+ * indexes first advances the store to its first index, and numbers from other runs are replaced. Where neither etcd 2.3
+ * nor 3.4 returns the printed response, the step has a `remark`.
  */
 import { printedId } from "../harness/index.ts";
 import { type ApiDocument, type Chapter, given, type Json, type Start, type Step } from "./step.ts";

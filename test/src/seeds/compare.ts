@@ -1,6 +1,7 @@
 /**
  * Compares a server's response with the one printed in a document. Bodies must have exactly the same fields. Only
- * expiration times, remaining TTLs (by two seconds), indexes (by `shift`) and the order of an unsorted listing may differ.
+ * expiration times, remaining TTLs (by two seconds), indexes (by `shift`) and the order of an unsorted listing may
+ * differ.
  */
 import { printedId } from "../harness/index.ts";
 import type { Json } from "./step.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs the steps of a chapter, and reports every difference from the document. A wrong response does not stop the chapter.
- * Servers listen on the document's addresses, on this machine's loopback or in their own network namespace.
+ * Runs the steps of a chapter, and reports every difference from the document. A wrong response does not stop the
+ * chapter. Servers listen on the document's addresses, on this machine's loopback or in their own network namespace.
  */
 import { createConnection } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,9 +1,10 @@
 /**
- * Runs every command in the etcd 2, 0.4 and 0.2 documents, with real curl and real flags. `--only 0.4` selects a document,
- * `--chapter WORD` the chapters whose title contains the word, and `--exec "PROGRAM FLAGS"` another server.
+ * Runs every command in the etcd 2, 0.4 and 0.2 documents, with real curl and real flags. `--only 0.4` selects a
+ * document, `--chapter WORD` the chapters whose title contains the word, and `--exec "PROGRAM FLAGS"` another server.
  *
- * The documents name fixed ports, so each runs in a network namespace of its own. With `--here`, or where the system allows no
- * namespaces, they run one after another on this machine's loopback, where ports such as 2379, 2380, 4001 and 7001 must be free.
+ * The documents name fixed ports, so each runs in a network namespace of its own. With `--here`, or where the system
+ * allows no namespaces, they run one after another on this machine's loopback, where ports such as 2379, 2380, 4001 and
+ * 7001 must be free.
  */
 import {
   bin,

@@ -29,13 +29,19 @@ export interface Run extends Answer {
   readonly run: string;
   /** The role of the member that receives the request, in place of the member that the command names. */
   readonly at?: "leader" | "follower";
-  /** Maximum time for which the command is retried until it gives the expected response, for state that changes asynchronously. */
+  /**
+   * Maximum time for which the command is retried until it gives the expected response, for state that changes
+   * asynchronously.
+   */
   readonly withinMs?: number;
   /** Why the expected response differs from the one in the document. */
   readonly remark?: string;
 }
 
-/** A step that starts a command in the background ("in one terminal"), and completes once the server has registered the watcher. */
+/**
+ * A step that starts a command in the background ("in one terminal"), and completes once the server has registered the
+ * watcher.
+ */
 export interface Watch {
   readonly watch: string;
   readonly as: string;
@@ -51,7 +57,9 @@ export interface Returns extends Answer {
 export interface Start {
   readonly start: string;
   readonly as: string;
-  /** Whether to continue without waiting for this server, because it responds only after the next server has started. */
+  /**
+   * Whether to continue without waiting for this server, because it responds only after the next server has started.
+   */
   readonly needsNext?: boolean;
   /** The client URL: scheme, host and port. */
   readonly url: string;
@@ -73,7 +81,10 @@ export function given(...commands: readonly string[]): Given[] {
   return commands.map((command) => ({ given: command }));
 }
 
-/** A step that writes a filler key until the next change will have this index, so that the server's indexes match the document's. */
+/**
+ * A step that writes a filler key until the next change will have this index, so that the server's indexes match the
+ * document's.
+ */
 export interface Index {
   readonly index: number;
 }
@@ -86,7 +97,10 @@ export interface Chapter {
   readonly title: string;
   /** Extra server flags that select the etcd release to emulate. The document's commands do not contain them. */
   readonly flags?: readonly string[];
-  /** An offset that is added to the indexes in `json`, because releases differ in how much they write before the first request. */
+  /**
+   * An offset that is added to the indexes in `json`, because releases differ in how much they write before the first
+   * request.
+   */
   readonly shift?: number;
   /** Whether the chapter needs the certificates that the document's commands expect in `fixtures/ca`. */
   readonly hasCertificates?: boolean;

@@ -103,8 +103,8 @@ export class Terminal {
 }
 
 /**
- * Ensures that the child's process group is killed when this process exits. A helper shell detects the exit by the end of its
- * standard input.
+ * Ensures that the child's process group is killed when this process exits. A helper shell detects the exit by the end
+ * of its standard input.
  */
 function endWithUs(child: ChildProcess): void {
   const guard = spawn("sh", ["-c", 'read -r _; kill -9 -"$0"', String(child.pid)], {
@@ -114,7 +114,10 @@ function endWithUs(child: ChildProcess): void {
   child.once("close", () => guard.kill("SIGKILL"));
 }
 
-/** Waits for a shell to exit, and returns its exit code. After `timeoutMs`, kills the shell and everything that it started. */
+/**
+ * Waits for a shell to exit, and returns its exit code. After `timeoutMs`, kills the shell and everything that it
+ * started.
+ */
 async function exitWithin(shell: Program, timeoutMs: number): Promise<number | null> {
   const timer = setTimeout(() => shell[Symbol.dispose](), timeoutMs);
   const { code } = await shell.exited;

@@ -1,6 +1,6 @@
 /**
- * Starts, wipes and retires members that manage their own membership. Nothing here calls the membership API except to list the
- * members. Peers use mTLS, or a join token until TLS is turned on; clients log in without TLS.
+ * Starts, wipes and retires members that manage their own membership. Nothing here calls the membership API except to
+ * list the members. Peers use mTLS, or a join token until TLS is turned on; clients log in without TLS.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -77,7 +77,8 @@ export async function grow({ cluster, workload }: Fixture, names: readonly strin
 /** Kills a member, deletes its data, starts it again and waits until it is a voting member. */
 export async function restartEmpty({ cluster, workload }: Fixture, member: ClusterMember): Promise<void> {
   await member.process!.kill();
-  // The member rejoins as a learner, which passes /health but refuses requests. Avoid it, as a load balancer that probes /readyz would.
+  // The member rejoins as a learner, which passes /health but refuses requests. Avoid it, as a load balancer that
+  // probes /readyz would.
   workload.follow(cluster.members.filter((other) => other !== member));
   rmSync(member.dataDir, { recursive: true });
 

@@ -1,6 +1,6 @@
 /**
- * Tests clusters of real processes that manage their own membership, without any membership command from an operator. `--only
- * NAME` selects a scenario, and `--sample` runs a short scenario for CI.
+ * Tests clusters of real processes that manage their own membership, without any membership command from an operator.
+ * `--only NAME` selects a scenario, and `--sample` runs a short scenario for CI.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -146,8 +146,8 @@ async function leads(cluster: ProcessCluster, member: ClusterMember): Promise<vo
 }
 
 /**
- * Stops the preferred leader, and waits until another member leads, so that the preferred member cannot simply win the election
- * when it returns.
+ * Stops the preferred leader, and waits until another member leads, so that the preferred member cannot simply win the
+ * election when it returns.
  */
 async function depose(cluster: ProcessCluster, signal: NodeJS.Signals): Promise<ClusterMember> {
   const preferred = cluster.member("m3");

@@ -32,7 +32,10 @@ export class Workload {
     this.#bystander?.follow(members.map(({ endpoint }) => endpoint));
   }
 
-  /** Stops both clients, and checks that the bystander saw no problem and that no acknowledged write is lost. Returns a summary. */
+  /**
+   * Stops both clients, and checks that the bystander saw no problem and that no acknowledged write is lost. Returns a
+   * summary.
+   */
   async check(): Promise<string> {
     await this.#load.stop();
     const report = await this.#bystander!.stop();

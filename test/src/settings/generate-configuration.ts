@@ -2,7 +2,9 @@
 import { SeededRandom } from "../harness/index.ts";
 import { gatewaySettings, proxySettings, type Setting, serverSettings } from "./odd-settings.ts";
 
-/** The arguments, environment and config file for one start of `etcd`, with the port placeholders of `odd-settings.ts`. */
+/**
+ * The arguments, environment and config file for one start of `etcd`, with the port placeholders of `odd-settings.ts`.
+ */
 export interface Configuration {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -24,7 +26,10 @@ const proxyBase = { ...gatewayBase, "advertise-client-url": "127.0.0.1:$CLIENT" 
 const tlsFlag = /^(peer-)?((?:client-)?(?:cert|key)-file|trusted-ca-file|client-cert-auth|auto-tls)$/;
 const nanoseconds: Setting = { "-1s": "-1000000000", "1.5h": "5.4e12", "90000h": "324000000000000000" };
 
-/** Returns a random configuration for a seed and attempt. Of ten seeds, seven configure a member, two a proxy and one a gateway. */
+/**
+ * Returns a random configuration for a seed and attempt. Of ten seeds, seven configure a member, two a proxy and one a
+ * gateway.
+ */
 export function generateConfiguration(seed: number, attempt: number): Configuration {
   const random = new SeededRandom(seed * 100 + attempt);
   const draw = (base: Setting, pool: readonly Setting[]): Setting =>

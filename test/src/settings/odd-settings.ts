@@ -1,12 +1,16 @@
 /**
- * Unusual values that Go etcd mostly accepts. Every address is on loopback: `$CLIENT`, `$PEER` and `$SPARE` are free ports, and `$MEMBER`
- * is the port of a running member. Files are relative to a working directory whose parent holds the certificates.
+ * Unusual values that Go etcd mostly accepts. Every address is on loopback: `$CLIENT`, `$PEER` and `$SPARE` are free
+ * ports, and `$MEMBER` is the port of a running member. Files are relative to a working directory whose parent holds
+ * the certificates.
  */
 
 /** A combination of flags to test together, as a map from flag name to value. */
 export type Setting = Readonly<Record<string, string>>;
 
-/** Returns one setting for each combination of a flag in the space-separated `flags` and a value. Each also includes `others`. */
+/**
+ * Returns one setting for each combination of a flag in the space-separated `flags` and a value. Each also includes
+ * `others`.
+ */
 function each(flags: string, values: readonly string[], others: Setting = {}): Setting[] {
   return flags.split(" ").flatMap((flag) => values.map((value) => ({ ...others, [flag]: value })));
 }

@@ -1,6 +1,6 @@
 /**
- * Starts Go etcd 3.7 (`--go BINARY`) with `--count` generated configurations, from `--seed` on. Whenever it becomes healthy, etcd-ts
- * must become healthy with the same configuration, or fail with an error that docs/migration.md lists.
+ * Starts Go etcd 3.7 (`--go BINARY`) with `--count` generated configurations, from `--seed` on. Whenever it becomes
+ * healthy, etcd-ts must become healthy with the same configuration, or fail with an error that docs/migration.md lists.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -45,7 +45,10 @@ async function openSurroundings({ dir, defer }: Resources): Promise<Surroundings
   return { dir, memberPort: member.ports[0] };
 }
 
-/** Generates configurations until Go etcd starts with one, so that every seed yields a configuration to test etcd-ts with. */
+/**
+ * Generates configurations until Go etcd starts with one, so that every seed yields a configuration to test etcd-ts
+ * with.
+ */
 async function checkSeed(seed: number, surroundings: Surroundings & { go: string }): Promise<string> {
   const ports = await freePorts(3);
 
@@ -56,7 +59,10 @@ async function checkSeed(seed: number, surroundings: Surroundings & { go: string
   assert.fail(`Go etcd started with none of ${attemptsMax} configurations`);
 }
 
-/** Starts Go etcd, then etcd-ts, and describes the outcome. Returns undefined if Go etcd fails; throws on an undocumented difference. */
+/**
+ * Starts Go etcd, then etcd-ts, and describes the outcome. Returns undefined if Go etcd fails; throws on an
+ * undocumented difference.
+ */
 async function compare(
   template: Configuration,
   { go, dir, memberPort, ports }: Surroundings & { go: string; ports: readonly number[] },
@@ -83,8 +89,8 @@ function listedErrors(): string[] {
 }
 
 /**
- * Starts a program with a configuration. Returns its output if it does not become healthy or a timer overflows, and otherwise
- * undefined.
+ * Starts a program with a configuration. Returns its output if it does not become healthy or a timer overflows, and
+ * otherwise undefined.
  */
 async function failureOf(
   binary: string,

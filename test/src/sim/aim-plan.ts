@@ -105,7 +105,9 @@ class Scenario {
     this.#aim(moment, this.#strikes(), forMs - 100);
   }
 
-  /** Replaces a member, often the leader, and strikes while the change is in flight. Clients keep writing and reading. */
+  /**
+   * Replaces a member, often the leader, and strikes while the change is in flight. Clients keep writing and reading.
+   */
   #change(): void {
     const place = { kind: "place", stays: true, asLearner: this.#random.below(2) === 0 } as const;
     if (this.#random.below(2) === 0) this.#add(place);

@@ -11,7 +11,10 @@ const putTag = 0x22;
 const leaseRevokeTag = 0x4a;
 const idBytes = 16;
 
-/** Reports a violation if the member applies two entries with the same data, which includes the proposer's ID, or with the same client's ID. */
+/**
+ * Reports a violation if the member applies two entries with the same data, which includes the proposer's ID, or with
+ * the same client's ID.
+ */
 export function checkAtMostOnce({ events }: Pick<Member, "events">, complain: Complain): void {
   const indexes = new Map<string, number>();
 

@@ -1,6 +1,6 @@
 /**
- * Simulates users and roles: changes them while the other load runs, attempts forbidden requests, and checks that all members
- * agree at the end. All other clients use a certificate for `root`, and so are never denied.
+ * Simulates users and roles: changes them while the other load runs, attempts forbidden requests, and checks that all
+ * members agree at the end. All other clients use a certificate for `root`, and so are never denied.
  */
 import { authpb, type MethodInfo, PutRequest, RangeRequest, services } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
@@ -20,7 +20,9 @@ const repeatable: ReadonlySet<AuthChange> = new Set<AuthChange>(["userGrantRole"
 export class AuthSimulation {
   readonly #hosts: readonly SimulatedHost[];
   readonly #complain: (text: string) => void;
-  /** The number of auth changes that were certainly applied. `#possible` also counts those that may have been applied. */
+  /**
+   * The number of auth changes that were certainly applied. `#possible` also counts those that may have been applied.
+   */
   #made = 0;
   #possible = 0;
   #isEnabled = false;
@@ -87,7 +89,10 @@ export class AuthSimulation {
     }
   }
 
-  /** Sends a Put or Range as an unknown user, and reports a violation if it succeeds. Does nothing until AuthEnable has succeeded. */
+  /**
+   * Sends a Put or Range as an unknown user, and reports a violation if it succeeds. Does nothing until AuthEnable has
+   * succeeded.
+   */
   #intrude(life: Life, writes: boolean): void {
     if (!this.#isEnabled) return;
     const done = ({ ok }: Answer<unknown>) => {

@@ -1,7 +1,7 @@
 /**
- * Runs an ordinary schedule with continuous backup enabled. The backup destination is slow, has outages, and sometimes stores an
- * object although it reports a failure. Afterwards the archive must contain the final state and pass verification, and a restore
- * of a random revision must match the model.
+ * Runs an ordinary schedule with continuous backup enabled. The backup destination is slow, has outages, and sometimes
+ * stores an object although it reports a failure. Afterwards the archive must contain the final state and pass
+ * verification, and a restore of a random revision must match the model.
  */
 
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
@@ -28,7 +28,9 @@ export interface BackupVerdict {
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;
   readonly objectNames: readonly string[];
-  /** The number of revisions that were restored and compared. `unrestorable` counts those that were in a gap or pruned. */
+  /**
+   * The number of revisions that were restored and compared. `unrestorable` counts those that were in a gap or pruned.
+   */
   readonly restored: number;
   readonly unrestorable: number;
 }
@@ -36,8 +38,8 @@ export interface BackupVerdict {
 type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
 
 /**
- * Maximum number of old revisions to keep (`historyMax`), which every second restore sets. Further history may be dropped, as in a
- * restore with a revision bump.
+ * Maximum number of old revisions to keep (`historyMax`), which every second restore sets. Further history may be
+ * dropped, as in a restore with a revision bump.
  */
 const droppedHistoryMax = 4;
 const revisionsChecked = 8;
@@ -55,7 +57,10 @@ export function simulateBackup(seed: number, seconds: number): Promise<BackupVer
   return runPlanWithBackup(createPlan({ seed, seconds }));
 }
 
-/** Runs and checks a schedule with continuous backup on. The schedule must last longer than 3 s, the longest archive outage. */
+/**
+ * Runs and checks a schedule with continuous backup on. The schedule must last longer than 3 s, the longest archive
+ * outage.
+ */
 export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): Promise<BackupVerdict> {
   const random = new SeededRandom(plan.seed);
   const archive = new MemoryArchive();
@@ -148,7 +153,9 @@ function withBackup(plan: Plan, { archive, random, members, defect }: BackupPart
 }
 
 interface Destination {
-  /** The clock of the member's process. Operations are scheduled on it, so that those of a dead process never finish. */
+  /**
+   * The clock of the member's process. Operations are scheduled on it, so that those of a dead process never finish.
+   */
   readonly clock: Clock;
   readonly random: SeededRandom;
   readonly outages: readonly (readonly [fromMs: number, toMs: number])[];

@@ -1,6 +1,6 @@
 /**
- * Recognizes the errors that only a bug can cause. Such an error is always a violation, whatever faults were injected, and whether
- * it stops a member, is wrapped in another error, or is only logged.
+ * Recognizes the errors that only a bug can cause. Such an error is always a violation, whatever faults were injected,
+ * and whether it stops a member, is wrapped in another error, or is only logged.
  */
 import { RaftInvariantError } from "@etcd-ts/raft";
 import type { Logger, PeerNetwork } from "@etcd-ts/server";
@@ -10,9 +10,15 @@ import { forwarding } from "./forwarding.ts";
 /** Records a violation, which fails the run. */
 export type Complain = (text: string) => void;
 
-/** The error classes that indicate a bug. Matched by name, because logs hold errors as text and `AssertionError` has several classes. */
+/**
+ * The error classes that indicate a bug. Matched by name, because logs hold errors as text and `AssertionError` has
+ * several classes.
+ */
 const bugName = /\b(Assertion|RaftInvariant|Type|Range|Reference|Syntax)Error\b/;
-/** V8's usual messages for a TypeError, RangeError or ReferenceError. Many log lines hold only the message, without the class name. */
+/**
+ * V8's usual messages for a TypeError, RangeError or ReferenceError. Many log lines hold only the message, without the
+ * class name.
+ */
 const bugMessage =
   /Cannot (read|set|destructure|mix|convert|access) |is not (a function|iterable|defined)|Maximum call stack|outside the bounds/;
 const causesMax = 32;
@@ -50,7 +56,10 @@ export function bugReportingLogger(complain: Complain): Logger {
   return { debug: write, info: write, warn: write, error: write };
 }
 
-/** Makes a network log the errors of its member's handlers, which would otherwise look like lost connections. Returns the network. */
+/**
+ * Makes a network log the errors of its member's handlers, which would otherwise look like lost connections. Returns
+ * the network.
+ */
 export function logHandlerErrors(network: PeerNetwork, log: Logger): PeerNetwork {
   const logAndThrow = (error: unknown): never => {
     log.debug("a peer handler failed", { error });
@@ -69,8 +78,8 @@ export function logHandlerErrors(network: PeerNetwork, log: Logger): PeerNetwork
 }
 
 /**
- * Reports every failed assertion of the server and of Raft as it happens, so that no `catch` can hide it. A thread runs one
- * simulation at a time, so each call replaces the `complain` callback of the previous call.
+ * Reports every failed assertion of the server and of Raft as it happens, so that no `catch` can hide it. A thread runs
+ * one simulation at a time, so each call replaces the `complain` callback of the previous call.
  */
 export function reportAssertions(complain: Complain): void {
   class ReportedError extends Error {
@@ -80,7 +89,8 @@ export function reportAssertions(complain: Complain): void {
     }
   }
 
-  // Make the constructors of both error classes call `ReportedError` as their `super`, so that production code needs no hook.
+  // Make the constructors of both error classes call `ReportedError` as their `super`, so that production code needs no
+  // hook.
   Object.setPrototypeOf(AssertionError, ReportedError);
   Object.setPrototypeOf(RaftInvariantError, ReportedError);
 }

@@ -1,4 +1,7 @@
-/** Converts schedule steps into requests. It fills in the revisions, lease IDs and bytes that a schedule specifies only by number. */
+/**
+ * Converts schedule steps into requests. It fills in the revisions, lease IDs and bytes that a schedule specifies only
+ * by number.
+ */
 import {
   Compare,
   CompareTarget,

@@ -7,7 +7,9 @@ test("during simulated disturbances, an uninvolved client keeps its lease and lo
     assert.equal(await simulateBystanders({ seed }), undefined, `npm run suite -- sim --bystander --seed ${seed}`);
 });
 
-/** Bugs of past releases, each with a mutation that reintroduces it and the complaint that the simulation must raise. */
+/**
+ * Bugs of past releases, each with a mutation that reintroduces it and the complaint that the simulation must raise.
+ */
 const mutants: readonly (Required<Omit<BystanderPlan, "witness">> & { name: string; complaint: RegExp })[] = [
   {
     name: "a large entry is applied in one step",

@@ -1,11 +1,13 @@
 /**
- * Runs well-behaved clients (`bystander.ts`) through disturbances: large deletes and revocations, pauses, slow and hung disks, restarts,
- * leadership transfers and maintenance. Beyond the clients' own checks, health probes of undisturbed members must pass unless an election
- * is due, and a write may fail only if its own member is disturbed or may be cut off.
+ * Runs well-behaved clients (`bystander.ts`) through disturbances: large deletes and revocations, pauses, slow and hung
+ * disks, restarts, leadership transfers and maintenance. Beyond the clients' own checks, health probes of undisturbed
+ * members must pass unless an election is due, and a write may fail only if its own member is disturbed or may be cut
+ * off.
  *
- * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
- * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
- * the witness may also fail. Every witness schedule has a partition, and 3,072 consecutive seeds cut every set of links.
+ * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have
+ * authentication on, every fourth has a single member, and every fifth runs on a journal. With a witness there are two
+ * or four members, and half of them or the witness may also fail. Every witness schedule has a partition, and 3,072
+ * consecutive seeds cut every set of links.
  */
 
 import {
@@ -68,7 +70,10 @@ const disturbances = [
 const witnessDisturbances = ["halfLoss", "halfLoss", "witnessLoss"] as const;
 type Disturbance = (typeof disturbances | typeof witnessDisturbances)[number] | "partition";
 
-/** The parameters of one run. By default the seed selects eight disturbances, or, with a witness, two disturbances plus a partition. */
+/**
+ * The parameters of one run. By default the seed selects eight disturbances, or, with a witness, two disturbances plus
+ * a partition.
+ */
 export interface BystanderPlan {
   readonly seed: number;
   readonly disturbances?: readonly Disturbance[];
@@ -76,7 +81,10 @@ export interface BystanderPlan {
   readonly witness?: boolean;
 }
 
-/** Runs a plan and returns its first violation, or undefined if it passes. Adds the failures that were tolerated to `excuses`. */
+/**
+ * Runs a plan and returns its first violation, or undefined if it passes. Adds the failures that were tolerated to
+ * `excuses`.
+ */
 export function simulateBystanders(plan: BystanderPlan, excuses?: Excuses): Promise<string | undefined> {
   return new BystanderSimulation(plan).run(excuses);
 }
@@ -202,10 +210,12 @@ class BystanderSimulation {
     }
     if (name === "moveLeader") return this.#moveLeader(leader);
     const forMs = name === "hungDisk" ? 9_000 : name === "restart" ? random.below(3_000) : 5_000 + random.below(1_500);
-    // Probes may fail if the leader is disturbed, or with two members: the survivor waits an election timeout before it uses the witness.
+    // Probes may fail if the leader is disturbed, or with two members: the survivor waits an election timeout before it
+    // uses the witness.
     this.#healthy = victim === leader || this.#hosts.length === 2 ? [] : this.#hosts.filter((host) => host !== victim);
     if (this.#hosts.length === 1) {
-      // Skip the hung disk for a single member: no other member could serve renewals and watches, so the clients would time out.
+      // Skip the hung disk for a single member: no other member could serve renewals and watches, so the clients would
+      // time out.
       if (name === "hungDisk") return;
       for (const bystander of this.#bystanders) bystander.excuse(forMs);
     }
@@ -226,8 +236,8 @@ class BystanderSimulation {
   }
 
   /**
-   * Cuts the links that the seed selects, for longer than a bystander's lease TTL. In some runs, witness responses are also lost
-   * or delayed. No lease may be lost, and renewals may pause only while there is no quorum.
+   * Cuts the links that the seed selects, for longer than a bystander's lease TTL. In some runs, witness responses are
+   * also lost or delayed. No lease may be lost, and renewals may pause only while there is no quorum.
    */
   async #partition(): Promise<void> {
     const partition = witnessPartition(this.#hosts.length, Math.floor(this.#plan.seed / 3));
@@ -247,7 +257,10 @@ class BystanderSimulation {
     await this.#pass(forMs);
   }
 
-  /** Transfers leadership while every member receives a health probe, a write and a series of reads. All of them must succeed. */
+  /**
+   * Transfers leadership while every member receives a health probe, a write and a series of reads. All of them must
+   * succeed.
+   */
   async #moveLeader(leader: SimulatedHost): Promise<void> {
     const targetId = this.#pick(this.#hosts).life?.member?.memberId ?? 0n;
     let pending = 0;
@@ -263,7 +276,10 @@ class BystanderSimulation {
     if (pending > 0) this.#complain(`${pending} requests during a leadership transfer did not succeed`);
   }
 
-  /** Writes many keys under a watched or unwatched prefix, and deletes them in one entry that takes longer than a lease's TTL to apply. */
+  /**
+   * Writes many keys under a watched or unwatched prefix, and deletes them in one entry that takes longer than a
+   * lease's TTL to apply.
+   */
   async #deleteMany(how: "delete" | "revoke"): Promise<void> {
     const prefix = this.#pick(["w/big", "x/big"]);
     const txnCount = Math.ceil((bystanderTtl * 1000) / deleteMs / putsPerTxn) + 1;

@@ -1,7 +1,7 @@
 /**
- * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a gRPC client
- * with keepalive pings, it switches to another member only when its current member stops responding or ends a stream. During a
- * partition it renews at every member.
+ * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a
+ * gRPC client with keepalive pings, it switches to another member only when its current member stops responding or ends
+ * a stream. During a partition it renews at every member.
  */
 
 import { type mvccpb, services, WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
@@ -20,7 +20,10 @@ const renewalMs = 1_000;
 /** The server's request timeout, after which a member fails a lease renewal that it cannot complete. */
 const requestTimeoutMs = 7_000;
 const pingTimeoutMs = 1_000;
-/** Maximum time from the acknowledgement of a write to the arrival of its watch event. It includes the time to detect a hung disk. */
+/**
+ * Maximum time from the acknowledgement of a write to the arrival of its watch event. It includes the time to detect a
+ * hung disk.
+ */
 const eventMsMax = 7_000;
 
 /** The cluster that a bystander uses, and the lease to which its lock is attached. */
@@ -41,7 +44,10 @@ interface Connection<Request> {
   isEnded: boolean;
 }
 
-/** A client that reports a violation if it loses its lease or lock, misses an event, or is rejected. Call `tick` every 100 ms. */
+/**
+ * A client that reports a violation if it loses its lease or lock, misses an event, or is rejected. Call `tick` every
+ * 100 ms.
+ */
 export class Bystander {
   readonly #parts: BystanderParts;
   #renewing: Connection<{ id: bigint }> | undefined;
@@ -68,19 +74,24 @@ export class Bystander {
     return this.#nextRevision;
   }
 
-  /** Records that a write of `count` watched keys was acknowledged at `revision`, so that their events must arrive within `eventMsMax`. */
+  /**
+   * Records that a write of `count` watched keys was acknowledged at `revision`, so that their events must arrive
+   * within `eventMsMax`.
+   */
   expect(revision: number, count: number): void {
     this.#expected.push({ revision, count, dueMs: this.#nowMs + eventMsMax });
   }
 
-  /** Tolerates late renewals because the cluster has no quorum for the next `forMs`. The lease must still not expire. */
+  /**
+   * Tolerates late renewals because the cluster has no quorum for the next `forMs`. The lease must still not expire.
+   */
   excuse(forMs: number): void {
     this.#excusedUntilMs = this.#nowMs + forMs;
   }
 
   /**
-   * Notifies the bystander of a partition for the next `forMs`, during which a member without a quorum may refuse renewals and
-   * delay events.
+   * Notifies the bystander of a partition for the next `forMs`, during which a member without a quorum may refuse
+   * renewals and delay events.
    */
   partition(forMs: number): void {
     this.#healedMs = this.#nowMs + forMs;
@@ -105,7 +116,10 @@ export class Bystander {
     }
   }
 
-  /** Reports a violation if no renewal was acknowledged for a whole TTL, after which Go's client would close its session. */
+  /**
+   * Reports a violation if no renewal was acknowledged for a whole TTL, after which Go's client would close its
+   * session.
+   */
   #checkRenewals(): void {
     const { world, complain } = this.#parts;
     const sinceMs = this.#nowMs - bystanderTtl * 1000;

@@ -37,7 +37,10 @@ export class Clients {
     this.#history = history;
   }
 
-  /** Lowers `latest` and `observed` to `revision`, after a start with `--force-new-cluster` has lost the later revisions. */
+  /**
+   * Lowers `latest` and `observed` to `revision`, after a start with `--force-new-cluster` has lost the later
+   * revisions.
+   */
   forget(revision: number): void {
     this.latest = Math.min(this.latest, revision);
     this.observed = Math.min(this.observed, revision);

@@ -1,4 +1,6 @@
-/** Generates a schedule from a seed: bursts of requests from many clients on a handful of keys, and faults between them. */
+/**
+ * Generates a schedule from a seed: bursts of requests from many clients on a handful of keys, and faults between them.
+ */
 import { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { drawAims } from "./aim-plan.ts";
@@ -23,7 +25,10 @@ import { drawWitness, witnessHosts } from "./witness-plan.ts";
 
 const keys = ["a", "a/", "a/1", "a/2", "b", "b/x", "c", "d", "e"];
 const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
-/** The possible mean times between requests. Each schedule picks one, so some schedules are busy, and in others requests rarely overlap. */
+/**
+ * The possible mean times between requests. Each schedule picks one, so some schedules are busy, and in others requests
+ * rarely overlap.
+ */
 const meanGapsMs = [50, 100, 200, 400];
 const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 2, 5, 7, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5];
 
@@ -74,8 +79,8 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const changes = hosts < 3 ? 0 : draw.below(4);
   for (let i = 0; i < changes; i++) add(draw.below(durationMs), draw.change());
   const snapshotCount = draw.pick([5, 20, 50, 1000]);
-  // Most schedules with a witness leave out v2, authentication and the final restart, so that they are fast and many more of them can
-  // run.
+  // Most schedules with a witness leave out v2, authentication and the final restart, so that they are fast and many
+  // more of them can run.
   const isLean = witness && seed % 8 !== 0;
   if (!isLean) for (const { atMs, what } of drawV2({ seed, durationMs })) add(atMs, what);
   const ending = drawEnding(new Draw(new SeededRandom(seed * 5 + 7_000_000)), hosts);
@@ -194,7 +199,10 @@ class Draw {
     return { kind: "place", stays, asLearner: this.oneIn(2) };
   }
 
-  /** Returns the links to cut for a random two-sided partition, in one or both directions. Sometimes one host still reaches both sides. */
+  /**
+   * Returns the links to cut for a random two-sided partition, in one or both directions. Sometimes one host still
+   * reaches both sides.
+   */
   #links(hosts: number): [number, number][] {
     const side = Array.from({ length: hosts }, () => this.below(2));
     const bridge = this.oneIn(3) ? this.below(hosts) : -1;

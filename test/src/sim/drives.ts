@@ -1,6 +1,7 @@
 /**
- * The drives of one simulated host: the disk for the WAL and snapshots, and the backend. Both outlive the processes that use them; a
- * power cut loses a random subset of the unsynced writes. The drives can be slowed down, filled up, corrupted or replaced.
+ * The drives of one simulated host: the disk for the WAL and snapshots, and the backend. Both outlive the processes
+ * that use them; a power cut loses a random subset of the unsynced writes. The drives can be slowed down, filled up,
+ * corrupted or replaced.
  */
 import type { Backend, Clock } from "@etcd-ts/server";
 import {
@@ -36,7 +37,10 @@ const damagedDirectories = ["/data/member/wal", "/data/member/snap"];
 /** The simulated storage of one host: its file system and its backend store. */
 export class Drives {
   readonly #random: SeededRandom;
-  /** Minimum duration of an fsync. On half of the hosts it is so long that the WAL soon moves its fsyncs to the thread pool permanently. */
+  /**
+   * Minimum duration of an fsync. On half of the hosts it is so long that the WAL soon moves its fsyncs to the thread
+   * pool permanently.
+   */
   readonly #syncMsMin: number;
   #disk: FakeDisk;
   #store = new MemoryDisk();

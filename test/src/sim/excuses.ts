@@ -1,4 +1,7 @@
-/** Tracks failures that an injected fault explains. Each is tolerated and counted under a name, so that a suite's output lists them. */
+/**
+ * Tracks failures that an injected fault explains. Each is tolerated and counted under a name, so that a suite's output
+ * lists them.
+ */
 import { isBug, withCauses } from "./bugs.ts";
 
 /** An error that a fault is expected to cause. */

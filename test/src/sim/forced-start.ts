@@ -1,9 +1,9 @@
 /**
  * The last phase of some schedules: all hosts but one are lost permanently during writes. The survivor restarts with
- * `--force-new-cluster`, and the others join it as new members. Writes that the survivor does not know to be committed are lost,
- * even if other members acknowledged them. Writes that it acknowledged itself must survive if it had time to persist their commit
- * index (see `mustSurvive`). Clients restart from the surviving state, and the lost writes are removed from the
- * history.
+ * `--force-new-cluster`, and the others join it as new members. Writes that the survivor does not know to be committed
+ * are lost, even if other members acknowledged them. Writes that it acknowledged itself must survive if it had time to
+ * persist their commit index (see `mustSurvive`). Clients restart from the surviving state, and the lost writes are
+ * removed from the history.
  */
 import type { Clients } from "./clients.ts";
 import { forgetRevisions } from "./forget-revisions.ts";

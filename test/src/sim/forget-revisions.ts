@@ -1,4 +1,7 @@
-/** Removes from the v3 history the revisions lost by `--force-new-cluster`, after checking that none of them had to survive. */
+/**
+ * Removes from the v3 history the revisions lost by `--force-new-cluster`, after checking that none of them had to
+ * survive.
+ */
 import type { AnyCall, History, Told, WatchLog } from "./history.ts";
 import type { CrashKind } from "./simulated-host.ts";
 
@@ -14,8 +17,8 @@ export interface LastLife {
 const knownAfterMs = 1_000;
 
 /**
- * Returns whether a write must survive `--force-new-cluster`: the survivor's last process acknowledged it, and had time to persist
- * the commit index.
+ * Returns whether a write must survive `--force-new-cluster`: the survivor's last process acknowledged it, and had time
+ * to persist the commit index.
  */
 export function mustSurvive(
   { host, life, returnedMs }: { readonly host: number; readonly life: number; readonly returnedMs: number },

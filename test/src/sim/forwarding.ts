@@ -1,6 +1,6 @@
 /**
- * Creates `Proxy` objects that override some methods of a member's ports. The other methods are bound to the target, so that its
- * private fields work.
+ * Creates `Proxy` objects that override some methods of a member's ports. The other methods are bound to the target, so
+ * that its private fields work.
  */
 import type { Disk, DiskFile, MemberPorts } from "@etcd-ts/server";
 

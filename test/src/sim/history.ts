@@ -1,6 +1,7 @@
 /**
- * The history of a schedule in the order in which clients saw it: every request with its response, if any, and everything that watches
- * received. Sequence numbers are exact: a call that returned before another started has the smaller number.
+ * The history of a schedule in the order in which clients saw it: every request with its response, if any, and
+ * everything that watches received. Sequence numbers are exact: a call that returned before another started has the
+ * smaller number.
  */
 import type {
   CompactionRequest,
@@ -84,7 +85,10 @@ export interface Kv {
   readonly lease: bigint;
 }
 
-/** One response that a watcher received: its creation, events, a progress notification, or its cancellation by a compaction. */
+/**
+ * One response that a watcher received: its creation, events, a progress notification, or its cancellation by a
+ * compaction.
+ */
 export type Told =
   | {
       readonly kind: "created";
@@ -119,6 +123,9 @@ export interface History {
   /** The log of the observer, a watch on all keys from the first revision. The other checks rely on this log. */
   readonly observer: WatchLog;
   readonly watches: WatchLog[];
-  /** Prefix of the keys of a client whose calls are not recorded. A revision that changes only such keys needs no matching call. */
+  /**
+   * Prefix of the keys of a client whose calls are not recorded. A revision that changes only such keys needs no
+   * matching call.
+   */
   readonly unrecordedPrefix?: string;
 }

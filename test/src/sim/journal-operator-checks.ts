@@ -2,11 +2,14 @@
 import { LeaseGrantRequest } from "@etcd-ts/proto";
 import type { OperatedServer, Site, Surroundings } from "./journal-operator-server.ts";
 
-/** Time after the last fault from which a ready server must be able to commit a write: two election timeouts plus a few ticks. */
+/**
+ * Time after the last fault from which a ready server must be able to commit a write: two election timeouts plus a few
+ * ticks.
+ */
 export const writableAfterMs = 2_500;
 /**
- * Time after the last fault by which an unrenewed lease must have expired. It covers a failover, the lease extension, the TTL and
- * a margin.
+ * Time after the last fault by which an unrenewed lease must have expired. It covers a failover, the lease extension,
+ * the TTL and a margin.
  */
 export const expiredAfterMs = 7_000;
 const ttl = 2;
@@ -14,7 +17,10 @@ const renewEveryMs = 500;
 /** Maximum duration of a request when there is no fault. */
 const requestMs = 300;
 
-/** Sends writes, reads and lease requests to the production cluster, and reports the invariant violations that clients can see. */
+/**
+ * Sends writes, reads and lease requests to the production cluster, and reports the invariant violations that clients
+ * can see.
+ */
 export class OperatorChecks {
   readonly #around: Surroundings;
   readonly #production: Site;
@@ -36,7 +42,10 @@ export class OperatorChecks {
     return this.#servers.filter(({ site, isServing, isStray }) => site === this.#production && isServing && !isStray);
   }
 
-  /** Starts a write of a new key through a server. Returns an object whose `isDone` becomes true when the write is acknowledged. */
+  /**
+   * Starts a write of a new key through a server. Returns an object whose `isDone` becomes true when the write is
+   * acknowledged.
+   */
   write(server: OperatedServer): { isDone: boolean } {
     const key = `key-${String(++this.#keyCount).padStart(4, "0")}`;
     const isProduction = this.#serving.includes(server);
@@ -62,7 +71,10 @@ export class OperatorChecks {
     });
   }
 
-  /** Grants a lease that nobody renews, so that it must expire. Does nothing while the previous such lease has not been checked yet. */
+  /**
+   * Grants a lease that nobody renews, so that it must expire. Does nothing while the previous such lease has not been
+   * checked yet.
+   */
   abandonLease(): void {
     if (this.#abandoned !== undefined) return;
     this.#grant((id) => {
@@ -82,8 +94,8 @@ export class OperatorChecks {
   }
 
   /**
-   * Checks that each ready server has all acknowledged keys, expires leases and commits a write. Returns the number of ready servers.
-   * `quietMs` is the time since a fault last began or ended.
+   * Checks that each ready server has all acknowledged keys, expires leases and commits a write. Returns the number of
+   * ready servers. `quietMs` is the time since a fault last began or ended.
    */
   async checkReady(quietMs: number): Promise<number> {
     const { complain } = this.#around;

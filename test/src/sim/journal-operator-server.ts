@@ -1,6 +1,6 @@
 /**
- * The databases and servers of the journal's operator model. The servers are real members on fake I/O, and can be copied, killed
- * or pointed at the wrong database.
+ * The databases and servers of the journal's operator model. The servers are real members on fake I/O, and can be
+ * copied, killed or pointed at the wrong database.
  */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
@@ -35,8 +35,8 @@ const allKeys = RangeRequest.create({
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
 /**
- * Time after connecting from which a server must keep running if a copy of it starts. It is two election timeouts, plus time to
- * register.
+ * Time after connecting from which a server must keep running if a copy of it starts. It is two election timeouts, plus
+ * time to register.
  */
 const establishedAfterMs = 2 * baseOptions.electionMs + 100;
 
@@ -47,7 +47,10 @@ const outageExit: Excuse = {
   errorClass: JournalError,
   message: /^cannot open the journal.*the database is down/,
 };
-/** A tolerated exit: when two processes start with the same ID at about the same time, neither can determine which is the original. */
+/**
+ * A tolerated exit: when two processes start with the same ID at about the same time, neither can determine which is
+ * the original.
+ */
 const tieExit: Excuse = {
   name: "exit of an original that started together with its copy",
   errorClass: JournalError,
@@ -92,10 +95,15 @@ export class Site {
 /** A machine with a data directory, and the server process on it. */
 export class OperatedServer {
   readonly name: string;
-  /** The site that the server's database URL points to. It can change while the process runs, as with DNS or a connection pooler. */
+  /**
+   * The site that the server's database URL points to. It can change while the process runs, as with DNS or a
+   * connection pooler.
+   */
   site: Site;
   canAppend = true;
-  /** Whether the server is a clone, or has been directed to another site since its last wipe. Such a server may exit. */
+  /**
+   * Whether the server is a clone, or has been directed to another site since its last wipe. Such a server may exit.
+   */
   isStray = false;
   clock: ProcessClock | undefined;
   member: Member | undefined;
@@ -192,7 +200,9 @@ export class OperatedServer {
     this.member?.propose("put", request, (error) => error === undefined && done());
   }
 
-  /** Returns the errors with which the process may exit in its current state, without the exit counting as a violation. */
+  /**
+   * Returns the errors with which the process may exit in its current state, without the exit counting as a violation.
+   */
   #excuses(): Excuse[] {
     if (this.isStray) return [strayExit];
 
@@ -232,7 +242,10 @@ export class OperatedServer {
     };
   }
 
-  /** Runs a database operation after 1 ms. If the operation commits a batch, checks that the server has no keys from another site. */
+  /**
+   * Runs a database operation after 1 ms. If the operation commits a batch, checks that the server has no keys from
+   * another site.
+   */
   #carry<T>(operation: () => T, { site, clock }: { readonly site: Site; readonly clock: ProcessClock }): Promise<T> {
     return new Promise((resolve, reject) => {
       clock.setTimer(1, () => {

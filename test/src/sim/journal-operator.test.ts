@@ -8,7 +8,10 @@ import type { JournalMutation } from "./journal-operator-server.ts";
 
 const seedsMax = 200;
 
-/** Returns a database mutation that overrides the origin fields given in `alike`, so that different databases look the same. */
+/**
+ * Returns a database mutation that overrides the origin fields given in `alike`, so that different databases look the
+ * same.
+ */
 function withOrigin(alike: Partial<JournalOrigin>): NonNullable<JournalMutation["database"]> {
   return (database) => ({
     read: (index) => database.read(index).then((reading) => ({ ...reading, origin: { ...reading.origin!, ...alike } })),

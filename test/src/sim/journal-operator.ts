@@ -21,7 +21,10 @@ export interface OperatorReport {
   readonly excused: ExcuseCounts;
 }
 
-/** Runs one schedule on three databases: production, staging for clones, and one that is empty until another cluster is bootstrapped. */
+/**
+ * Runs one schedule on three databases: production, staging for clones, and one that is empty until another cluster is
+ * bootstrapped.
+ */
 class Schedule {
   readonly #steps: string[] = [];
   readonly #violations: string[] = [];
@@ -87,7 +90,10 @@ class Schedule {
     this.#disturbedMs = Math.max(this.#disturbedMs, this.#nowMs + lastsMs);
   }
 
-  /** Lets time pass, and checks the invariants. Returns the number of ready servers, or 0 if a fault is too recent to check. */
+  /**
+   * Lets time pass, and checks the invariants. Returns the number of ready servers, or 0 if a fault is too recent to
+   * check.
+   */
   async #check(afterMs: number): Promise<number> {
     await this.#checks.pass(afterMs);
     this.#checks.checkSafety();
@@ -136,8 +142,8 @@ class Schedule {
       ["a synchronous standby", { timeline: journal.origin.timeline + 1 }],
     ] as const);
     this.#record(`swap production's database for ${how}`);
-    // Give an earlier physical clone a new identity, because after this swap it would look like a former primary. That is a documented
-    // limitation.
+    // Give an earlier physical clone a new identity, because after this swap it would look like a former primary. That
+    // is a documented limitation.
     if (how !== "a loaded dump") await this.#disown(journal.origin.tables);
     journal.origin = { ...journal.origin, ...origin };
   }
@@ -200,7 +206,9 @@ class Schedule {
     this.#spare.kill();
   }
 
-  /** Points a server's journal URL at `site`. Then either restarts the server, or sends a write to the running process. */
+  /**
+   * Points a server's journal URL at `site`. Then either restarts the server, or sends a write to the running process.
+   */
   #misdirect(server: OperatedServer, site: Site, { restarts = this.#random.below(2) === 0 } = {}): void {
     this.#record(`${server.name} ${restarts ? "restarts" : "runs on"} against ${site.name}`);
     server.site = site;
@@ -223,8 +231,8 @@ class Schedule {
   }
 
   /**
-   * Rewinds the production database to before an acknowledged write. Its servers must then exit. After a physical rewind, the
-   * journal must also be marked as stopped.
+   * Rewinds the production database to before an acknowledged write. Its servers must then exit. After a physical
+   * rewind, the journal must also be marked as stopped.
    */
   async #rewind(): Promise<void> {
     const { journal } = this.#production;
@@ -252,7 +260,10 @@ export function runJournalOperator(seed: number, mutation?: JournalMutation): Pr
   return new Schedule(seed, mutation).run();
 }
 
-/** Runs a range of seeds and prints each failing seed. For a single seed it also prints the steps. Returns the exit code. */
+/**
+ * Runs a range of seeds and prints each failing seed. For a single seed it also prints the steps. Returns the exit
+ * code.
+ */
 export async function runJournalOperatorSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,

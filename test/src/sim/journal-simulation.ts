@@ -1,7 +1,7 @@
 /**
- * The database of a schedule that runs on a journal in place of Raft, and its faults: slow, lost and late statements, lost
- * responses, lost hints (notifications of new entries), and servers that are cut off. Some schedules end with a failover that
- * loses the journal's last entries.
+ * The database of a schedule that runs on a journal in place of Raft, and its faults: slow, lost and late statements,
+ * lost responses, lost hints (notifications of new entries), and servers that are cut off. Some schedules end with a
+ * failover that loses the journal's last entries.
  */
 
 import { PutRequest } from "@etcd-ts/proto";
@@ -45,7 +45,10 @@ export interface JournalSimulationParts {
   complain(text: string): void;
 }
 
-/** Starts journal members on one fake database. It injects database faults where a Raft schedule would have peer network faults. */
+/**
+ * Starts journal members on one fake database. It injects database faults where a Raft schedule would have peer network
+ * faults.
+ */
 export class JournalSimulation {
   readonly #parts: JournalSimulationParts;
   readonly #random: SeededRandom;
@@ -76,13 +79,16 @@ export class JournalSimulation {
     return this.#hasLostTail ? [...excuses, lostTail] : excuses;
   }
 
-  /** Runs a step if it behaves differently on a journal than on Raft, and returns true. Returns false for all other steps. */
+  /**
+   * Runs a step if it behaves differently on a journal than on Raft, and returns true. Returns false for all other
+   * steps.
+   */
   do({ what, host: index }: Step): boolean {
     const { world, hosts } = this.#parts;
     if (what.kind === "place" || what.kind === "damage") hosts()[index]!.wipe();
     else if (what.kind === "partition") {
-      // Cut each link's source host off from the database. So a partition that cuts both directions between two sides takes the
-      // database down for all hosts.
+      // Cut each link's source host off from the database. So a partition that cuts both directions between two sides
+      // takes the database down for all hosts.
       for (const [from] of what.links) this.#cutUntilMs.set(from, world.clock.nowMs() + what.forMs);
     } else if (what.kind === "weather") {
       this.#weather = what.weather;
@@ -99,8 +105,9 @@ export class JournalSimulation {
   }
 
   /**
-   * Rolls the database back to before an acknowledged write, while the server that acknowledged it is frozen or restarting. Then
-   * lets the other servers overwrite the lost entries. In the end, every server must have stopped serving.
+   * Rolls the database back to before an acknowledged write, while the server that acknowledged it is frozen or
+   * restarting. Then lets the other servers overwrite the lost entries. In the end, every server must have stopped
+   * serving.
    */
   async loseTail(): Promise<void> {
     const { world, hosts, complain } = this.#parts;
@@ -121,7 +128,8 @@ export class JournalSimulation {
     this.#journal.tables = standby;
     this.#hasLostTail = true;
     await pass(200);
-    // Send at most three writes, so that no checkpoint replaces the diverged entries before the acknowledging server has read them.
+    // Send at most three writes, so that no checkpoint replaces the diverged entries before the acknowledging server
+    // has read them.
     for (let count = this.#random.below(4); count > 0 && others.length > 0; count--) put(others[0]!, () => {});
     await pass(5_000);
     if (hosts().some(({ life }) => life?.serving === true)) complain("a server serves although entries were lost");
@@ -147,7 +155,8 @@ export class JournalSimulation {
         life.clock.setTimer(afterMs, () => reject(new JournalUnavailableError("the connection was lost")));
       };
       if (this.#isLost(index)) {
-        // A statement that the server considers lost may still reach the database, even after the server has retried it.
+        // A statement that the server considers lost may still reach the database, even after the server has retried
+        // it.
         if (this.#random.below(2) === 0)
           clock.setTimer(this.#random.below(silenceMs), () => void this.#late(operation, life));
         return fail();
@@ -161,8 +170,8 @@ export class JournalSimulation {
   }
 
   /**
-   * Runs a delayed SQL statement, unless its process has died. A dead process's statement would look like a duplicate server's
-   * heartbeat.
+   * Runs a delayed SQL statement, unless its process has died. A dead process's statement would look like a duplicate
+   * server's heartbeat.
    */
   #late(operation: () => unknown, life: Life): void {
     if (!life.clock.dead) operation();

@@ -5,13 +5,18 @@
 import { type MethodInfo, requestMetadata } from "@etcd-ts/proto";
 import { Metadata, type ReplyPieces, type StreamCall, type UnaryCall } from "@etcd-ts/wire";
 
-/** Result of a call: a response, or the error's text. `isFinal` is set if the error is the result of a request with an ID. */
+/**
+ * Result of a call: a response, or the error's text. `isFinal` is set if the error is the result of a request with an
+ * ID.
+ */
 export type Answer<Response> =
   | { readonly ok: true; readonly response: Response }
   | { readonly ok: false; readonly code: number; readonly text: string; readonly isFinal?: boolean };
 
 const internal = 13;
-/** Returns the peer info of a client with a user's certificate. The name is irrelevant while authentication is disabled. */
+/**
+ * Returns the peer info of a client with a user's certificate. The name is irrelevant while authentication is disabled.
+ */
 const peerNamed = (commonName: string): UnaryCall["peer"] => ({
   address: "simulation",
   tls: { isVerified: true, certificate: { commonName, dnsNames: [], ipAddresses: [], uris: [] } },

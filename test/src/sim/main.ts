@@ -5,9 +5,9 @@
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft. `--operator`,
  * `--journal-operator` and `--joining` run the operator models for backup, the journal and joining. `--operations` runs
  * the model that combines joining, the witness, backup, recovery and `doctor`. `--bystander` runs the schedules of
- * `bystander-simulation.ts`. `--witness` adds a witness to the bystander or the default schedules. `--witness-model` runs the
- * model check of `witness-model.ts`. `--coverage FILE` adds the code that the schedules reach to a file, and lists what
- * no run has reached. `--bug NAME` plants one of `source-bugs.ts`.
+ * `bystander-simulation.ts`. `--witness` adds a witness to the bystander or the default schedules. `--witness-model`
+ * runs the model check of `witness-model.ts`. `--coverage FILE` adds the code that the schedules reach to a file, and
+ * lists what no run has reached. `--bug NAME` plants one of `source-bugs.ts`.
  */
 
 import { numberOption, parseOptions } from "../harness/index.ts";

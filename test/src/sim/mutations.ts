@@ -1,6 +1,6 @@
 /**
- * Deliberate bugs that the simulation must detect. Each violates one guarantee, through the ports, in the member itself or on
- * the path to the clients, as a real bug would.
+ * Deliberate bugs that the simulation must detect. Each violates one guarantee, through the ports, in the member itself
+ * or on the path to the clients, as a real bug would.
  */
 import type { RangeRequest, RangeResponse, WatchResponse } from "@etcd-ts/proto";
 import { type Backend, buckets, type Clock, type MemberPorts, type Random } from "@etcd-ts/server";
@@ -337,7 +337,10 @@ function without(clock: Clock, delayMs: number): Clock {
   return forwarding(clock, { setTimer });
 }
 
-/** Returns a response hook that gives every third repeated Range request the stale response to an earlier identical request. */
+/**
+ * Returns a response hook that gives every third repeated Range request the stale response to an earlier identical
+ * request.
+ */
 function remembering(responses: Map<string, unknown>) {
   let count = 0;
   return (path: string, response: unknown, request: unknown): unknown => {

@@ -1,7 +1,8 @@
 /**
- * The simulated clients' writes with request IDs. Each is sent to several members at random times, also after its result is known,
- * which is more than a real client does. The history records it as one call, so the model reports a second effect. Here the attempts
- * are compared with each other: all results must be equal, and no other request or user may get one.
+ * The simulated clients' writes with request IDs. Each is sent to several members at random times, also after its
+ * result is known, which is more than a real client does. The history records it as one call, so the model reports a
+ * second effect. Here the attempts are compared with each other: all results must be equal, and no other request or
+ * user may get one.
  */
 import {
   errorCodeOfText,
@@ -25,7 +26,9 @@ import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { World } from "./world.ts";
 
 const namedKinds: ReadonlySet<AnyCall["kind"]> = new Set(["put", "delete", "txn", "grant", "revoke"] as const);
-/** The delays before a further attempt. The short ones race with the first attempt, and the long ones outlast a fault. */
+/**
+ * The delays before a further attempt. The short ones race with the first attempt, and the long ones outlast a fault.
+ */
 const delaysMs = [0, 1, 5, 30, 300, 1_500, 1_500, 3_000];
 const attemptsMax = 4;
 
@@ -158,7 +161,10 @@ export class NamedWrites {
   }
 }
 
-/** Returns a member's position. Requests.Position would refuse while any member lacks support, but safety must not depend on that. */
+/**
+ * Returns a member's position. Requests.Position would refuse while any member lacks support, but safety must not
+ * depend on that.
+ */
 function positionOf({ member }: Life): string {
   const { index, revision } = member!.local.named.position;
   return `${member!.clusterId.toString(16)}-${index}-${revision}`;
@@ -171,7 +177,10 @@ function isReadOnly(call: AnyCall): boolean {
   return call.kind === "txn" && reads(call.request);
 }
 
-/** Returns whether a write may have taken effect despite this error. Its user changes if authentication is enabled between attempts. */
+/**
+ * Returns whether a write may have taken effect despite this error. Its user changes if authentication is enabled
+ * between attempts.
+ */
 function leavesDoubt(text: string): boolean {
   const code = errorCodeOfText(text);
   return code === undefined || code === "requestResultLost" || code === "requestIdReused" || isUnavailable(text);

@@ -1,7 +1,8 @@
 /**
  * The network between simulated members. Messages and requests may be lost or delayed, and messages may also be
- * duplicated. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to one
- * process run never reach the next, except for replayed forwards. Messages are encoded and decoded, as on real streams.
+ * duplicated. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to
+ * one process run never reach the next, except for replayed forwards. Messages are encoded and decoded, as on real
+ * streams.
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -27,15 +28,18 @@ export interface Weather {
 }
 
 /**
- * Whether every process checks request IDs (`current`), or some run a release that does not. Their peers know that (`mixed`), or
- * mistake them for the current release (`misreported`).
+ * Whether every process checks request IDs (`current`), or some run a release that does not. Their peers know that
+ * (`mixed`), or mistake them for the current release (`misreported`).
  */
 export type ReleaseMix = "current" | "mixed" | "misreported";
 
 const fair: Weather = { lossShare: 0, duplicateShare: 0, delayMs: 0 };
 const requestTimeoutMs = 1_000;
 const chunkMs = 1;
-/** The share, in thousandths, of forwarded proposals that are delivered again later, possibly after an election or a restart. */
+/**
+ * The share, in thousandths, of forwarded proposals that are delivered again later, possibly after an election or a
+ * restart.
+ */
 const replayShare = 100;
 const replayMsMax = 4_000;
 
@@ -169,7 +173,8 @@ export class Network {
     if (to === undefined || from.life.clock.dead) return;
     for (const listener of this.sendListeners) listener(from.index, message);
 
-    // Never duplicate a `MsgProp`: it has no sequence number, so it would be applied twice, as in Go etcd. Real streams do not duplicate.
+    // Never duplicate a `MsgProp`: it has no sequence number, so it would be applied twice, as in Go etcd. Real streams
+    // do not duplicate.
     const mayRepeat = message.type !== MessageType.prop;
     const copies = mayRepeat && this.#happens(this.#weather.duplicateShare) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) this.#carry(from, to, message);
@@ -210,7 +215,10 @@ export class Network {
     return !this.#cut.has(`${from.index}>${to}`) && this.#stations.get(to)?.life.clock.dead !== false;
   }
 
-  /** Returns the endpoint that receives a message; undefined if the link is cut, the message is lost or the target is down. */
+  /**
+   * Returns the endpoint that receives a message; undefined if the link is cut, the message is lost or the target is
+   * down.
+   */
   #reach(from: { index: number }, to: number | undefined): Station | undefined {
     if (to === undefined || this.#cut.has(`${from.index}>${to}`) || this.#happens(this.#weather.lossShare))
       return undefined;

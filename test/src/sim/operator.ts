@@ -18,7 +18,10 @@ const unknownId = 1n;
 /** The time allowed for a corrupted host to start or fail. */
 const damageMs = 2_000;
 
-/** The desired membership of a host: whether it is added again after its removal, and if so whether it joins as a learner first. */
+/**
+ * The desired membership of a host: whether it is added again after its removal, and if so whether it joins as a
+ * learner first.
+ */
 export interface Placing {
   readonly stays: boolean;
   readonly asLearner: boolean;
@@ -49,14 +52,16 @@ export class Operator {
     return this.#current !== undefined;
   }
 
-  /** Returns whether the operator's current job is for this host, in which case the removal of its member is expected. */
+  /**
+   * Returns whether the operator's current job is for this host, in which case the removal of its member is expected.
+   */
   removes(index: number): boolean {
     return this.#current === index;
   }
 
   /**
-   * Starts a job that removes the host's member, if it has one, and adds a new member if `placing.stays` is set. Does nothing
-   * while another job runs, or if the host is the only member.
+   * Starts a job that removes the host's member, if it has one, and adds a new member if `placing.stays` is set. Does
+   * nothing while another job runs, or if the host is the only member.
    */
   place(index: number, placing: Placing): void {
     const hasOthers = this.#parts.hosts.some(({ wanted }, other) => wanted && other !== index);
@@ -68,8 +73,8 @@ export class Operator {
   }
 
   /**
-   * Corrupts a host's data and restarts it. Then replaces its drives and its member, whether or not it started. Does nothing
-   * while another job runs, or unless the host is one of at least three members.
+   * Corrupts a host's data and restarts it. Then replaces its drives and its member, whether or not it started. Does
+   * nothing while another job runs, or unless the host is one of at least three members.
    */
   damage(index: number, placing: Placing): void {
     const { world, hosts } = this.#parts;
@@ -104,7 +109,8 @@ export class Operator {
     const present = [...this.#parts.hosts.keys()].filter((one) => one === index || this.#parts.hosts[one]!.wanted);
     host.join(this.#parts.options(index, present.map((one) => `m${one}=${Network.urlOf(one)}`).join(",")));
     if (asLearner) await this.#promote(index);
-    // Wait until the member serves: a further membership change would make its `--initial-cluster` stale, and its start would fail.
+    // Wait until the member serves: a further membership change would make its `--initial-cluster` stale, and its start
+    // would fail.
     while (host.life?.serving !== true) await this.#retry();
   }
 
@@ -124,8 +130,8 @@ export class Operator {
   }
 
   /**
-   * Adds a host's member to the cluster. A serializable MemberList confirms the addition, because the cluster may have no quorum
-   * until the new member starts.
+   * Adds a host's member to the cluster. A serializable MemberList confirms the addition, because the cluster may have
+   * no quorum until the new member starts.
    */
   async #add(index: number, isLearner: boolean): Promise<void> {
     for (;;) {
@@ -158,7 +164,10 @@ export class Operator {
     return new Promise((resolve) => this.#parts.world.clock.setTimer(afterMs, resolve));
   }
 
-  /** Sends one request to the next listening host in round-robin order, skipping host `about`. Returns undefined on error or timeout. */
+  /**
+   * Sends one request to the next listening host in round-robin order, skipping host `about`. Returns undefined on
+   * error or timeout.
+   */
   #call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Request,
@@ -177,7 +186,10 @@ export class Operator {
   }
 }
 
-/** Returns whether a host accepts clients: its member is serving, or has restarted without a quorum and serves in isolation. */
+/**
+ * Returns whether a host accepts clients: its member is serving, or has restarted without a quorum and serves in
+ * isolation.
+ */
 function isListening({ life }: SimulatedHost): boolean {
   return life !== undefined && (life.serving || life.member?.cluster.isolation.isActive === true);
 }

@@ -1,7 +1,7 @@
 /**
- * Plants a bug in each phase of a member's lifecycle, and checks that the simulations report it. An `AssertionError` is reported
- * as soon as it is created. A `TypeError` is reported only if it propagates, so planting one also shows that no excuse or `catch`
- * in the simulation swallows the error.
+ * Plants a bug in each phase of a member's lifecycle, and checks that the simulations report it. An `AssertionError` is
+ * reported as soon as it is created. A `TypeError` is reported only if it propagates, so planting one also shows that
+ * no excuse or `catch` in the simulation swallows the error.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -72,7 +72,8 @@ function planWith(trigger: Step["what"] | undefined, options: Omit<PlanOptions, 
 }
 
 function planFor(phase: Phase, options: Omit<PlanOptions, "seconds">): Plan {
-  // The removal phase needs three hosts: with two, the operator stops the removed member before it learns of its removal.
+  // The removal phase needs three hosts: with two, the operator stops the removed member before it learns of its
+  // removal.
   return planWith(triggers[phase], { hosts: phase === "removal" ? 3 : 2, ...options });
 }
 
@@ -172,8 +173,8 @@ const worlds: readonly TestedWorld[] = [
 
 for (const world of worlds) {
   for (const phase of world.phases) {
-    // Returns false if the planted bug did not fire, which means that the pinned seed is stale. If the bug fired but was not reported,
-    // the test fails at once.
+    // Returns false if the planted bug did not fire, which means that the pinned seed is stale. If the bug fired but
+    // was not reported, the test fails at once.
     const shows = async (seed: number) => {
       for (const errorClass of [AssertionError, TypeError]) {
         const mutation = plantBug(phase, errorClass);

@@ -1,4 +1,7 @@
-/** Throws one error inside a member, in a chosen phase of its lifecycle, to show that a simulation does not excuse or swallow the error. */
+/**
+ * Throws one error inside a member, in a chosen phase of its lifecycle, to show that a simulation does not excuse or
+ * swallow the error.
+ */
 import type { Backend, Disk, Logger, Member } from "@etcd-ts/server";
 import { forwarding } from "./forwarding.ts";
 import type { ProcessMutation } from "./process-mutation.ts";
@@ -99,7 +102,8 @@ function plantInBackend(backend: Backend, reach: Reach): Backend {
   const commit = backend.commit.bind(backend);
   backend.commit = () =>
     commit().catch((error) => {
-      // The error that `reach` throws wraps the ENOSPC error. The simulation tolerates a plain ENOSPC error, but must report this one.
+      // The error that `reach` throws wraps the ENOSPC error. The simulation tolerates a plain ENOSPC error, but must
+      // report this one.
       if (String(error).includes("ENOSPC")) reach("full disk", error);
       throw error;
     });

@@ -1,6 +1,6 @@
 /**
- * The clock of one simulated process, based on the simulation's global clock. Its timers are dropped when the process ends. While
- * the process is paused (SIGSTOP, a host stall), time continues, and all due timers run when it resumes.
+ * The clock of one simulated process, based on the simulation's global clock. Its timers are dropped when the process
+ * ends. While the process is paused (SIGSTOP, a host stall), time continues, and all due timers run when it resumes.
  */
 import type { Clock, Timer } from "@etcd-ts/server";
 import { type FakeClock, PowerCutError } from "@etcd-ts/server/testing";
@@ -46,7 +46,10 @@ export class ProcessClock implements Clock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** Reports the process as busy during every other second, so that schedules cover busy leaders, idle leaders and the transitions. */
+  /**
+   * Reports the process as busy during every other second, so that schedules cover busy leaders, idle leaders and the
+   * transitions.
+   */
   isBusy(): boolean {
     return this.nowMs() % 2_000 < 1_000;
   }
@@ -64,7 +67,10 @@ export class ProcessClock implements Clock {
     this.endOfTurn(run);
   }
 
-  /** Runs a callback as part of the process. Defers it while the process is paused or blocked, and drops it if the process is dead. */
+  /**
+   * Runs a callback as part of the process. Defers it while the process is paused or blocked, and drops it if the
+   * process is dead.
+   */
   enter(run: () => void): void {
     if (this.#dead) return;
     if (this.#isPaused || this.#blockedUntilMs !== undefined) {
@@ -96,8 +102,8 @@ export class ProcessClock implements Clock {
   }
 
   /**
-   * Simulates a blocking system call: `nowMs` advances at once, and no new event enters the process until the world's clock has
-   * caught up. The current event runs to its end first, so the messages it sends leave up to `forMs` early.
+   * Simulates a blocking system call: `nowMs` advances at once, and no new event enters the process until the world's
+   * clock has caught up. The current event runs to its end first, so the messages it sends leave up to `forMs` early.
    */
   block(forMs: number): void {
     const untilMs = this.nowMs() + forMs;

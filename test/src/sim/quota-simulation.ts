@@ -1,7 +1,8 @@
 /**
- * Tests quotas under crashes, power cuts, partitions and snapshots. Clients put, delete, run nested transactions and revoke leases below
- * nested prefixes, while an operator changes one quota and some rate limits. Every 20 ms, each serving member is checked for the
- * following. A member that has just sent a successful response is also checked for the first two.
+ * Tests quotas under crashes, power cuts, partitions and snapshots. Clients put, delete, run nested transactions and
+ * revoke leases below nested prefixes, while an operator changes one quota and some rate limits. Every 20 ms, each
+ * serving member is checked for the following. A member that has just sent a successful response is also checked for
+ * the first two.
  *
  * - The fixed quotas, which were set before the first write, are never exceeded.
  * - The usage that a member tracks equals the total size and number of its keys.
@@ -143,7 +144,10 @@ class QuotaSimulation {
     this.#outcome.lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
   }
 
-  /** Waits until all members are serving and have the same applied index, so that `#check` has compared their state at that index. */
+  /**
+   * Waits until all members are serving and have the same applied index, so that `#check` has compared their state at
+   * that index.
+   */
   async #converge(): Promise<void> {
     for (let waitedMs = 0; waitedMs < recoveryMs; waitedMs += 100) {
       await this.#pass(100);

@@ -36,7 +36,10 @@ export function withNetwork(ports: MemberPorts, { sending, receiving }: Interfer
   };
 }
 
-/** A deliberate bug: the leader counts entries as acknowledged as soon as it has sent them, and so responds before they are committed. */
+/**
+ * A deliberate bug: the leader counts entries as acknowledged as soon as it has sent them, and so responds before they
+ * are committed.
+ */
 export const acknowledgedBySending: Interference = {
   sending: (message, receive) => {
     const { type, to, from, index, entries } = message;
@@ -57,8 +60,8 @@ export const votingForAll: Interference = {
 };
 
 /**
- * A deliberate bug that makes a member resend its pending proposals as soon as it learns of a new leader, although the originals
- * may still commit.
+ * A deliberate bug that makes a member resend its pending proposals as soon as it learns of a new leader, although the
+ * originals may still commit.
  */
 export function repeatWithoutProof({ log, events }: Member): void {
   const { replicatedLog } = log;
@@ -75,7 +78,10 @@ export function repeatWithoutProof({ log, events }: Member): void {
   });
 }
 
-/** Returns a deliberate bug in which the leader treats every forwarded proposal as part of a new session, and so detects no duplicates. */
+/**
+ * Returns a deliberate bug in which the leader treats every forwarded proposal as part of a new session, and so detects
+ * no duplicates.
+ */
 export function forgettingForwards(): Interference {
   let session = 0n;
   return {

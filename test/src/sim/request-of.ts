@@ -1,6 +1,6 @@
 /**
- * Converts a schedule step into a request and its RPC method. Steps specify revisions relative to the latest revision that a
- * client has seen.
+ * Converts a schedule step into a request and its RPC method. Steps specify revisions relative to the latest revision
+ * that a client has seen.
  */
 import {
   CompactionRequest,
@@ -36,7 +36,10 @@ export const methods: { [Kind in CallKind]: MethodInfo<CallTypes[Kind][0], CallT
   hashKv: Maintenance.HashKV,
 };
 
-/** The offset from the latest revision for a compaction of a future revision. It is so large that the store never reaches it. */
+/**
+ * The offset from the latest revision for a compaction of a future revision. It is so large that the store never
+ * reaches it.
+ */
 const farAhead = 100_000;
 
 /** The revisions that clients have seen. Steps specify revisions relative to them. */

@@ -9,8 +9,8 @@ const stackTraceLimit = 10;
 
 /** Runs a job, and signals each of its events to `pulse`. */
 export async function runJob({ plan, mutation: name, detailed = false }: Job, pulse: Pulse): Promise<Report> {
-  // Capture stack traces only in a `detailed` job, which is for debugging. In other runs they would slow down thousands of expected
-  // errors.
+  // Capture stack traces only in a `detailed` job, which is for debugging. In other runs they would slow down thousands
+  // of expected errors.
   Error.stackTraceLimit = detailed ? stackTraceLimit : 0;
   const mutation = [...mutations, endless].find((each) => each.name === name);
   if (name !== undefined && mutation === undefined) throw new Error(`there is no mutation by the name ${name}`);

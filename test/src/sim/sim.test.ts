@@ -34,7 +34,8 @@ test("--force-new-cluster loses some writes, but none that the survivor acknowle
 test("a single member that restarts before it acknowledges a MemberAdd still lists the new member, so that member can start", async () => {
   const plan = createPlan({ seed: 5044, seconds: 30 });
   assert.deepEqual((await runPlan(plan)).complaints, []);
-  // Seed 5044 hits the case only with its exact timing, so also run its essential steps, crashing at several points of the MemberAdd.
+  // Seed 5044 hits the case only with its exact timing, so also run its essential steps, crashing at several points of
+  // the MemberAdd.
   for (let atMs = 3_100; atMs <= 3_900; atMs += 400) {
     const steps: Step[] = [
       { number: 1, atMs: 2_900, host: 0, what: { kind: "slowDisk", delayMs: 400, forMs: 2_000 } },

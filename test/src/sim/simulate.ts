@@ -187,14 +187,15 @@ class Simulation {
   }
 
   /**
-   * Waits until the leader reports the witness as released, then cuts the power of half of the hosts. The other half must commit a
-   * write.
+   * Waits until the leader reports the witness as released, then cuts the power of half of the hosts. The other half
+   * must commit a write.
    */
   async #loseHalf(witness: WitnessSimulation): Promise<void> {
     const hosts = this.#hosts;
     // A requested removal of the witness may still be in flight, so check for it again after waiting.
     const isRemoved = () => hosts.some(({ life }) => life?.member?.cluster.witness?.setting === undefined);
-    // Wait for a leader first: members can be serving while an election is still running, which takes seconds without pre-vote.
+    // Wait for a leader first: members can be serving while an election is still running, which takes seconds without
+    // pre-vote.
     await this.#holds(() => hosts.some(({ life }) => life?.member?.isLeader === true), recoveryMs);
     await this.#pass(1_000);
     if (hosts.length % 2 === 1) return;
@@ -223,8 +224,8 @@ class Simulation {
   }
 
   /**
-   * Stops the watches, then makes the journal lose acknowledged entries. This phase is not recorded in the history, because the
-   * history checks assume that nothing is lost.
+   * Stops the watches, then makes the journal lose acknowledged entries. This phase is not recorded in the history,
+   * because the history checks assume that nothing is lost.
    */
   async #loseTail(journal: JournalSimulation): Promise<void> {
     for (const { client } of this.#watches.splice(0)) client.drop();
@@ -263,8 +264,8 @@ class Simulation {
   }
 
   /**
-   * Waits for the operator's current job to finish, then adds every host that is not a member, because the watchers on each host
-   * must be able to catch up.
+   * Waits for the operator's current job to finish, then adds every host that is not a member, because the watchers on
+   * each host must be able to catch up.
    */
   async #placeEverybody(): Promise<void> {
     for (const [index, host] of this.#hosts.entries()) {
@@ -283,8 +284,8 @@ class Simulation {
     await this.#pass(1000);
     this.#v2.dumpEverything(true);
     this.#auth.compare();
-    // Give the observer time to catch up: a write may have committed just now, and journal servers that poll apply it at different
-    // times.
+    // Give the observer time to catch up: a write may have committed just now, and journal servers that poll apply it
+    // at different times.
     const { latest } = this.#clients;
     if (this.#clients.observed < latest && !(await this.#holds(() => this.#clients.observed >= latest, 1000))) {
       this.#complain(`the observer was told up to ${this.#clients.observed}, but ${latest} was seen`);
@@ -299,7 +300,10 @@ class Simulation {
     return this.#hosts.every((host) => host.life?.serving === true);
   }
 
-  /** Advances the clock until the condition holds, and returns true. Returns false if it does not hold within `patienceMs`. */
+  /**
+   * Advances the clock until the condition holds, and returns true. Returns false if it does not hold within
+   * `patienceMs`.
+   */
   async #holds(condition: () => boolean, patienceMs: number): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < patienceMs; waitedMs += 100) {
       if (condition()) return true;
@@ -308,7 +312,9 @@ class Simulation {
     return false;
   }
 
-  /** Counts the leases with a TTL of at most `shortTtlSeconds`, summed over all members. These leases must still expire. */
+  /**
+   * Counts the leases with a TTL of at most `shortTtlSeconds`, summed over all members. These leases must still expire.
+   */
   #shortLeases(): number {
     const lessors = this.#hosts.flatMap(({ life }) => life?.member?.lessor ?? []);
     const isShort = (lessor: Member["lessor"], id: bigint) =>

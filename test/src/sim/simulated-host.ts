@@ -38,7 +38,9 @@ import type { World } from "./world.ts";
 /** How a process ends: a power cut, a kill, or a graceful shutdown. */
 export type CrashKind = "power" | "kill" | "stop";
 
-/** A deliberate bug in a member, which the checks must detect. It is injected again each time the host's process starts. */
+/**
+ * A deliberate bug in a member, which the checks must detect. It is injected again each time the host's process starts.
+ */
 export interface Mutation {
   /** Replaces the member's ports; `store` is the disk of its backend. */
   ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
@@ -81,7 +83,10 @@ export interface SimulatedHostParts {
   onComplaint(text: string): void;
 }
 
-/** The journal that a simulated host uses in place of Raft. It starts the host's member, and lists the failures that are expected of it. */
+/**
+ * The journal that a simulated host uses in place of Raft. It starts the host's member, and lists the failures that are
+ * expected of it.
+ */
 export interface HostJournal {
   start(
     host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
@@ -229,7 +234,10 @@ export class SimulatedHost {
     this.start();
   }
 
-  /** Kills the process and flips a bit in its WAL or a snapshot. From now on the member may refuse to start because of corruption. */
+  /**
+   * Kills the process and flips a bit in its WAL or a snapshot. From now on the member may refuse to start because of
+   * corruption.
+   */
   damage(): void {
     this.#isDamaged = true;
     this.crash("kill", damageMs);

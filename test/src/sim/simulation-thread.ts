@@ -1,7 +1,7 @@
 /**
- * A supervised thread that runs schedules one after the other. A member that loops without advancing simulated time would block
- * its thread forever, so a thread that stops signalling progress (`Pulse`) is terminated, and its schedule fails. The next
- * schedule gets a new thread.
+ * A supervised thread that runs schedules one after the other. A member that loops without advancing simulated time
+ * would block its thread forever, so a thread that stops signalling progress (`Pulse`) is terminated, and its schedule
+ * fails. The next schedule gets a new thread.
  */
 
 import { once } from "node:events";
@@ -14,7 +14,10 @@ import { Pulse } from "./pulse.ts";
 import type { SourcePatch } from "./source-patch.ts";
 import type { Plan } from "./step.ts";
 
-/** A schedule to run, given as a seed or a plan. `mutation` names a deliberate bug to inject, from `mutations` or `endless`. */
+/**
+ * A schedule to run, given as a seed or a plan. `mutation` names a deliberate bug to inject, from `mutations` or
+ * `endless`.
+ */
 export interface Job {
   readonly plan: PlanOptions | Plan;
   readonly mutation?: string;
@@ -54,7 +57,10 @@ export interface ThreadOptions {
   readonly measuresCoverage?: boolean;
 }
 
-/** Default number of seconds without an event before a thread counts as hung. It is long enough for an overloaded machine. */
+/**
+ * Default number of seconds without an event before a thread counts as hung. It is long enough for an overloaded
+ * machine.
+ */
 const usualPatienceSeconds = 60;
 const lookMs = 1000;
 
@@ -97,7 +103,10 @@ export class SimulationThread {
     });
   }
 
-  /** Returns V8's block coverage of the schedules so far. Call it once, with `measuresCoverage`, and not during a schedule. */
+  /**
+   * Returns V8's block coverage of the schedules so far. Call it once, with `measuresCoverage`, and not during a
+   * schedule.
+   */
   async coverage(): Promise<Profiler.ScriptCoverage[]> {
     if (this.#worker === undefined) return [];
 
@@ -121,15 +130,15 @@ export class SimulationThread {
     const workerData: WorkerInput = { memory: this.#pulse.memory, patch, measuresCoverage };
     return new Worker(new URL("./simulation-worker.js", import.meta.url), {
       workerData,
-      // A large young generation makes garbage collections rarer. They then copy less, because most of a schedule's memory is garbage
-      // when it ends.
+      // A large young generation makes garbage collections rarer. They then copy less, because most of a schedule's
+      // memory is garbage when it ends.
       resourceLimits: { maxYoungGenerationSizeMb: 192 },
     });
   }
 
   /**
-   * Calls `onSilence` if the worker stops signalling progress. Counts polls instead of seconds, so that a paused process is not
-   * mistaken for a hung thread.
+   * Calls `onSilence` if the worker stops signalling progress. Counts polls instead of seconds, so that a paused
+   * process is not mistaken for a hung thread.
    */
   #watch(onSilence: () => void): NodeJS.Timeout {
     let seen = this.#pulse.beats;

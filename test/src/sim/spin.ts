@@ -29,7 +29,10 @@ const models = new URL("../../../packages/raft/model/", import.meta.url);
 const timeoutMs = 3_600_000;
 const memoryMibMax = 8_000;
 
-/** Runs a search, and compares the result with the expected one. Throws if Spin, the compiler or the verifier cannot run. */
+/**
+ * Runs a search, and compares the result with the expected one. Throws if Spin, the compiler or the verifier cannot
+ * run.
+ */
 export async function runSpin(search: SpinSearch): Promise<SpinResult> {
   const output = await verify(search);
   const isViolated = /assertion violated/.test(output);

@@ -10,7 +10,9 @@ import type { ReleaseMix, Weather } from "./network.ts";
 import type { CrashKind } from "./simulated-host.ts";
 import type { V2Spec } from "./v2-plan.ts";
 
-/** A key or a key range. `end` is the API's `range_end`: "" selects only `key`, and "\0" selects all keys from `key` on. */
+/**
+ * A key or a key range. `end` is the API's `range_end`: "" selects only `key`, and "\0" selects all keys from `key` on.
+ */
 export interface Span {
   readonly key: string;
   readonly end: string;
@@ -19,7 +21,10 @@ export interface Span {
 /** A range request with its options. */
 export interface RangeSpec extends Span {
   readonly kind: "range";
-  /** The revision to read, as a distance back from the newest revision that clients have seen. Undefined reads the current revision. */
+  /**
+   * The revision to read, as a distance back from the newest revision that clients have seen. Undefined reads the
+   * current revision.
+   */
   readonly back?: number | undefined;
   readonly serializable: boolean;
   readonly limit: number;
@@ -77,15 +82,17 @@ export type CallSpec =
   | { readonly kind: "hashKv"; readonly back: number }
   | UnrecordedSpec;
 
-/** A request that changes no key, and so is not part of the history. `ballast` is a transaction with a large compare. */
+/**
+ * A request that changes no key, and so is not part of the history. `ballast` is a transaction with a large compare.
+ */
 export type UnrecordedSpec = { readonly kind: "defragment" } | { readonly kind: "ballast"; readonly bytes: number };
 
 /** A watch, which resumes from its last revision after each crash. */
 export interface WatchSpec extends Span {
   readonly kind: "watch";
   /**
-   * The start revision, as the number of revisions before the newest one that clients have seen. A negative value is in the
-   * future, and undefined starts the watch at the next change.
+   * The start revision, as the number of revisions before the newest one that clients have seen. A negative value is in
+   * the future, and undefined starts the watch at the next change.
    */
   readonly back?: number | undefined;
   readonly prevKv: boolean;
@@ -108,7 +115,9 @@ export type FaultSpec =
   | { readonly kind: "place"; readonly stays: boolean; readonly asLearner: boolean }
   /** Flips a bit of the host's stored data, then replaces its drives and its member, as the `place` fault does. */
   | { readonly kind: "damage"; readonly asLearner: boolean }
-  /** Proposes a membership change that changes nothing: a member's own peer URL, or the removal of an unknown member. */
+  /**
+   * Proposes a membership change that changes nothing: a member's own peer URL, or the removal of an unknown member.
+   */
   | { readonly kind: "idleChange"; readonly change: "update" | "removeUnknown" }
   | { readonly kind: "moveLeader"; readonly to: number }
   /** Cuts the given directed links between hosts. */
@@ -117,7 +126,9 @@ export type FaultSpec =
   | { readonly kind: "isolate"; readonly direction: "out" | "in" | "both"; readonly forMs: number }
   | { readonly kind: "weather"; readonly weather: Weather; readonly forMs: number };
 
-/** A moment at which a fault does the most harm: a member sends a certain message, or begins a certain disk operation. */
+/**
+ * A moment at which a fault does the most harm: a member sends a certain message, or begins a certain disk operation.
+ */
 export type Moment =
   | "heartbeat"
   | "campaign"
@@ -156,7 +167,9 @@ export interface AimSpec {
   readonly strikes: readonly Strike[];
 }
 
-/** A network fault between members and the witness, or setting or removing the witness. `lossShare` is in thousandths. */
+/**
+ * A network fault between members and the witness, or setting or removing the witness. `lossShare` is in thousandths.
+ */
 export type WitnessSpec =
   | { readonly kind: "witnessCut"; readonly hosts: readonly number[]; readonly forMs: number }
   | { readonly kind: "witnessWeather"; readonly lossShare: number; readonly delayMs: number; readonly forMs: number }
@@ -177,7 +190,10 @@ export interface Step {
   readonly what: CallSpec | WatchSpec | FaultSpec | AimSpec | ProgressSpec | V2Spec | AuthSpec | WitnessSpec;
 }
 
-/** The plan for a `--force-new-cluster` restart: the surviving host, how its process ends, and how long it is partitioned first. */
+/**
+ * The plan for a `--force-new-cluster` restart: the surviving host, how its process ends, and how long it is
+ * partitioned first.
+ */
 export interface ForcedStartPlan {
   readonly survivor: number;
   readonly how: CrashKind;
@@ -198,7 +214,10 @@ export interface Plan {
   /** The sizes and intervals in which the members differ from `memberOptions`. */
   readonly tuning: Partial<MemberOptions>;
   readonly memoryLimitBytes: number | undefined;
-  /** Whether members treat each other as Go members in two respects: they forward plain proposals, and send bbolt snapshots. */
+  /**
+   * Whether members treat each other as Go members in two respects: they forward plain proposals, and send bbolt
+   * snapshots.
+   */
   readonly usesEtcdFormats: boolean;
   /** The percentage of writes that carry a request ID, and are sent to several members. */
   readonly namedPercent: number;
@@ -213,7 +232,10 @@ export interface Plan {
   readonly journal?: boolean;
   /** Whether the cluster has a witness. */
   readonly witness?: boolean;
-  /** Whether the schedule skips its last phases: the graceful restart of all members, and any restart with `--force-new-cluster`. */
+  /**
+   * Whether the schedule skips its last phases: the graceful restart of all members, and any restart with
+   * `--force-new-cluster`.
+   */
   readonly endsEarly?: boolean;
   /** Which release's v2 API the members serve. */
   readonly v2Dialect: V2Dialect;

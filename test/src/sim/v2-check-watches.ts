@@ -1,8 +1,9 @@
 /**
- * Checks that v2 watches report every matching change once and in order. A long poll reports the first change at or after
- * `waitIndex`, and a stream reports all changes. As in etcd, a stream reports the removal of the watched node twice. Refreshes are
- * never reported. Changes to hidden keys below the watched key appear only as past events. A watch that matches a past event gets
- * only that event, even if it is a stream. A watch from an index that is too old gets an error.
+ * Checks that v2 watches report every matching change once and in order. A long poll reports the first change at or
+ * after `waitIndex`, and a stream reports all changes. As in etcd, a stream reports the removal of the watched node
+ * twice. Refreshes are never reported. Changes to hidden keys below the watched key appear only as past events. A watch
+ * that matches a past event gets only that event, even if it is a stream. A watch from an index that is too old gets an
+ * error.
  */
 import { isAlike } from "./model/alike.ts";
 import { show } from "./model/answers.ts";
@@ -29,8 +30,8 @@ export function checkV2Watches(history: V2History, parts: WatchCheckParts): stri
 }
 
 /**
- * Returns the last sampled v2 index of each process run, keyed by `host/life`. The watchers of that process must have received all
- * events up to that index.
+ * Returns the last sampled v2 index of each process run, keyed by `host/life`. The watchers of that process must have
+ * received all events up to that index.
  */
 function reachedBy({ samples }: V2History): Map<string, number> {
   const reached = new Map<string, number>();
@@ -86,8 +87,8 @@ class WatchCheck {
   #isPast({ action, node, prevNode }: V2EventJson, isFirst: boolean): boolean {
     const { key, recursive } = this.#watch;
     const changed = node!.key!;
-    // In the 2.3 dialect, a recursive watch matches a change of the watched key itself only if it is the first event that the watch
-    // examines.
+    // In the 2.3 dialect, a recursive watch matches a change of the watched key itself only if it is the first event
+    // that the watch examines.
     if (changed === key && (isFirst || !recursive || this.#parts.dialect !== "2.3")) return true;
     if (recursive && isBelow(changed, key)) return true;
     const isGone = (action === "delete" || action === "expire") && prevNode?.dir === true;
@@ -126,7 +127,8 @@ class WatchCheck {
     const goesOn = stream && !isPast;
     const wanted = goesOn ? expected : expected.slice(0, 1);
     const indexes = told.map(({ event }) => event.node?.modifiedIndex ?? 0);
-    // The server may end a response early: for a watcher that fell behind, and for all watchers when it installs a snapshot.
+    // The server may end a response early: for a watcher that fell behind, and for all watchers when it installs a
+    // snapshot.
     const mayBeShort = ended && (goesOn || indexes.length === 0);
     const isRight =
       indexes.every((index, i) => index === wanted[i]) && (mayBeShort || indexes.length === wanted.length);

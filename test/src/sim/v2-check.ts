@@ -23,7 +23,10 @@ export function checkV2(history: V2History): string[] {
   ];
 }
 
-/** Checks real-time order: a reported index is visible to later writes and quorum reads, and to later local reads of the same process. */
+/**
+ * Checks real-time order: a reported index is visible to later writes and quorum reads, and to later local reads of the
+ * same process.
+ */
 function checkOrder(history: V2History, log: V2Log): string[] {
   const complaints: string[] = [];
   const toldBy = new Map<string, { at: number; index: number }[]>();

@@ -26,8 +26,8 @@ const methods = {
 } as const;
 const flag = (is: boolean) => (is ? "true" : undefined);
 /**
- * Maximum number of pending writes. If more than this committed at once, they could overflow a member's event history before it is
- * dumped.
+ * Maximum number of pending writes. If more than this committed at once, they could overflow a member's event history
+ * before it is dumped.
  */
 const pendingMax = 600;
 const pendingMs = 10_000;

@@ -1,6 +1,7 @@
 /**
- * The v2 API of a simulated member: the route that its HTTP listener would call, and requests as clients send them. Simulated
- * requests thus take the same path as real ones, through form parsing, validation, the Raft log and the v2 tree.
+ * The v2 API of a simulated member: the route that its HTTP listener would call, and requests as clients send them.
+ * Simulated requests thus take the same path as real ones, through form parsing, validation, the Raft log and the v2
+ * tree.
  */
 import {
   type Clock,

@@ -1,6 +1,6 @@
 /**
- * Removes from the v2 history the indexes that `--force-new-cluster` has lost. The survivor's tree first diverges from the old
- * cluster's at the index at which it removed the other members, because a member removal is a v2 event too.
+ * Removes from the v2 history the indexes that `--force-new-cluster` has lost. The survivor's tree first diverges from
+ * the old cluster's at the index at which it removed the other members, because a member removal is a v2 event too.
  */
 import { isBefore, type LastLife, mustSurvive, replace } from "./forget-revisions.ts";
 import { show } from "./model/answers.ts";
@@ -10,8 +10,8 @@ import { withoutTtl } from "./v2-log.ts";
 const ofMembers = "/0/";
 
 /**
- * Removes from the history everything after the last index that survived `--force-new-cluster`. `now` is the survivor's tree.
- * Returns violations for lost writes that should have survived.
+ * Removes from the history everything after the last index that survived `--force-new-cluster`. `now` is the survivor's
+ * tree. Returns violations for lost writes that should have survived.
  */
 export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): string[] {
   const index = survivingIndex(
@@ -36,7 +36,10 @@ export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): 
   return complaints;
 }
 
-/** Returns the last v2 index up to which the events in the old cluster's dumps match those in the survivor's dump, `now`. */
+/**
+ * Returns the last v2 index up to which the events in the old cluster's dumps match those in the survivor's dump,
+ * `now`.
+ */
 function survivingIndex(dumps: readonly V2Dump[], now: V2Dump): number {
   const before = new Map<number, string>();
   for (const { events } of dumps) {

@@ -125,8 +125,8 @@ export interface V2History {
   readonly samples: V2Sample[];
   readonly dumps: V2Dump[];
   /**
-   * Whether the cluster runs on a journal. Writes then bypass the leader, so only the writes that the leader itself serves prove
-   * that it is running.
+   * Whether the cluster runs on a journal. Writes then bypass the leader, so only the writes that the leader itself
+   * serves prove that it is running.
    */
   readonly isOnJournal?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Merges the v2 event histories of all members into one log with an event for every index. The members must agree on each event.
- * It also records when each index was first observed.
+ * Merges the v2 event histories of all members into one log with an event for every index. The members must agree on
+ * each event. It also records when each index was first observed.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2NodeJson } from "./v2-history.ts";
@@ -19,8 +19,8 @@ interface Sighting {
 export class V2Log {
   readonly complaints: string[] = [];
   /**
-   * Map from v2 index to the event on a client key, without the namespace prefix. The value is undefined for an event on the
-   * membership records.
+   * Map from v2 index to the event on a client key, without the namespace prefix. The value is undefined for an event
+   * on the membership records.
    */
   readonly events = new Map<number, V2EventJson | undefined>();
   /** The highest v2 index that is known. */

@@ -29,7 +29,10 @@ const rootNode: ModelNode = { dir: true, value: "", created: 0, modified: 0, exp
 export class V2Model {
   readonly nodes = new Map<string, ModelNode>([["/", rootNode]]);
 
-  /** Returns the correct outcome of a request applied at this index. `expiration` is the expiry time that the server chose. */
+  /**
+   * Returns the correct outcome of a request applied at this index. `expiration` is the expiry time that the server
+   * chose.
+   */
   predict({ method, key, form }: V2Asked, { index, expiration }: { index: number; expiration: string }): Predicted {
     const compares = form["prevValue"] !== undefined || form["prevIndex"] !== undefined;
     const write: Write = { key, form, index, expiration };
@@ -150,7 +153,10 @@ export class V2Model {
     return { action, node, prevNode: this.#shown(key, before) };
   }
 
-  /** Returns the v2 error for the first path component that is missing or is not a directory, or undefined if `key` exists. */
+  /**
+   * Returns the v2 error for the first path component that is missing or is not a directory, or undefined if `key`
+   * exists.
+   */
   #missing(key: string): { code: number; cause: string } | undefined {
     let at = "/";
     for (const name of key.split("/").filter((part) => part !== "")) {

@@ -50,7 +50,9 @@ export const comparesNoIndex = applying((request, store) =>
     : request,
 );
 
-/** A deliberate bug: after a restart, a watch from a past index skips one event, as if the member's history had lost it. */
+/**
+ * A deliberate bug: after a restart, a watch from a past index skips one event, as if the member's history had lost it.
+ */
 export function losesAnEvent({ v2 }: Member, { number }: Life): void {
   if (number === 1) return;
   const watch = v2.watch.bind(v2);
@@ -71,7 +73,10 @@ export function forgetsLastIndex(ports: MemberPorts, store: MemoryDisk): MemberP
   return ports;
 }
 
-/** Wraps a route with a deliberate bug: a compare-and-swap succeeds as soon as the member's local tree matches, before the commit. */
+/**
+ * Wraps a route with a deliberate bug: a compare-and-swap succeeds as soon as the member's local tree matches, before
+ * the commit.
+ */
 export function swapsBeforeCommit(route: HttpRoute): HttpRoute {
   return async (request) => {
     const text = decoder.decode(request.body);

@@ -13,7 +13,10 @@ import { V2WatchClient } from "./v2-watch-client.ts";
 import type { World } from "./world.ts";
 
 const sampleEveryMs = 100;
-/** The number of v2 indexes between two dumps of a member's event history. A history holds 1,000 events, so none is missed. */
+/**
+ * The number of v2 indexes between two dumps of a member's event history. A history holds 1,000 events, so none is
+ * missed.
+ */
 const dumpEveryIndexes = 300;
 /** Maximum time for which a v2 node may outlive its TTL in a healthy cluster. */
 const overdueMs = 2_000;
@@ -95,15 +98,18 @@ export class V2Simulation {
   }
 
   /**
-   * After `--force-new-cluster`, removes from the recorded history the changes that the survivor does not have. Returns violations
-   * for lost writes that should have survived.
+   * After `--force-new-cluster`, removes from the recorded history the changes that the survivor does not have. Returns
+   * violations for lost writes that should have survived.
    */
   forget(last: LastLife): string[] {
     const now = this.#dump(last.host, false);
     return now === undefined ? [] : forgetIndexes(this.history, last, now);
   }
 
-  /** Counts the nodes that members still hold `overdueMs` after their expiration. Call it only while there are no faults. */
+  /**
+   * Counts the nodes that members still hold `overdueMs` after their expiration. Call it only while there are no
+   * faults.
+   */
   overdue(): number {
     const { world, hosts } = this.#parts;
     const slowest = Math.min(

@@ -1,11 +1,11 @@
 /**
- * The schedule steps that use the v2 API. They are plain data, as in step.ts. The values and indexes to compare with are known
- * only when a step runs.
+ * The schedule steps that use the v2 API. They are plain data, as in step.ts. The values and indexes to compare with
+ * are known only when a step runs.
  */
 
 /**
- * The compare condition of a v2 request: none, the key's value or index as the client last saw it, or a value or index that never
- * existed.
+ * The compare condition of a v2 request: none, the key's value or index as the client last saw it, or a value or index
+ * that never existed.
  */
 export type V2Compare = "none" | "seenValue" | "seenIndex" | "seenBoth" | "wrongValue" | "wrongIndex";
 
@@ -31,7 +31,10 @@ export interface V2WatchSpec {
   readonly key: string;
   readonly recursive: boolean;
   readonly stream: boolean;
-  /** The `waitIndex`, as a distance back from the newest index that clients have seen. Undefined waits for the next change. */
+  /**
+   * The `waitIndex`, as a distance back from the newest index that clients have seen. Undefined waits for the next
+   * change.
+   */
   readonly back: number | undefined;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Checks that v2 nodes expire neither early nor late. The member that receives a request computes the expiration from its own wall
- * clock. The leader proposes the expiry through the log, based on the leader's wall clock. Therefore:
+ * Checks that v2 nodes expire neither early nor late. The member that receives a request computes the expiration from
+ * its own wall clock. The leader proposes the expiry through the log, based on the leader's wall clock. Therefore:
  *
  * - a node's expiration is the receiving member's wall-clock time plus the requested TTL;
  * - no node expires before some wall clock has reached that time;
- * - once a leader has committed a request that was sent after the expiration, and has led for half an election timeout more, no
- *   request that goes through the log finds the node.
+ * - once a leader has committed a request that was sent after the expiration, and has led for half an election timeout
+ *   more, no request that goes through the log finds the node.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
@@ -26,7 +26,10 @@ interface Reign {
   readonly offsetMs: number;
   readonly fromMs: number;
   toMs: number;
-  /** The writes and quorum reads that were sent and completed within this period of leadership, in the order in which they were sent. */
+  /**
+   * The writes and quorum reads that were sent and completed within this period of leadership, in the order in which
+   * they were sent.
+   */
   readonly calls: V2Call[];
 }
 
@@ -38,8 +41,8 @@ export class V2Times {
   readonly #reignOf = new Map<V2Call, Reign>();
   readonly #samples: readonly V2Sample[];
   /**
-   * Map from a key and its expiration to the time at which that pair was first observed. For a slow write, this time can be after
-   * the expiration.
+   * Map from a key and its expiration to the time at which that pair was first observed. For a slow write, this time
+   * can be after the expiration.
    */
   readonly #givenMs = new Map<string, number>();
   /** The samples that set a new maximum for how far any host's wall clock is ahead. */
@@ -91,7 +94,10 @@ export class V2Times {
     }
   }
 
-  /** Checks that no tree that was dumped while the cluster was free of faults contains a node that expired more than `overdueMs` ago. */
+  /**
+   * Checks that no tree that was dumped while the cluster was free of faults contains a node that expired more than
+   * `overdueMs` ago.
+   */
   checkQuiet({ dumps }: V2History): void {
     for (const { calm, host, ms, root } of dumps) {
       if (!calm || root === undefined) continue;
@@ -111,8 +117,8 @@ export class V2Times {
 
   #collectReigns(): void {
     for (const { host, life, term, resumeCount, offsetMs, ms } of this.#leaders()) {
-      // A paused leader cannot propose an expiry, and on resuming may append forwarded writes first. So `resumeCount` is part of the
-      // key, and the leader's deadline for the expiry restarts after each pause.
+      // A paused leader cannot propose an expiry, and on resuming may append forwarded writes first. So `resumeCount`
+      // is part of the key, and the leader's deadline for the expiry restarts after each pause.
       const key = `${host}/${life}/${term}/${resumeCount}/${offsetMs}`;
       const last = this.#reigns.at(-1);
       if (last?.key === key) last.toMs = ms;
@@ -143,8 +149,8 @@ export class V2Times {
   }
 
   /**
-   * Returns the start time of the last call that completed well before `call` was sent. Any expiry that was due before that time
-   * must precede `call` in the log.
+   * Returns the start time of the last call that completed well before `call` was sent. Any expiry that was due before
+   * that time must precede `call` in the log.
    */
   #provenMs({ calls }: Reign, call: V2Call): number {
     let provenMs = Number.NEGATIVE_INFINITY;
@@ -166,8 +172,8 @@ interface Told {
 }
 
 /**
- * Compares the expiration of an event's node with the TTL that its request specified. Returns a description of the mismatch, or
- * undefined if they match.
+ * Compares the expiration of an event's node with the TTL that its request specified. Returns a description of the
+ * mismatch, or undefined if they match.
  */
 export function endProblem({ node }: V2EventJson, { author, knownMs }: Told): string | undefined {
   const { form, method } = author.asked;
@@ -178,7 +184,8 @@ export function endProblem({ node }: V2EventJson, { author, knownMs }: Told): st
   const takenMs = Date.parse(end) - Number(form["ttl"]) * 1000;
   const elapsedMs = Math.min(author.returnedMs, knownMs) - author.calledMs;
   const latestMs = author.calledWallMs + elapsedMs;
-  // `jumpMs` is how far the wall clock jumped while the request was in flight. After a jump, the expiration cannot be checked.
+  // `jumpMs` is how far the wall clock jumped while the request was in flight. After a jump, the expiration cannot be
+  // checked.
   const jumpMs = Math.abs(author.returnedWallMs - author.calledWallMs - (author.returnedMs - author.calledMs));
   const isInTime = takenMs >= author.calledWallMs - roundingMs && takenMs <= latestMs + roundingMs;
   if (jumpMs > roundingMs || isInTime) return undefined;

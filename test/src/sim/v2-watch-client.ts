@@ -1,7 +1,7 @@
 /**
  * A client that watches a v2 key across all process runs of its host. A long poll resumes after the last index
- * received, and after "the history has been cleared" restarts from the server's current index. Once a stream has received an event,
- * it restarts with the next change.
+ * received, and after "the history has been cleared" restarts from the server's current index. Once a stream has
+ * received an event, it restarts with the next change.
  */
 import type { HttpResponse } from "@etcd-ts/server";
 import type { Life } from "./simulated-host.ts";

@@ -63,7 +63,10 @@ export class WatchClient {
     });
   }
 
-  /** Moves the watch back to at most `revision + 1`, because later revisions were lost, and reopens it if its host is serving. */
+  /**
+   * Moves the watch back to at most `revision + 1`, because later revisions were lost, and reopens it if its host is
+   * serving.
+   */
   rewind(revision: number): void {
     this.#next = Math.min(this.#next, revision + 1);
     if (this.#life !== undefined) this.open(this.#life);

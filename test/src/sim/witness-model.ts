@@ -1,7 +1,7 @@
 /**
- * `npm run suite -- sim --witness-model [--quick]`: checks `witness.pml` and `witness-claim.pml` in `packages/raft/model` with Spin.
- * Every search of the correct protocol must be exhaustive and find no violation. Every search with a deliberate bug or a known gap
- * must find a violation.
+ * `npm run suite -- sim --witness-model [--quick]`: checks `witness.pml` and `witness-claim.pml` in
+ * `packages/raft/model` with Spin. Every search of the correct protocol must be exhaustive and find no violation. Every
+ * search with a deliberate bug or a known gap must find a violation.
  */
 import { runSpin, type SpinSearch } from "./spin.ts";
 
@@ -28,7 +28,10 @@ interface RaftSearch extends Search {
 interface ClaimSearch extends Search {
   readonly pair: "OLD" | "RECOVERED";
   readonly decisions: number;
-  /** A case in which the real protocol violates a property. The search must find that, so the model cannot lose it unnoticed. */
+  /**
+   * A case in which the real protocol violates a property. The search must find that, so the model cannot lose it
+   * unnoticed.
+   */
   readonly gap?: "VOID_FENCE";
 }
 
@@ -38,7 +41,10 @@ const shrinking = { ...growing, voters: 3, changes: 2 };
 const replacing = { ...growing, entries: 4, changes: 3 };
 const sites = { nodes: 4, voters: 4, terms: 2, entries: 2, changes: 0, late: true };
 
-/** The searches of Raft with a witness. For each one with a deliberate bug (`error`), there is one with the same bounds and no bug. */
+/**
+ * The searches of Raft with a witness. For each one with a deliberate bug (`error`), there is one with the same bounds
+ * and no bug.
+ */
 const raftSearches: readonly RaftSearch[] = [
   { ...pair, isQuick: true },
   { ...pair, error: "IGNORES_HOLDER" },
@@ -69,7 +75,10 @@ const raftSearches: readonly RaftSearch[] = [
 const oldPair = { pair: "OLD", decisions: 2 } as const;
 const recoveredPair = { pair: "RECOVERED", decisions: 1 } as const;
 
-/** The searches of the claim to an old witness. More decisions only add behaviors, so a clean search covers those with fewer. */
+/**
+ * The searches of the claim to an old witness. More decisions only add behaviors, so a clean search covers those with
+ * fewer.
+ */
 const claimSearches: readonly ClaimSearch[] = [
   { ...recoveredPair, isQuick: true },
   { ...recoveredPair, error: "SKIPS_REPLACED", isQuick: true },

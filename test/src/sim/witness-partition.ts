@@ -9,7 +9,10 @@ export interface WitnessPartition {
   readonly cutOff: readonly number[];
 }
 
-/** Returns the partition that the low bits of `mask` select. There are 8 possible partitions for two hosts, and 1,024 for four. */
+/**
+ * Returns the partition that the low bits of `mask` select. There are 8 possible partitions for two hosts, and 1,024
+ * for four.
+ */
 export function witnessPartition(hosts: number, mask: number): WitnessPartition {
   let bit = 0;
   const isCut = () => (mask >> bit++) % 2 === 1;
@@ -19,7 +22,10 @@ export function witnessPartition(hosts: number, mask: number): WitnessPartition 
   return { hosts, links, cutOff: Array.from({ length: hosts }, (_, index) => index).filter(isCut) };
 }
 
-/** Returns whether some majority of the votes (the hosts plus the witness) is still fully connected, so that the cluster must serve. */
+/**
+ * Returns whether some majority of the votes (the hosts plus the witness) is still fully connected, so that the cluster
+ * must serve.
+ */
 export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolean {
   for (let mask = 1; mask < 2 ** hosts; mask++) {
     const group = Array.from({ length: hosts }, (_, index) => index).filter((index) => (mask >> index) % 2 === 1);
@@ -31,8 +37,8 @@ export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolea
 }
 
 /**
- * Returns whether the leader reaches exactly half of the hosts (itself and at least one follower), but not the witness. Such a
- * leader delays stepping down.
+ * Returns whether the leader reaches exactly half of the hosts (itself and at least one follower), but not the witness.
+ * Such a leader delays stepping down.
  */
 export function waitsForWitness({ hosts, links, cutOff }: WitnessPartition, leader: number): boolean {
   const reached = hosts - links.filter(([from]) => from === leader).length;

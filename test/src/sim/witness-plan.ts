@@ -1,6 +1,6 @@
 /**
- * Generates the additional steps of a schedule with a witness: partitions, loss and delay on the links to the witness, an
- * operator's changes to the witness setting, and a client that holds a lock.
+ * Generates the additional steps of a schedule with a witness: partitions, loss and delay on the links to the witness,
+ * an operator's changes to the witness setting, and a client that holds a lock.
  */
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { plainPut } from "./forced-start.ts";
@@ -22,7 +22,10 @@ export function witnessHosts(seed: number): number {
   return seed % 3 === 0 ? 4 : 2;
 }
 
-/** Generates the witness steps. `seed / 3` selects the first partition, so 3,072 consecutive seeds cover all possible partitions. */
+/**
+ * Generates the witness steps. `seed / 3` selects the first partition, so 3,072 consecutive seeds cover all possible
+ * partitions.
+ */
 export function drawWitness({ seed, hosts, durationMs }: { seed: number; hosts: number; durationMs: number }): Drawn[] {
   const random = new SeededRandom(seed * 7 + 9_000_000);
   const pick = <T>(from: readonly T[]) => from[random.below(from.length)]!;
@@ -43,7 +46,10 @@ export function drawWitness({ seed, hosts, durationMs }: { seed: number; hosts: 
   return [...drawn, ...holdLock(hosts, durationMs)];
 }
 
-/** Returns steps that take a lock and keep renewing its lease at every member, to check that a deposed leader does not renew it. */
+/**
+ * Returns steps that take a lock and keep renewing its lease at every member, to check that a deposed leader does not
+ * renew it.
+ */
 function holdLock(hosts: number, durationMs: number): Drawn[] {
   const { lease, ttl, grantMs, renewalMs } = lock;
   const drawn: Drawn[] = [
@@ -56,8 +62,8 @@ function holdLock(hosts: number, durationMs: number): Drawn[] {
 }
 
 /**
- * Returns the steps of a partition. The bits of `mask` select the links to cut, both among the hosts and between a host and the
- * witness.
+ * Returns the steps of a partition. The bits of `mask` select the links to cut, both among the hosts and between a host
+ * and the witness.
  */
 function partition(hosts: number, mask: number, { atMs, forMs }: { atMs: number; forMs: number }): Drawn[] {
   const { links, cutOff } = witnessPartition(hosts, mask);

@@ -1,6 +1,6 @@
 /**
- * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their responses.
- * A write may arrive after its sender has given up or crashed.
+ * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their
+ * responses. A write may arrive after its sender has given up or crashed.
  */
 import { decodeWitnessRecord } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
@@ -33,7 +33,9 @@ export class WitnessSimulation {
     this.#random = new SeededRandom(parts.seed + 11_000_000);
   }
 
-  /** Whether a leader reports the witness as released, so that the cluster survives the loss of any half of its members. */
+  /**
+   * Whether a leader reports the witness as released, so that the cluster survives the loss of any half of its members.
+   */
   get isReleased(): boolean {
     return this.#parts.hosts().some(({ life }) => life?.member?.cluster.witness?.role === "released");
   }
@@ -46,7 +48,10 @@ export class WitnessSimulation {
     });
   }
 
-  /** Extends `mutation` so that a host's member connects to this witness at each start, and configures it as `--witness-url` does. */
+  /**
+   * Extends `mutation` so that a host's member connects to this witness at each start, and configures it as
+   * `--witness-url` does.
+   */
   connecting(index: number, mutation: Mutation | undefined): Mutation {
     const member: Mutation["member"] = (started, life) => {
       started.cluster.witness!.connect(({ id }, step) => this.#update({ index, life, id }, step));
@@ -100,8 +105,8 @@ export class WitnessSimulation {
   }
 
   /**
-   * Simulates a request to the witness store, which executes `run`. Half of the lost requests reject at once, and the others never
-   * settle.
+   * Simulates a request to the witness store, which executes `run`. Half of the lost requests reject at once, and the
+   * others never settle.
    */
   #call<Result>({ index, life }: { index: number; life: Life }, run: () => Result): Promise<Result> {
     const { clock } = this.#parts.world;

@@ -1,6 +1,6 @@
 /**
- * Simulated time. The clock jumps from timer to timer, and all promise callbacks run before the next timer. A simulation does no
- * real I/O, so a `setImmediate` callback runs exactly when those promise callbacks have finished.
+ * Simulated time. The clock jumps from timer to timer, and all promise callbacks run before the next timer. A
+ * simulation does no real I/O, so a `setImmediate` callback runs exactly when those promise callbacks have finished.
  */
 
 import { FakeClock } from "@etcd-ts/server/testing";
@@ -10,8 +10,8 @@ import type { Pulse } from "./pulse.ts";
 /** Maximum number of event loop turns at one simulated instant. More turns indicate an infinite loop. */
 const turnsMax = 10_000;
 /**
- * Maximum number of events per simulated second. More events indicate an infinite loop; a busy cluster of seven members has a few
- * thousand.
+ * Maximum number of events per simulated second. More events indicate an infinite loop; a busy cluster of seven members
+ * has a few thousand.
  */
 const eventsPerSecondMax = 200_000;
 

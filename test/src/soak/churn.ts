@@ -1,6 +1,6 @@
 /**
- * The workloads of the soak test. Each round opens its own connections, uses new key names, and checks what it reads. Every second
- * round abandons its watch, lease or v2 key, so that the member has to clean up.
+ * The workloads of the soak test. Each round opens its own connections, uses new key names, and checks what it reads.
+ * Every second round abandons its watch, lease or v2 key, so that the member has to clean up.
  */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -40,7 +40,10 @@ export const churns: Readonly<Record<string, (round: Round) => Promise<void>>> =
   "v2 keys": churnV2Key,
 };
 
-/** Calls `use` with a client for the user `app`. It authenticates by certificate, and in every fifth round with a password. */
+/**
+ * Calls `use` with a client for the user `app`. It authenticates by certificate, and in every fifth round with a
+ * password.
+ */
 async function withClient(round: Round, use: (client: EtcdClient, number: number) => Promise<void>): Promise<void> {
   const { number, url, app, password } = round;
   const login = number % 5 === 0 ? { auth: { username: "app", password } } : {};

@@ -1,4 +1,7 @@
-/** Decides whether a resource has leveled off. The first third of a run is warm-up; the last third is compared with the middle one. */
+/**
+ * Decides whether a resource has leveled off. The first third of a run is warm-up; the last third is compared with the
+ * middle one.
+ */
 
 /** Maximum relative growth of the mean from the middle third of the samples to the last third. */
 const toleratedGrowth = 0.1;
@@ -11,7 +14,10 @@ export interface Trend {
   readonly isLevel: boolean;
 }
 
-/** Returns the trend of evenly spaced samples. Growth of up to `noise`, or up to 10%, counts as level. Too few samples do not. */
+/**
+ * Returns the trend of evenly spaced samples. Growth of up to `noise`, or up to 10%, counts as level. Too few samples
+ * do not.
+ */
 export function trendOf(samples: readonly number[], noise: number): Trend {
   const third = Math.floor(samples.length / 3);
   const middle = meanOf(samples.slice(-2 * third, -third));

@@ -1,7 +1,7 @@
 /**
- * The soak test that gates a release: three members with mTLS, authentication, continuous backup and an audit log, under churn. It
- * passes if no request fails, and if memory, file descriptors and disk use level off. Retention periods are short, so that
- * everything is pruned many times in a run.
+ * The soak test that gates a release: three members with mTLS, authentication, continuous backup and an audit log,
+ * under churn. It passes if no request fails, and if memory, file descriptors and disk use level off. Retention periods
+ * are short, so that everything is pruned many times in a run.
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -24,8 +24,8 @@ import { trendOf } from "./leveling.ts";
 const mebibyte = 1024 * 1024;
 const sampleIntervalMs = 5_000;
 /**
- * The default number of rounds per second of each churn workload. Memory grows for about 3,000 rounds before it levels off, which
- * takes under 20 minutes at this rate.
+ * The default number of rounds per second of each churn workload. Memory grows for about 3,000 rounds before it levels
+ * off, which takes under 20 minutes at this rate.
  */
 const usualRate = 3;
 const maxWals = 2;
@@ -86,7 +86,8 @@ async function startCluster(cluster: ProcessCluster, dir: string): Promise<strin
       "--bcrypt-cost",
       "4",
     ],
-    // Use a long election timeout, so that a busy machine does not cause an election, which would fail the writes in flight.
+    // Use a long election timeout, so that a busy machine does not cause an election, which would fail the writes in
+    // flight.
     ...["--election-timeout", "5000"],
   ];
   await Promise.all(cluster.members.map((member) => cluster.run(member, "new", { flags: flagsOf(member) })));
@@ -164,8 +165,8 @@ function reportTrend({ name, noise, samples }: Gauge): boolean {
 }
 
 /**
- * Checks that the backup and the audit log were active, and that the number of WAL segments is within its limit. The WAL grows in
- * steps that are too large for the trend check.
+ * Checks that the backup and the audit log were active, and that the number of WAL segments is within its limit. The
+ * WAL grows in steps that are too large for the trend check.
  */
 async function checkFinalState(cluster: ProcessCluster, dir: string): Promise<void> {
   for (const { name, dataDir, process } of cluster.members) {

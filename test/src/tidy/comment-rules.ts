@@ -1,6 +1,6 @@
 /**
- * Rules for comments: a source file starts with a comment, and no comment is a to-do note or commented-out code. Doc comments may
- * contain code, as examples. A doc comment starts with what the thing does, returns or holds.
+ * Rules for comments: a source file starts with a comment, and no comment is a to-do note or commented-out code. Doc
+ * comments may contain code, as examples. A doc comment starts with what the thing does, returns or holds.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";

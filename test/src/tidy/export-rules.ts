@@ -15,7 +15,10 @@ export interface ExportedSymbol {
   readonly documented: boolean;
 }
 
-/** Rejects default exports, because they have no name to search for. The test reporter is exempt, because Node requires it to have one. */
+/**
+ * Rejects default exports, because they have no name to search for. The test reporter is exempt, because Node requires
+ * it to have one.
+ */
 export const defaultExportRule: Rule = (source) =>
   source.tree.statements
     .filter((statement) => isDefaultExport(statement) && source.path !== "scripts/test-reporter.mjs")
@@ -72,19 +75,28 @@ function namesOf(statement: ts.Statement): string[] {
   return isNamed && statement.name !== undefined ? [statement.name.text] : [];
 }
 
-/** Returns whether the file is named after this export and opens with a doc comment, which then counts as the export's comment. */
+/**
+ * Returns whether the file is named after this export and opens with a doc comment, which then counts as the export's
+ * comment.
+ */
 function isMainExport(source: Source, { name }: ExportedSymbol): boolean {
   const stem = (source.path.split("/").pop() ?? "").replace(/\..*$/, "");
   return name.toLowerCase() === stem.replaceAll("-", "") && /^(#!.*\n)?\s*\/\*\*/.test(source.text);
 }
 
-/** Returns whether an export is a type alias that uses `typeof`. It shares the comment of the constant that it is derived from. */
+/**
+ * Returns whether an export is a type alias that uses `typeof`. It shares the comment of the constant that it is
+ * derived from.
+ */
 function isDerivedType(source: Source, symbol: ExportedSymbol): boolean {
   const statement = source.tree.statements.find((node) => node.getStart(source.tree) === symbol.offset);
   return statement !== undefined && ts.isTypeAliasDeclaration(statement) && /\btypeof\b/.test(statement.type.getText());
 }
 
-/** Returns a finding for each undocumented export of every workspace whose documented share is below `documentedShareMin`. */
+/**
+ * Returns a finding for each undocumented export of every workspace whose documented share is below
+ * `documentedShareMin`.
+ */
 export function documentationFindings(sources: readonly Source[]): Finding[] {
   const byWorkspace = new Map<string, Source[]>();
   for (const source of sources) {

@@ -1,7 +1,7 @@
 /**
  * Determinism: outside `adapters/` nothing uses the clock, randomness, the process or the event loop, so that a member
- * runs the same way twice from one seed. The check is by name and ignores scopes: a name that the
- * file declares itself, anywhere, never counts as a global. In the dashboard, browser globals also belong in `adapters/`.
+ * runs the same way twice from one seed. The check is by name and ignores scopes: a name that the file declares itself,
+ * anywhere, never counts as a global. In the dashboard, browser globals also belong in `adapters/`.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isBelow, isTest, type Rule, type Source, walkTree } from "./source.ts";
@@ -46,8 +46,8 @@ const browserNames = new Set([
 const bannedMembers = new Set(["Date.now", "Math.random", "AbortSignal.timeout"]);
 
 /**
- * Rejects nondeterministic globals, such as the clock and `process`, in the packages' production code and `testing/` folders.
- * Tools in `test/` and `bench/` are exempt.
+ * Rejects nondeterministic globals, such as the clock and `process`, in the packages' production code and `testing/`
+ * folders. Tools in `test/` and `bench/` are exempt.
  */
 export const globalRule: Rule = (source) => {
   if (!source.path.startsWith("packages/") || isTest(source.path) || isBelow(source.path, "adapters")) return [];
@@ -100,7 +100,9 @@ function declaredNames(source: Source): Set<string> {
   return names;
 }
 
-/** Returns whether an identifier refers to a binding. False for a property name, as in `x.process` or `{ process: 1 }`. */
+/**
+ * Returns whether an identifier refers to a binding. False for a property name, as in `x.process` or `{ process: 1 }`.
+ */
 function isReference(node: ts.Identifier): boolean {
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent) || ts.isBindingElement(parent)) {

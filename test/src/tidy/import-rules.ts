@@ -1,8 +1,8 @@
 /**
- * Enforces the layers of docs/architecture.md. Packages, and the folders of `packages/server/src`, import only lower layers. One
- * folder imports another only through its `index.ts` (except `lib`), and external modules (`node:*`, npm) are allowed only where
- * listed. Tests and `testing/` folders may also import their own level and more external modules, but never a higher level.
- * Production code may not import tests or `testing/` folders.
+ * Enforces the layers of docs/architecture.md. Packages, and the folders of `packages/server/src`, import only lower
+ * layers. One folder imports another only through its `index.ts` (except `lib`), and external modules (`node:*`, npm)
+ * are allowed only where listed. Tests and `testing/` folders may also import their own level and more external
+ * modules, but never a higher level. Production code may not import tests or `testing/` folders.
  */
 import ts from "typescript";
 import {
@@ -28,7 +28,8 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
   ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
-  // The dashboard runs in browsers, so it takes only types from the server and the client. This rule does not check that.
+  // The dashboard runs in browsers, so it takes only types from the server and the client. This rule does not check
+  // that.
   dashboard: ["data", "server", "client"],
 };
 
@@ -61,7 +62,10 @@ const serverLevels: readonly (readonly string[])[] = [
 /** Top folders of the server whose subfolders are modules of their own, each with an `index.ts`. */
 const serverGroups = new Set(["storage", "state", "features", "api"]);
 
-/** Maps a folder of `api/` to the sibling folders that it may import in addition to `http`. No other sibling imports are allowed. */
+/**
+ * Maps a folder of `api/` to the sibling folders that it may import in addition to `http`. No other sibling imports are
+ * allowed.
+ */
 const apiArrows: Readonly<Record<string, readonly string[]>> = { gateway: ["v3"], legacy: ["v2"] };
 const apiShared = "http";
 
@@ -166,7 +170,10 @@ function judge(source: Source, place: Place, specifier: string): string | undefi
   return judgeOutside(source, place, specifier);
 }
 
-/** Returns whether a file is a test, or is in a `testing/` folder or a tool workspace. Such files may import more than production code. */
+/**
+ * Returns whether a file is a test, or is in a `testing/` folder or a tool workspace. Such files may import more than
+ * production code.
+ */
 function isTooling(source: Source, place: Place): boolean {
   return isTest(source.path) || isTestMaterial(source.path) || !source.path.startsWith(`packages/${place.workspace}`);
 }
@@ -181,7 +188,8 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
   if (!tooling && isBelow(target, "testing")) return `production code imports ${specifier}, which is made for tests`;
   const from = moduleOf(place);
   const to = moduleOf(there);
-  // The files directly in `api/` are shared by the APIs. Those in `features/` assemble the features, and are above them.
+  // The files directly in `api/` are shared by the APIs. Those in `features/` assemble the features, and are above
+  // them.
   if (from === to || (to === "api" && from.startsWith("api/"))) return undefined;
   const needsIndex = to !== "" && there.folders[0] !== "lib" && !isGenerated(source.path);
   if (needsIndex && !target.endsWith("/index.ts")) {
@@ -192,8 +200,8 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
 }
 
 /**
- * Returns the module folder that a file belongs to: a top-level one such as `member`, or a subfolder of a group, such as
- * `storage/wal`. Deeper folders and `testing/` are part of that module.
+ * Returns the module folder that a file belongs to: a top-level one such as `member`, or a subfolder of a group, such
+ * as `storage/wal`. Deeper folders and `testing/` are part of that module.
  */
 function moduleOf(place: Place): string {
   if (place.workspace === "server" && place.folders[0] === "testing") return "testing";
@@ -216,7 +224,10 @@ function judgeServerArrow(from: string, to: string): string | undefined {
   return levelOf(toArea) < levelOf(fromArea) ? undefined : `${from} may not import ${to}: arrows point downward only`;
 }
 
-/** Like `judgeServerArrow`, but for tests and fixtures, which may also import a same-level folder that cannot import theirs. */
+/**
+ * Like `judgeServerArrow`, but for tests and fixtures, which may also import a same-level folder that cannot import
+ * theirs.
+ */
 function judgeTestArrow(from: string, to: string): string | undefined {
   const refusal = judgeServerArrow(from, to);
   if (refusal === undefined) return undefined;
@@ -250,7 +261,9 @@ function judgePackage(source: Source, place: Place, specifier: string): string |
   return `package ${place.workspace} may not import ${name}`;
 }
 
-/** Returns whether a file may import a package's `/node` entry. Only `adapters/`, `composition/`, tests and tools may. */
+/**
+ * Returns whether a file may import a package's `/node` entry. Only `adapters/`, `composition/`, tests and tools may.
+ */
 function mayTouchNode(source: Source, place: Place): boolean {
   return isBelow(source.path, "adapters") || place.folders[0] === "composition" || isTooling(source, place);
 }

@@ -25,7 +25,10 @@ export const fileNameRule: Rule = ({ path }) => {
 
 const camelCase = /^[a-z][a-zA-Z0-9]*$/;
 
-/** Requires `camelCase` for every top-level constant, except tables with a type of the same name: `Role` and `Role.leader`. */
+/**
+ * Requires `camelCase` for every top-level constant, except tables with a type of the same name: `Role` and
+ * `Role.leader`.
+ */
 export const constantNameRule: Rule = (source) => {
   if (isGenerated(source.path)) return [];
   const types = new Set(source.tree.statements.filter(ts.isTypeAliasDeclaration).map(({ name }) => name.text));

@@ -1,7 +1,7 @@
 /**
- * Size limits: a function has at most 70 lines, and a file at most 500. Generated files are exempt. The file limit does not apply
- * to tables, that is files whose lines are mostly literals. In tests, a `describe` body may have up to 150 lines, but a single
- * test is still limited to 70.
+ * Size limits: a function has at most 70 lines, and a file at most 500. Generated files are exempt. The file limit does
+ * not apply to tables, that is files whose lines are mostly literals. In tests, a `describe` body may have up to 150
+ * lines, but a single test is still limited to 70.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, lineOf, type Rule, type Source, walkTree } from "./source.ts";
@@ -37,7 +37,10 @@ export const fileSizeRule: Rule = (source) => {
   return [{ rule: "file size", path: source.path, line: 1, message: `${lines} lines, at most ${fileLinesMax}` }];
 };
 
-/** Rejects the spread of an object literal, which packs properties onto one line and so evades the formatter and these limits. */
+/**
+ * Rejects the spread of an object literal, which packs properties onto one line and so evades the formatter and these
+ * limits.
+ */
 export const literalSpreadRule: Rule = (source) => {
   const findings: Finding[] = [];
   walkTree(source.tree, (node) => {

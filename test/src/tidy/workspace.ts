@@ -1,7 +1,7 @@
 /**
- * Reads the repository for the tidy test: every source file below the workspaces, and every text file that may be tracked. Folders
- * of dependencies, build output and data are skipped by name, so no git command is needed and a downloaded archive of the
- * sources can be checked too.
+ * Reads the repository for the tidy test: every source file below the workspaces, and every text file that may be
+ * tracked. Folders of dependencies, build output and data are skipped by name, so no git command is needed and a
+ * downloaded archive of the sources can be checked too.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

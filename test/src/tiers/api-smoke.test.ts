@@ -1,4 +1,7 @@
-/** Writes and reads a key through each API version, the client and etcdctl, against a real server process. Needs only Node. */
+/**
+ * Writes and reads a key through each API version, the client and etcdctl, against a real server process. Needs only
+ * Node.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient, op } from "@etcd-ts/client";

@@ -1,4 +1,7 @@
-/** Tests `.ci/run` with made-up stages. Scripts stand in for npm, apt and the service manager, and only record their calls. */
+/**
+ * Tests `.ci/run` with made-up stages. Scripts stand in for npm, apt and the service manager, and only record their
+ * calls.
+ */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

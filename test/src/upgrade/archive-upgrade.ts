@@ -1,4 +1,7 @@
-/** Upgrades a cluster with an encrypted backup and a replica: the replica first, as the manual says, then the members one at a time. */
+/**
+ * Upgrades a cluster with an encrypted backup and a replica: the replica first, as the manual says, then the members
+ * one at a time.
+ */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +20,10 @@ interface Hashed {
   readonly hash: number;
 }
 
-/** Checks that the archive stays one encrypted, unbroken timeline during an upgrade, and that archive and replica match the cluster. */
+/**
+ * Checks that the archive stays one encrypted, unbroken timeline during an upgrade, and that archive and replica match
+ * the cluster.
+ */
 export async function checkArchiveUpgrade(release: Release): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const source = { url: `file://${folder}/archive`, keyFile: join(folder, "key") };

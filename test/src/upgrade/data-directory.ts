@@ -1,6 +1,6 @@
 /**
- * Opens a data directory of an earlier release with the current build, and compares its keys, leases, v2 tree, alarms, members, users
- * and roles before and after the upgrade.
+ * Opens a data directory of an earlier release with the current build, and compares its keys, leases, v2 tree, alarms,
+ * members, users and roles before and after the upgrade.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -21,7 +21,10 @@ interface Session {
   readonly hasAuth: boolean;
 }
 
-/** Writes data with a release, stops it with `signal`, and checks that the data is unchanged after each of two starts of the new build. */
+/**
+ * Writes data with a release, stops it with `signal`, and checks that the data is unchanged after each of two starts of
+ * the new build.
+ */
 export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "SIGKILL"): Promise<string> {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
@@ -138,7 +141,10 @@ async function logIn({ client }: Session): Promise<true> {
   return true;
 }
 
-/** Reads the member's state for comparison. It reads only what is unaffected by the one write that follows revision `newest`. */
+/**
+ * Reads the member's state for comparison. It reads only what is unaffected by the one write that follows revision
+ * `newest`.
+ */
 async function readAll({ client, server, hasAuth }: Session, { compacted, newest }: Revisions): Promise<unknown> {
   const read = async (method: string, request: Message = {}) => ({
     ...(await client.call(method, request)),

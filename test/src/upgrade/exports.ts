@@ -7,7 +7,10 @@ import ts from "typescript";
 import type { Message } from "../harness/index.ts";
 import { type Surface, surfaceCheck } from "./surface-check.ts";
 
-/** Throws if an entry point, an exported name or type, or a method of a published class is in the release but not in the working tree. */
+/**
+ * Throws if an entry point, an exported name or type, or a method of a published class is in the release but not in the
+ * working tree.
+ */
 export const checkExports = surfaceCheck("names", exportsOf);
 
 /** Lists the exports of a built tree, without the `testing` entry points, which only its own tests import. */
@@ -39,8 +42,8 @@ export async function exportsOf(root: string): Promise<Surface> {
 }
 
 /**
- * The package entry points to assume for the first release. It had no `exports` field, and offered these libraries only as
- * workspace packages.
+ * The package entry points to assume for the first release. It had no `exports` field, and offered these libraries only
+ * as workspace packages.
  */
 const firstReleaseEntries = Object.fromEntries(
   ["raft", "wire", "proto"].map((name) => [`./${name}`, { default: `packages/${name}/dist/index.js` }]),
@@ -56,7 +59,10 @@ async function valuesIn(path: string, hasMembers: boolean): Promise<string[]> {
   });
 }
 
-/** Returns the names that a declaration file exports. It follows only `export *`, which is much faster than the type checker. */
+/**
+ * Returns the names that a declaration file exports. It follows only `export *`, which is much faster than the type
+ * checker.
+ */
 function declaredIn(path: string): string[] {
   const { statements } = ts.createSourceFile(path, readFileSync(path, "utf8"), ts.ScriptTarget.Latest, true);
 

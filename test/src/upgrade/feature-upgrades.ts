@@ -11,8 +11,8 @@ import { rootPassword } from "./v2-requests.ts";
 const repairMsMax = 90_000;
 
 /**
- * Checks that members that bootstrapped with `--join` keep their IDs during an upgrade, and afterwards admit and promote a member
- * of the old release.
+ * Checks that members that bootstrapped with `--join` keep their IDs during an upgrade, and afterwards admit and
+ * promote a member of the old release.
  */
 export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<string> {
   const tokenFile = join(dir, "join-token");
@@ -34,8 +34,8 @@ export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<
 }
 
 /**
- * Upgrades two members with a witness. Checks that the old and the new build can each serve alone, using a witness record that the
- * other build wrote.
+ * Upgrades two members with a witness. Checks that the old and the new build can each serve alone, using a witness
+ * record that the other build wrote.
  */
 export function checkWitnessUpgrade(release: Release, { dir }: Resources): Promise<string> {
   return checkRollingUpgrade(release, { flags: ["--witness-url", `file://${dir}`], size: 2, upgrade: upgradePair });
@@ -62,7 +62,10 @@ async function upgradePair(stage: Stage): Promise<void> {
   await expectWitnessReady(first);
 }
 
-/** Moves the witness through each release in a mixed cluster, and checks that both members watch the former ones after the upgrade. */
+/**
+ * Moves the witness through each release in a mixed cluster, and checks that both members watch the former ones after
+ * the upgrade.
+ */
 export function checkWitnessMove(release: Release, { dir }: Resources): Promise<string> {
   const url = `file://${dir}`;
 
@@ -86,7 +89,10 @@ export function checkWitnessMove(release: Release, { dir }: Resources): Promise<
   });
 }
 
-/** Removes the witness through the old release while the only upgraded member is down. That member must still record the former one. */
+/**
+ * Removes the witness through the old release while the only upgraded member is down. That member must still record the
+ * former one.
+ */
 export function checkMissedWitnessChange(release: Release, { dir }: Resources): Promise<string> {
   const url = `file://${dir}`;
 
@@ -162,7 +168,10 @@ function attemptWitnessCommand(
   return runProgram(bin("etcdctl"), ["--endpoints", endpoint, "--user", `root:${rootPassword}`, "witness", ...args]);
 }
 
-/** Upgrades members with `--io-threads 2`, and checks that both builds run the threads. Uses the Node in `ETCD_TS_NODE_LTS`, if set. */
+/**
+ * Upgrades members with `--io-threads 2`, and checks that both builds run the threads. Uses the Node in
+ * `ETCD_TS_NODE_LTS`, if set.
+ */
 export async function checkThreadsUpgrade(release: Release): Promise<string> {
   const node = process.env["ETCD_TS_NODE_LTS"] || process.execPath;
   const { stdout } = await runProgram(node, ["--print", "process.versions.node"]);

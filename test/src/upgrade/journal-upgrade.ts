@@ -1,4 +1,7 @@
-/** Upgrades three servers of a release on one PostgreSQL journal, one at a time, under v2 and v3 writes with simple tokens. */
+/**
+ * Upgrades three servers of a release on one PostgreSQL journal, one at a time, under v2 and v3 writes with simple
+ * tokens.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type ClusterMember, PostgresProcess, ProcessCluster, startJournalServer } from "../harness/index.ts";
@@ -6,7 +9,10 @@ import { type Release, workingTree } from "./releases.ts";
 import { compareMembers, enableAuth, logIn } from "./rolling-upgrade.ts";
 import { WriteLoad } from "./write-load.ts";
 
-/** The flags of every server. They make checkpoints frequent, so that the new build starts from a checkpoint that the old one wrote. */
+/**
+ * The flags of every server. They make checkpoints frequent, so that the new build starts from a checkpoint that the
+ * old one wrote.
+ */
 const flags = [
   "--snapshot-count=40",
   "--snapshot-catchup-entries=10",

@@ -1,4 +1,7 @@
-/** Runs one installation under another Node release, then under the current one. No file from the first run may break the second. */
+/**
+ * Runs one installation under another Node release, then under the current one. No file from the first run may break
+ * the second.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
@@ -10,7 +13,10 @@ import { cacheDir, type Release, workingTree } from "./releases.ts";
 
 const runFile = promisify(execFile);
 
-/** Throws if the server or `etcdctl` fails after a Node update. The installation also contains the compile cache that `release` writes. */
+/**
+ * Throws if the server or `etcdctl` fails after a Node update. The installation also contains the compile cache that
+ * `release` writes.
+ */
 export async function checkNodeUpdate(release: Release): Promise<string> {
   const other = await installOtherNode();
   const folder = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
@@ -50,8 +56,8 @@ export async function checkNodeUpdate(release: Release): Promise<string> {
 }
 
 /**
- * Installs from npm a release of Node 20 other than the running one, unless it is cached. Returns its version and the directory of
- * its executable.
+ * Installs from npm a release of Node 20 other than the running one, unless it is cached. Returns its version and the
+ * directory of its executable.
  */
 export async function installOtherNode(): Promise<{ version: string; bin: string }> {
   const version = process.versions.node === "20.19.0" ? "20.19.1" : "20.19.0";

@@ -1,6 +1,6 @@
 /**
- * Builds the released commits from the git history. Builds are cached in `$XDG_CACHE_HOME/etcd-ts/releases`, and use the working tree's
- * node_modules when its lock file has the same run-time dependencies.
+ * Builds the released commits from the git history. Builds are cached in `$XDG_CACHE_HOME/etcd-ts/releases`, and use
+ * the working tree's node_modules when its lock file has the same run-time dependencies.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -69,8 +69,8 @@ interface LockedPackage {
 
 /** Builds a released commit, or returns its cached build. Rejects if the commit is not in the git history. */
 export async function buildRelease(released: Omit<Release, "root">): Promise<Release> {
-  // Key the cache by lock file and Node version, because builds link to the working tree's node_modules, and release b838e57 crashes
-  // on the compile cache of another Node version.
+  // Key the cache by lock file and Node version, because builds link to the working tree's node_modules, and release
+  // b838e57 crashes on the compile cache of another Node version.
   const lock = readFileSync(join(workingTree, "package-lock.json"));
   const key = createHash("sha256").update(workingTree).update(lock).update(process.version).digest("hex").slice(0, 12);
   const root = join(cacheDir, "releases", `${released.commit}-${key}`);
@@ -126,8 +126,8 @@ function lockedPackages(root: string): Record<string, LockedPackage> {
 }
 
 /**
- * Transpiles a release to the same JavaScript as its own build emits. It leaves out tests, source maps and everything that needs
- * the type checker.
+ * Transpiles a release to the same JavaScript as its own build emits. It leaves out tests, source maps and everything
+ * that needs the type checker.
  */
 async function transpile(root: string): Promise<void> {
   const project = {

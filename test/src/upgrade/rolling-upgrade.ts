@@ -1,6 +1,6 @@
 /**
- * Upgrades three members of a release to the working tree, one at a time, under v2 and v3 writes. It tests each mix of versions with an old
- * and with a new leader, and has snapshots sent in both directions.
+ * Upgrades three members of a release to the working tree, one at a time, under v2 and v3 writes. It tests each mix of
+ * versions with an old and with a new leader, and has snapshots sent in both directions.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -43,7 +43,10 @@ export interface Feature {
   readonly after?: (stage: Stage) => Promise<void>;
 }
 
-/** Runs the upgrade; throws when a member crashes, a write is rejected or lost, or the members differ. Returns a summary. */
+/**
+ * Runs the upgrade; throws when a member crashes, a write is rejected or lost, or the members differ. Returns a
+ * summary.
+ */
 export async function checkRollingUpgrade(release: Release, feature: Feature = {}): Promise<string> {
   const cluster = await planCluster(release, feature);
   const supervisor = new Supervisor(cluster);
@@ -136,16 +139,16 @@ export async function serveUnder({ cluster, load, lease }: Stage, leader: Cluste
 }
 
 /**
- * Appends entries until the other members have compacted their logs, then starts the stopped `member` and checks that it is sent a
- * snapshot.
+ * Appends entries until the other members have compacted their logs, then starts the stopped `member` and checks that
+ * it is sent a snapshot.
  */
 export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, build: Build): Promise<void> {
   const { cluster, supervisor, load } = stage;
   const others = cluster.members.filter((other) => other !== member);
 
   await load.expectProgress();
-  // Append 12 times `snapshotCount` entries, because after a slow snapshot of the v2 tree, a member may wait for up to 10 times as
-  // many entries as usual before the next snapshot.
+  // Append 12 times `snapshotCount` entries, because after a slow snapshot of the v2 tree, a member may wait for up to
+  // 10 times as many entries as usual before the next snapshot.
   await appendEntries(others[0]!, 12 * snapshotCount);
   await load.expectProgress();
 
@@ -156,13 +159,17 @@ export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, bui
   await load.expectProgress();
 
   await eventually(`${member.name} is sent a snapshot`, async () => {
-    // The release's known crash also proves that a snapshot was installed, even if the sender's metric did not count it.
+    // The release's known crash also proves that a snapshot was installed, even if the sender's metric did not count
+    // it.
     if (supervisor.crashes.includes(member, crashesBefore)) return true;
     return (await snapshotsSent()).some((count, index) => count > sentBefore[index]!) || undefined;
   });
 }
 
-/** Appends `count` or more log entries that change no key, in batches. This takes a fraction of the time that the writers would need. */
+/**
+ * Appends `count` or more log entries that change no key, in batches. This takes a fraction of the time that the
+ * writers would need.
+ */
 async function appendEntries(member: ClusterMember, count: number): Promise<void> {
   const append = () => callWithRetries(member, "KV.DeleteRange", { key: Buffer.from("none") });
 
@@ -174,7 +181,10 @@ function statusOf({ name, client }: ClusterMember): Promise<Message> {
   return eventually(`${name} reports its status`, () => client.call("Maintenance.Status", {}));
 }
 
-/** Sends a write, and retries it after an outage. Resolves to undefined if an earlier attempt turns out to have taken effect. */
+/**
+ * Sends a write, and retries it after an outage. Resolves to undefined if an earlier attempt turns out to have taken
+ * effect.
+ */
 async function callWithRetries({ name, client }: ClusterMember, method: string, request: Message): Promise<Message> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -207,7 +217,10 @@ export async function logIn({ name, client }: ClusterMember): Promise<void> {
   client.token = token;
 }
 
-/** Throws unless all members have every acknowledged write and the same state, and refuse anonymous clients. Returns a summary. */
+/**
+ * Throws unless all members have every acknowledged write and the same state, and refuse anonymous clients. Returns a
+ * summary.
+ */
 export async function compareMembers({ cluster, load, lease }: Omit<Stage, "release" | "supervisor">): Promise<string> {
   load.expectNoRejection();
 

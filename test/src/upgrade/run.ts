@@ -1,6 +1,6 @@
 /**
- * The upgrade suite: checks the working tree against every released commit. `--build-only` only fills the cache of releases.
- * Every check is part of `--sample`, except those of waiting members.
+ * The upgrade suite: checks the working tree against every released commit. `--build-only` only fills the cache of
+ * releases. Every check is part of `--sample`, except those of waiting members.
  */
 import { type Check, defineSuite, type Resources } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
@@ -32,8 +32,8 @@ interface ReleaseCheck extends Omit<Check, "run"> {
 
 /** The checks to run against each release. Long ones come early, so that the short ones run concurrently with them. */
 const releaseChecks: readonly ReleaseCheck[] = [
-  // The next two checks are exclusive because they load whole releases into this process, which would stall the clients of other
-  // checks.
+  // The next two checks are exclusive because they load whole releases into this process, which would stall the clients
+  // of other checks.
   { name: "exports", isExclusive: true, run: checkExports },
   { name: "flags", isExclusive: true, run: checkFlags },
   { name: "rolling upgrade", run: (release) => checkRollingUpgrade(release) },

@@ -10,7 +10,9 @@ import { ServerProcess } from "../harness/index.ts";
 import { type Release, workingTree } from "./releases.ts";
 import { expectKept, type Surface, surfaceCheck } from "./surface-check.ts";
 
-/** Throws if a gRPC method or an HTTP path that the release served is unimplemented or not found in the current build. */
+/**
+ * Throws if a gRPC method or an HTTP path that the release served is unimplemented or not found in the current build.
+ */
 export async function checkRoutes({ root }: Release): Promise<string> {
   const { services } = await import(pathToFileURL(join(root, "packages/proto/dist/index.js")).href);
   const methods = Object.values<Record<string, MethodInfo<unknown, unknown>>>(services).flatMap((one) =>
@@ -58,7 +60,10 @@ function serverSourcesOf(root: string): string[] {
   return names.filter((name) => name.endsWith(".ts")).map((name) => join(sources, name));
 }
 
-/** Calls each method with a message that cannot be decoded, which has no effect; returns the paths that are not UNIMPLEMENTED. */
+/**
+ * Calls each method with a message that cannot be decoded, which has no effect; returns the paths that are not
+ * UNIMPLEMENTED.
+ */
 async function implementedMethods(server: ServerProcess, methods: readonly { path: string }[]): Promise<string[]> {
   const session = connect(`http://${server.endpoint}`);
   const implemented: string[] = [];
@@ -82,9 +87,9 @@ async function implementedMethods(server: ServerProcess, methods: readonly { pat
 }
 
 /**
- * Throws if a metric of the release is missing from the current build. A scrape finds the metrics that a member with default
- * features serves, with their types. A search of the sources adds the metric names of optional features, and of events that have
- * not occurred.
+ * Throws if a metric of the release is missing from the current build. A scrape finds the metrics that a member with
+ * default features serves, with their types. A search of the sources adds the metric names of optional features, and of
+ * events that have not occurred.
  */
 export const checkMetrics = surfaceCheck("served or named metrics", metricsOf);
 

@@ -7,7 +7,10 @@ import type { Build } from "./releases.ts";
 const crashesMax = 10;
 const startTimeoutMs = 60_000;
 
-/** Runs members, and restarts one after its release's `knownCrash`, as a service manager would. Other unrequested exits are failures. */
+/**
+ * Runs members, and restarts one after its release's `knownCrash`, as a service manager would. Other unrequested exits
+ * are failures.
+ */
 export class Supervisor {
   /** The members that exited with their release's `knownCrash`. A member is listed once per crash. */
   readonly crashes: ClusterMember[] = [];

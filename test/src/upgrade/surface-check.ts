@@ -1,6 +1,6 @@
 /**
- * Compares the public names (such as exports, flags and metrics) of a release with those of the working tree. Both lists are read
- * from the builds themselves.
+ * Compares the public names (such as exports, flags and metrics) of a release with those of the working tree. Both
+ * lists are read from the builds themselves.
  */
 import assert from "node:assert/strict";
 import { type Release, workingTree } from "./releases.ts";
@@ -20,8 +20,8 @@ export function expectKept(before: Surface, now: Surface): number {
 }
 
 /**
- * Returns a check that throws if the working tree lacks a name that `read` finds in a release. On success, the check returns the
- * number of names, followed by `unit`.
+ * Returns a check that throws if the working tree lacks a name that `read` finds in a release. On success, the check
+ * returns the number of names, followed by `unit`.
  */
 export function surfaceCheck(
   unit: string,

@@ -12,8 +12,8 @@ export interface V2Response {
 }
 
 /**
- * Sends a request for a path below `/v2/keys`. Omits `ttl` from the returned body, because it depends on the time. Rejects if no
- * JSON response arrives in time.
+ * Sends a request for a path below `/v2/keys`. Omits `ttl` from the returned body, because it depends on the time.
+ * Rejects if no JSON response arrives in time.
  */
 export async function requestV2(
   endpoint: string,

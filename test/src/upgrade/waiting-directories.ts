@@ -7,7 +7,9 @@ import type { Release } from "./releases.ts";
 
 const waitMsMax = 120_000;
 
-/** Checks a release's request for a recovery, its members that wait with later writes, and its stored decision on one. */
+/**
+ * Checks a release's request for a recovery, its members that wait with later writes, and its stored decision on one.
+ */
 export async function checkWaitingUpgrade(release: Release, { dir, defer }: Resources): Promise<string> {
   const old = { binary: join(release.root, "bin/etcd") };
   const cluster = await ProcessCluster.start(3, { ...old, parentDir: dir });

@@ -6,8 +6,8 @@ import { requestV2 } from "./v2-requests.ts";
 
 const pauseMs = 50;
 /**
- * The initial write timeout, which doubles after each failure. It is short because a write that is forwarded during a leader
- * change is dropped.
+ * The initial write timeout, which doubles after each failure. It is short because a write that is forwarded during a
+ * leader change is dropped.
  */
 const timeoutMsMin = 500;
 const timeoutMsMax = 8_000;
@@ -15,8 +15,8 @@ const writesMax = 200_000;
 /** The causes with which `fetch` fails when a member is down, or exits during a request. */
 const connectionErrors: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
 /**
- * Matches the `cause` of a v2 error that indicates an outage. The error code is no help, because all internal errors have the same
- * code.
+ * Matches the `cause` of a v2 error that indicates an outage. The error code is no help, because all internal errors
+ * have the same code.
  */
 const v2Outages = /^(etcdserver: (no leader|leader changed|server stopped|request timed out.*)|raft proposal dropped)$/;
 
@@ -35,8 +35,8 @@ interface V2Write {
 }
 
 /**
- * Writes through every member until it is stopped. A write may fail because of an outage while a member restarts, but for no other
- * reason.
+ * Writes through every member until it is stopped. A write may fail because of an outage while a member restarts, but
+ * for no other reason.
  */
 export class WriteLoad {
   /** The number of writes that timed out, or found their member down or without a leader. */
@@ -118,8 +118,8 @@ export class WriteLoad {
     const send = (method: string, path: string, statuses = [201]) =>
       this.#sendV2(member, { method, path, timeoutMs, statuses });
 
-    // Also write in-order keys and keys with a TTL. Both expose a member that skipped an entry, because in-order keys are named after
-    // the v2 index, and an expiry is an entry that the leader proposes.
+    // Also write in-order keys and keys with a TTL. Both expose a member that skipped an entry, because in-order keys
+    // are named after the v2 index, and an expiry is an entry that the leader proposes.
     if (number % 5 === 0) await send("POST", "/queue?value=item");
     if (number % 7 === 0) await send("PUT", `/expiring/${number}?value=x&ttl=1`);
     if (number % 11 === 0) await send("DELETE", "/queue?recursive=true", [200, 404]);

@@ -1,6 +1,6 @@
 /**
- * Injects failures of one of two members, of their witness, or of one of two sites. After each failure, writes must resume within
- * 5 s and hashes must match.
+ * Injects failures of one of two members, of their witness, or of one of two sites. After each failure, writes must
+ * resume within 5 s and hashes must match.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -34,7 +34,10 @@ interface Fault {
   end(): unknown;
 }
 
-/** Injects each fault into a two-member cluster that backs kube-apiserver. With `isSample`, injects only the first two faults. */
+/**
+ * Injects each fault into a two-member cluster that backs kube-apiserver. With `isSample`, injects only the first two
+ * faults.
+ */
 export async function runFaults(stage: Stage & { store: "s3" | "folder"; isSample: boolean }): Promise<void> {
   const { dir, arena, print, isSample } = stage;
   await makeCa(dir, "ca");
@@ -86,8 +89,8 @@ export async function runFaults(stage: Stage & { store: "s3" | "folder"; isSampl
 }
 
 /**
- * Tests a cluster of two sites with two members each, first with the loss of the leader's site, and then with the loss of the link
- * between the sites.
+ * Tests a cluster of two sites with two members each, first with the loss of the leader's site, and then with the loss
+ * of the link between the sites.
  */
 export async function runSites(stage: Stage): Promise<void> {
   const { url, place } = await openFolderStore(stage);
@@ -107,7 +110,10 @@ export async function runSites(stage: Stage): Promise<void> {
   });
 }
 
-/** Injects a fault into a ready cluster, repairs it, and checks that the cluster is ready again. Returns a one-line summary. */
+/**
+ * Injects a fault into a ready cluster, repairs it, and checks that the cluster is ready again. Returns a one-line
+ * summary.
+ */
 async function survive(
   cluster: ProcessCluster,
   { fault, write }: { fault: Fault; write(): Promise<unknown> },
@@ -122,7 +128,10 @@ async function survive(
   return `longest pause of writes ${outageMs} ms; hashes are equal`;
 }
 
-/** Starts writes at a fixed rate for longer than the allowed outage. Returns the longest time without an acknowledgement. */
+/**
+ * Starts writes at a fixed rate for longer than the allowed outage. Returns the longest time without an
+ * acknowledgement.
+ */
 async function longestOutageMs(write: () => Promise<unknown>): Promise<number> {
   const timesMs = [performance.now()];
   while (performance.now() < timesMs[0]! + outageMsMax + 1_000) {
@@ -162,7 +171,10 @@ async function openFolderStore({ dir, arena }: Stage): Promise<Store> {
   return { ...(await openFolder(dir)), place: (name) => arena.place(name) };
 }
 
-/** Starts MinIO as the witness store. Each member reaches it through a proxy port on its own loopback, set in `AWS_ENDPOINT_URL_S3`. */
+/**
+ * Starts MinIO as the witness store. Each member reaches it through a proxy port on its own loopback, set in
+ * `AWS_ENDPOINT_URL_S3`.
+ */
 async function openS3Store({ dir, arena }: Stage): Promise<Store> {
   const minio = await openMinio(dir);
   const place = async (name: string): Promise<Place> => {

@@ -1,4 +1,7 @@
-/** Tests operator scenarios for the witness on loopback: choosing a store, mistakes, recovery, and use together with other features. */
+/**
+ * Tests operator scenarios for the witness on loopback: choosing a store, mistakes, recovery, and use together with
+ * other features.
+ */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +12,10 @@ import { bin, type ClusterMember, eventually, type ProcessCluster, ServerProcess
 import { openMinio } from "./minio.ts";
 import { expectStatus, withCluster } from "./with-cluster.ts";
 
-/** Checks that MinIO meets the witness store's contract and is accepted, and that rclone, without conditional writes, is refused. */
+/**
+ * Checks that MinIO meets the witness store's contract and is accepted, and that rclone, without conditional writes, is
+ * refused.
+ */
 export async function runStores(dir: string): Promise<void> {
   const [minio, rclone] = await Promise.all([openMinio(dir), openS3(dir)]);
   try {
@@ -28,7 +34,10 @@ export async function runStores(dir: string): Promise<void> {
   }
 }
 
-/** Tests a cloned member, a deleted witness record, and quorum recovery after the loss of the member that holds the witness. */
+/**
+ * Tests a cloned member, a deleted witness record, and quorum recovery after the loss of the member that holds the
+ * witness.
+ */
 export async function runMistakes(dir: string): Promise<void> {
   const folder = join(dir, "witness");
   const url = `file://${folder}`;
@@ -61,7 +70,10 @@ export async function runMistakes(dir: string): Promise<void> {
   });
 }
 
-/** Checks that a cluster restored from a backup has no witness, and that a lost member of the original cluster can be replaced. */
+/**
+ * Checks that a cluster restored from a backup has no witness, and that a lost member of the original cluster can be
+ * replaced.
+ */
 export async function runBackup(dir: string): Promise<void> {
   const url = `file://${dir}/witness`;
   const archive = `file://${dir}/archive`;
@@ -92,8 +104,8 @@ export async function runBackup(dir: string): Promise<void> {
 }
 
 /**
- * Checks that in a two-member cluster bootstrapped with `--join`, the preferred leader rejoins automatically after losing its
- * disk, and becomes leader again.
+ * Checks that in a two-member cluster bootstrapped with `--join`, the preferred leader rejoins automatically after
+ * losing its disk, and becomes leader again.
  */
 export async function runJoin(dir: string): Promise<void> {
   mkdirSync(join(dir, "witness"));
@@ -123,7 +135,10 @@ export async function runJoin(dir: string): Promise<void> {
   });
 }
 
-/** Checks that an added Go etcd member is reported, becomes healthy once the witness is removed, and then makes `witness set` fail. */
+/**
+ * Checks that an added Go etcd member is reported, becomes healthy once the witness is removed, and then makes
+ * `witness set` fail.
+ */
 export async function runMixed(dir: string): Promise<void> {
   const url = `file://${dir}`;
   await withCluster({ count: 0, flags: ["--strict-reconfig-check=false"] }, async (cluster) => {
@@ -141,7 +156,10 @@ export async function runMixed(dir: string): Promise<void> {
   });
 }
 
-/** Checks that a copy of a member, started on other ports while the cluster is down, reports that it is a clone and rejects writes. */
+/**
+ * Checks that a copy of a member, started on other ports while the cluster is down, reports that it is a clone and
+ * rejects writes.
+ */
 async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<void> {
   const original = cluster.members[0]!;
   await original.process?.kill("SIGTERM");

@@ -1,14 +1,20 @@
-/** Restarts a two-member cluster as an orchestrator does: it sends SIGTERM to one member as soon as the other passes `/readyz`. */
+/**
+ * Restarts a two-member cluster as an orchestrator does: it sends SIGTERM to one member as soon as the other passes
+ * `/readyz`.
+ */
 import assert from "node:assert/strict";
 import { type ClusterMember, eventually } from "../harness/index.ts";
 import { withCluster } from "./with-cluster.ts";
 
-/** The election timeout. Without a leadership transfer, writes would pause for this long. Normal latency is well below half of it. */
+/**
+ * The election timeout. Without a leadership transfer, writes would pause for this long. Normal latency is well below
+ * half of it.
+ */
 const electionMs = 5_000;
 
 /**
- * Checks that no write fails or takes half an election timeout while a member shuts down, and that the last member to restart
- * survives a crash of the other.
+ * Checks that no write fails or takes half an election timeout while a member shuts down, and that the last member to
+ * restart survives a crash of the other.
  */
 export async function runRollingRestart(dir: string): Promise<string> {
   const flags = ["--witness-url", `file://${dir}`, "--election-timeout", String(electionMs)];
@@ -37,7 +43,9 @@ export async function runRollingRestart(dir: string): Promise<string> {
   return `slowest write during a shutdown: ${results.join(", ")}`;
 }
 
-/** Sends puts to `member` until ten puts after `shutdown` has settled, and returns the highest latency in milliseconds. */
+/**
+ * Sends puts to `member` until ten puts after `shutdown` has settled, and returns the highest latency in milliseconds.
+ */
 async function slowestPutDuring(member: ClusterMember, shutdown: Promise<unknown>): Promise<number> {
   let putsLeft = Number.POSITIVE_INFINITY;
   const stopped = shutdown.finally(() => {

@@ -1,7 +1,7 @@
 /**
- * Tests the witness with real processes. The checks `folder` and `s3` inject faults under kube-apiserver, `sites` loses one of two
- * sites, and `stores` tests real S3 servers. `restart`, `mistakes`, `mixed`, `backup` and `join` run operator procedures.
- * `--sample` runs `stores` and two faults of `s3`.
+ * Tests the witness with real processes. The checks `folder` and `s3` inject faults under kube-apiserver, `sites` loses
+ * one of two sites, and `stores` tests real S3 servers. `restart`, `mistakes`, `mixed`, `backup` and `join` run
+ * operator procedures. `--sample` runs `stores` and two faults of `s3`.
  */
 import { useTestCredentials } from "../backup/index.ts";
 import { openArena } from "../chaos/index.ts";

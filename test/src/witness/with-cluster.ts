@@ -2,7 +2,10 @@
 import { printed } from "../backup/index.ts";
 import { type ClusterMember, type ClusterOptions, ProcessCluster } from "../harness/index.ts";
 
-/** Runs a scenario on a new cluster, and removes the cluster. If the scenario fails, prints the end of each member's log. */
+/**
+ * Runs a scenario on a new cluster, and removes the cluster. If the scenario fails, prints the end of each member's
+ * log.
+ */
 export async function withCluster(
   { count = 2, flags = [], ...options }: ClusterOptions & { readonly count?: number },
   scenario: (cluster: ProcessCluster) => Promise<void>,

@@ -33,7 +33,10 @@ export class Maintenance {
     return this.#call(Methods.Status, {}, options);
   }
 
-  /** Streams a snapshot of a member's database in chunks. Concatenated, they are the file that `etcdctl snapshot save` writes. */
+  /**
+   * Streams a snapshot of a member's database in chunks. Concatenated, they are the file that `etcdctl snapshot save`
+   * writes.
+   */
   async *snapshot(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
     this.#caller.warnings.checkUnused(options, callUsage("snapshot"));
 

@@ -16,7 +16,9 @@ export class Members {
     this.#call = adminCall(caller);
   }
 
-  /** Lists the members with a linearizable read. With `isLocal`, returns one member's local view, which needs no leader. */
+  /**
+   * Lists the members with a linearizable read. With `isLocal`, returns one member's local view, which needs no leader.
+   */
   async list(options: { readonly isLocal?: boolean } & CallOptions = {}): Promise<readonly Member[]> {
     return (await this.#call(Cluster.MemberList, { linearizable: checkListOptions(options).isLocal !== true }, options))
       .members;

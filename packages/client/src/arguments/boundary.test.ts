@@ -9,7 +9,10 @@ import { FakeMembers } from "../testing/index.ts";
 const { KV, Watch } = services;
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** Returns a client whose fake member records and rejects every request. If `range` is given, it supplies the Range responses. */
+/**
+ * Returns a client whose fake member records and rejects every request. If `range` is given, it supplies the Range
+ * responses.
+ */
 function fixture(range?: () => Partial<RangeResponse>) {
   const members = new FakeMembers();
   const requests: Record<string, unknown>[] = [];
@@ -85,7 +88,10 @@ type Use = (client: EtcdClient, value: never) => unknown;
 const create = (options: object) => new EtcdClient({ endpoints: "one", ...options });
 const counts = ["revision", "limit", "minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
 
-/** Calls that pass the value `v` as one argument of the client API, grouped by the kind of value that the argument expects. */
+/**
+ * Calls that pass the value `v` as one argument of the client API, grouped by the kind of value that the argument
+ * expects.
+ */
 const uses: Record<keyof typeof wrong, Use[]> = {
   bytes: [
     (c, v) => c.put(v, "1"),

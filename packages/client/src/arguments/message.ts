@@ -1,6 +1,6 @@
 /**
- * Validates raw requests against their protobuf schema. The encoder trusts its input: it would write a string in a bytes field as
- * zeros, and a range from "\0" to "\0" selects every key.
+ * Validates raw requests against their protobuf schema. The encoder trusts its input: it would write a string in a
+ * bytes field as zeros, and a range from "\0" to "\0" selects every key.
  */
 import type { FieldInfo, MessageType, MethodInfo } from "@etcd-ts/proto";
 import {
@@ -86,7 +86,10 @@ function checkField(field: FieldInfo, { value, name, warnings }: Argument): unkn
   }
 }
 
-/** Clamps an integer to JavaScript's safe range, as a member does when it decodes a protobuf field that is marked as saturating. */
+/**
+ * Clamps an integer to JavaScript's safe range, as a member does when it decodes a protobuf field that is marked as
+ * saturating.
+ */
 function saturated(value: unknown): unknown {
   if (!Number.isInteger(value)) return value;
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value as number));

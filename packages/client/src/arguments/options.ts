@@ -1,7 +1,7 @@
 /**
- * Validates option objects. Unknown properties only cause a warning, because one object is often passed to several calls. The
- * exceptions are option names from other etcd clients, which are errors: ignoring `ttl` or `prefix` would do something other than
- * the caller meant.
+ * Validates option objects. Unknown properties only cause a warning, because one object is often passed to several
+ * calls. The exceptions are option names from other etcd clients, which are errors: ignoring `ttl` or `prefix` would do
+ * something other than the caller meant.
  */
 import { type Check, checkRecord } from "./values.ts";
 
@@ -10,12 +10,15 @@ type Checks = Readonly<Record<string, Check<unknown>>>;
 /** The type of a validated options object: each option is optional, and has the return type of its check in `Table`. */
 export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: ReturnType<Table[Name]> };
 
-/** A function that validates an options object and returns a copy of it. `names` lists the options that the function knows. */
+/**
+ * A function that validates an options object and returns a copy of it. `names` lists the options that the function
+ * knows.
+ */
 export type OptionsCheck<Options> = ((options: unknown) => Options) & { readonly names: readonly string[] };
 
 /**
- * Returns a function that checks an options object and copies its known properties. An option that is undefined or null is absent.
- * `refused` maps each forbidden option name to the advice that its TypeError gives.
+ * Returns a function that checks an options object and copies its known properties. An option that is undefined or null
+ * is absent. `refused` maps each forbidden option name to the advice that its TypeError gives.
  */
 export function optionsCheck<Table extends Checks>(
   table: Table,

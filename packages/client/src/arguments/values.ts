@@ -1,17 +1,22 @@
 /**
- * Validates single arguments, for callers without a type checker. Each check returns the value in its canonical form. It throws a
- * TypeError for the wrong kind of value, and a RangeError for a value out of range. Nothing is coerced unless the meaning is
- * certain.
+ * Validates single arguments, for callers without a type checker. Each check returns the value in its canonical form.
+ * It throws a TypeError for the wrong kind of value, and a RangeError for a value out of range. Nothing is coerced
+ * unless the meaning is certain.
  */
 
-/** A function that validates an argument and returns it in its canonical form, or throws an error that names the argument. */
+/**
+ * A function that validates an argument and returns it in its canonical form, or throws an error that names the
+ * argument.
+ */
 export type Check<Value> = (value: unknown, name: string) => Value;
 
 const utf8 = new TextEncoder();
 const decimal = /^-?\d{1,20}$/;
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** Returns the TypeError for an argument of the wrong kind. The message never includes the value, which may be a secret. */
+/**
+ * Returns the TypeError for an argument of the wrong kind. The message never includes the value, which may be a secret.
+ */
 export function wrongType(name: string, { wanted, value }: { wanted: string; value: unknown }): TypeError {
   return new TypeError(`${name} must be ${wanted}, but is ${kindOf(value)}`);
 }
@@ -32,7 +37,10 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === "Uint8Array";
 }
 
-/** Whether a value is an object with named properties, and not an iterable (such as an array, Map or Uint8Array) or a promise. */
+/**
+ * Whether a value is an object with named properties, and not an iterable (such as an array, Map or Uint8Array) or a
+ * promise.
+ */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !(Symbol.iterator in value) && !isThenable(value);
 }
@@ -64,19 +72,26 @@ export const checkStrings: Check<string[]> = (value, name) => {
   return Array.from(value as Iterable<unknown>, (item, index) => checkString(item, `${name}[${index}]`));
 };
 
-/** Encodes a string as UTF-8, or returns a Uint8Array without copying it. The result must be used at once and never changed. */
+/**
+ * Encodes a string as UTF-8, or returns a Uint8Array without copying it. The result must be used at once and never
+ * changed.
+ */
 export const borrowBytes: Check<Uint8Array> = (value, name) => {
   if (typeof value === "string") {
-    // Reject lone surrogates. UTF-8 encoding would turn each into U+FFFD, so different strings would become the same bytes.
+    // Reject lone surrogates. UTF-8 encoding would turn each into U+FFFD, so different strings would become the same
+    // bytes.
     if (loneSurrogate.test(value)) throw new RangeError(`${name} contains a lone surrogate, which UTF-8 cannot encode`);
     return utf8.encode(value);
   }
   if (!isBytes(value)) throw wrongType(name, { wanted: "a string or a Uint8Array", value });
-  // Copy an empty array to detect a detached (transferred) buffer, which also has length 0 but throws when it is copied.
+  // Copy an empty array to detect a detached (transferred) buffer, which also has length 0 but throws when it is
+  // copied.
   return value.length === 0 ? new Uint8Array(value) : value;
 };
 
-/** Encodes a string as UTF-8, or copies a Uint8Array, so that later changes to the argument do not affect the result. */
+/**
+ * Encodes a string as UTF-8, or copies a Uint8Array, so that later changes to the argument do not affect the result.
+ */
 export const copyBytes: Check<Uint8Array> = (value, name) => {
   const bytes = borrowBytes(value, name);
   return bytes === value ? new Uint8Array(bytes) : bytes;
@@ -113,7 +128,10 @@ export const checkTtl: Check<number> = (value, name) => {
   return seconds;
 };
 
-/** Validates a signed or unsigned 64-bit id, given as a bigint, a safe integer or a decimal string, and returns it as a bigint. */
+/**
+ * Validates a signed or unsigned 64-bit id, given as a bigint, a safe integer or a decimal string, and returns it as a
+ * bigint.
+ */
 export const checkId: Check<bigint> = (value, name) => {
   if (typeof value === "number") return BigInt(checkInteger(value, name));
   if (typeof value !== "bigint" && !(typeof value === "string" && decimal.test(value))) {
@@ -129,8 +147,8 @@ export const checkLease: Check<bigint> = (value, name) =>
   isRecord(value) ? checkId(value["id"], `${name}.id`) : checkId(value, name);
 
 /**
- * Validates a duration in milliseconds, given as a number or a decimal string, and returns it as a number. It may be negative or
- * infinite.
+ * Validates a duration in milliseconds, given as a number or a decimal string, and returns it as a number. It may be
+ * negative or infinite.
  */
 export const checkMilliseconds: Check<number> = (value, name) => {
   if (typeof value === "string" && decimal.test(value)) return Number(value);

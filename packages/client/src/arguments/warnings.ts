@@ -19,7 +19,10 @@ export function unusedOptions(options: unknown, { call, uses }: Usage): string[]
     .map((name) => `${call} ignores ${name}: it accepts only ${uses.join(", ")}`);
 }
 
-/** Passes each distinct warning of a client to a listener, once. After `rememberedMax` distinct warnings, they may repeat. */
+/**
+ * Passes each distinct warning of a client to a listener, once. After `rememberedMax` distinct warnings, they may
+ * repeat.
+ */
 export class Warnings {
   readonly #listener: (message: string) => void;
   readonly #wantsNotices: boolean;
@@ -31,16 +34,16 @@ export class Warnings {
   }
 
   /**
-   * Reports a problem that needs no action, or that a later error will explain. The message is dropped unless the user has set
-   * `onWarning`.
+   * Reports a problem that needs no action, or that a later error will explain. The message is dropped unless the user
+   * has set `onWarning`.
    */
   notice(message: string): void {
     if (this.#wantsNotices) this.warn(message);
   }
 
   /**
-   * Reports each message that was not reported before. If the listener throws, the error becomes an unhandled rejection and does
-   * not fail the client's call.
+   * Reports each message that was not reported before. If the listener throws, the error becomes an unhandled rejection
+   * and does not fail the client's call.
    */
   warn(...messages: readonly string[]): void {
     for (const message of messages) {

@@ -3,7 +3,10 @@ import { wrongType } from "../arguments/index.ts";
 import type { Entry } from "../kv/index.ts";
 import type { SchemaIssue, StandardSchema } from "./standard-schema.ts";
 
-/** A decoder that strips a byte order mark and throws on invalid UTF-8, because replacing bytes would change a value's strings. */
+/**
+ * A decoder that strips a byte order mark and throws on invalid UTF-8, because replacing bytes would change a value's
+ * strings.
+ */
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** The error for a value that is not JSON or does not match its schema. */
@@ -66,7 +69,10 @@ export async function parseValue<Output>(
   throw new InvalidValueError(key, issues);
 }
 
-/** Returns a value as JSON. Throws a TypeError for undefined, a Promise, a Map or a Set, and a RangeError for NaN or an infinity. */
+/**
+ * Returns a value as JSON. Throws a TypeError for undefined, a Promise, a Map or a Set, and a RangeError for NaN or an
+ * infinity.
+ */
 export function stringifyValue(value: unknown): string {
   const json: string | undefined = JSON.stringify(value, (_name, item: unknown) => {
     // JSON.stringify would silently turn a non-finite number into null, and a Promise, Map or Set into {}.

@@ -1,6 +1,6 @@
 /**
- * Represents JSON as a tree that keeps the source text of its scalars, so that a number which JavaScript would round is written
- * back exactly.
+ * Represents JSON as a tree that keeps the source text of its scalars, so that a number which JavaScript would round is
+ * written back exactly.
  */
 
 /** A node of a JSON tree: the original JSON text of a scalar, or an array or object of nodes. */
@@ -23,7 +23,10 @@ export function formatSource(source: Source): string {
   return `{${fields.join()}}`;
 }
 
-/** Returns the fields of an object or the elements of an array, by name or index. For a scalar or undefined, the map is empty. */
+/**
+ * Returns the fields of an object or the elements of an array, by name or index. For a scalar or undefined, the map is
+ * empty.
+ */
 export function childrenOf(source: Source | undefined): Map<string, Source> {
   return new Map(typeof source === "object" ? Object.entries(source) : []);
 }
@@ -37,8 +40,8 @@ export function isContained(part: Source, whole: Source | undefined): boolean {
 }
 
 /**
- * Whether the JSON text `after` contains, at any position, every field name of `before`, and every number of `before` that has
- * enough digits for JavaScript to round it.
+ * Whether the JSON text `after` contains, at any position, every field name of `before`, and every number of `before`
+ * that has enough digits for JavaScript to round it.
  */
 export function keepsNamesAndDigits(before: string, after: string): boolean {
   const kept = new Set(after.match(scalarOrName));

@@ -1,6 +1,7 @@
 /**
- * Computes the JSON that `update` stores. A schema is an arbitrary function that cannot be inverted, so a merge is verified by
- * reading its result through the schema. An update that cannot be verified, and would lose data, is refused.
+ * Computes the JSON that `update` stores. A schema is an arbitrary function that cannot be inverted, so a merge is
+ * verified by reading its result through the schema. An update that cannot be verified, and would lose data, is
+ * refused.
  */
 import type { Warnings } from "../arguments/index.ts";
 import { InvalidValueError, parseValue, stringifyValue } from "./json-entry.ts";
@@ -21,8 +22,8 @@ interface UpdateContext {
 }
 
 /**
- * One update of an existing JSON value. Construct it before calling the user's update function, because that function may modify
- * `current`.
+ * One update of an existing JSON value. Construct it before calling the user's update function, because that function
+ * may modify `current`.
  */
 export class JsonUpdate {
   readonly #context: UpdateContext;
@@ -38,8 +39,8 @@ export class JsonUpdate {
   }
 
   /**
-   * Merges the value that the user's function returned into the stored JSON. Resolves to the JSON to store, both as text and
-   * parsed. The caller must validate it.
+   * Merges the value that the user's function returned into the stored JSON. Resolves to the JSON to store, both as
+   * text and parsed. The caller must validate it.
    */
   async apply<Value>(value: Value): Promise<{ json: string; value: Value }> {
     const storedJson = formatSource(this.#stored);
@@ -61,15 +62,18 @@ export class JsonUpdate {
     return { json, value: json === plainJson ? value : (JSON.parse(json) as Value) };
   }
 
-  /** Whether the schema's output can replace the stored JSON: it loses no field name or digit, and the schema leaves it unchanged. */
+  /**
+   * Whether the schema's output can replace the stored JSON: it loses no field name or digit, and the schema leaves it
+   * unchanged.
+   */
   async #canWriteOutput(storedJson: string): Promise<boolean> {
     if (this.#shownJson === undefined || !keepsNamesAndDigits(storedJson, this.#shownJson)) return false;
     return isSame(await this.#read(this.#shownJson), this.#shown);
   }
 
   /**
-   * Warns if the update changed a number that the schema converts when reading, for example from seconds to milliseconds. The type
-   * checker cannot catch a number in the wrong unit.
+   * Warns if the update changed a number that the schema converts when reading, for example from seconds to
+   * milliseconds. The type checker cannot catch a number in the wrong unit.
    */
   #warnOfConversion({ changed }: Merge, merged: Snapshot | undefined): void {
     const converted = changed.find(({ path, returned }) => {
@@ -84,7 +88,10 @@ export class JsonUpdate {
     );
   }
 
-  /** Parses JSON through the schema. Resolves to a snapshot of the schema's output, or to undefined if the JSON is invalid. */
+  /**
+   * Parses JSON through the schema. Resolves to a snapshot of the schema's output, or to undefined if the JSON is
+   * invalid.
+   */
   async #read(json: string | undefined): Promise<Snapshot | undefined> {
     if (json === undefined) return undefined;
 
@@ -94,8 +101,9 @@ export class JsonUpdate {
 }
 
 /**
- * Returns a path at which the merge is ambiguous or has the wrong result, or undefined if there is none. `merged` is the schema's
- * output for the merged JSON, and `plain` is its output for the value that the user's function returned, without a merge.
+ * Returns a path at which the merge is ambiguous or has the wrong result, or undefined if there is none. `merged` is
+ * the schema's output for the merged JSON, and `plain` is its output for the value that the user's function returned,
+ * without a merge.
  */
 function findConflict(
   merge: Merge,

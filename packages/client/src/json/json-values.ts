@@ -28,7 +28,10 @@ import type { StandardSchema } from "./standard-schema.ts";
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** A change of one key. A put of an invalid value is reported as an `invalid` event, so that one bad write does not end the watch. */
+/**
+ * A change of one key. A put of an invalid value is reported as an `invalid` event, so that one bad write does not end
+ * the watch.
+ */
 export type JsonEvent<Value> = { readonly key: string; readonly revision: number } & (
   | { readonly type: "put"; readonly value: Value }
   | { readonly type: "delete" }
@@ -56,15 +59,18 @@ export class JsonValues<Input, Output = Input> {
   }
 
   /**
-   * Reads a key. Resolves to undefined if it does not exist. Rejects with an InvalidValueError if its value is not JSON or does
-   * not match the schema.
+   * Reads a key. Resolves to undefined if it does not exist. Rejects with an InvalidValueError if its value is not JSON
+   * or does not match the schema.
    */
   async get(key: Bytes, options?: ReadOptions & CallOptions): Promise<JsonEntry<Output> | undefined> {
     const entry = await this.#parts.values.get(key, options);
     return entry && (await this.#decode(entry));
   }
 
-  /** Reads the entries of a range. Rejects with an InvalidValueError if any value is not JSON or does not match the schema. */
+  /**
+   * Reads the entries of a range. Rejects with an InvalidValueError if any value is not JSON or does not match the
+   * schema.
+   */
   async getAll(range: KeyRange, options?: Omit<RangeOptions, "keysOnly"> & CallOptions): Promise<JsonEntry<Output>[]> {
     const { entries } = await this.#parts.values.getAll(range, options);
     return await Promise.all(entries.map((entry) => this.#decode(entry)));
@@ -77,12 +83,13 @@ export class JsonValues<Input, Output = Input> {
   }
 
   /**
-   * Changes a value atomically: `change` runs again if the key was modified concurrently. `change` receives the schema's output,
-   * or undefined if the key does not exist. Fields that it leaves unchanged, and fields that the schema does not know, keep their
-   * stored form. Fields that it changes are stored exactly as it returns them. The key keeps its lease, unless `lease` is given.
+   * Changes a value atomically: `change` runs again if the key was modified concurrently. `change` receives the
+   * schema's output, or undefined if the key does not exist. Fields that it leaves unchanged, and fields that the
+   * schema does not know, keep their stored form. Fields that it changes are stored exactly as it returns them. The key
+   * keeps its lease, unless `lease` is given.
    *
-   * Resolves to the value that was stored. Rejects with an InvalidValueError if the new value is invalid, or if the change would
-   * alter other stored data.
+   * Resolves to the value that was stored. Rejects with an InvalidValueError if the new value is invalid, or if the
+   * change would alter other stored data.
    */
   async update(
     key: Bytes,
@@ -139,12 +146,18 @@ export class JsonValues<Input, Output = Input> {
     };
   }
 
-  /** Loads a key or a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out, unless `keepsLastValid` is set. */
+  /**
+   * Loads a key or a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out,
+   * unless `keepsLastValid` is set.
+   */
   mirror(range: KeyTarget, options: JsonMirrorOptions = {}): Promise<Mirror<JsonEntry<Output>>> {
     return Mirror.open(this.#parts, { range, options, decode: (entry) => this.#decode(entry) });
   }
 
-  /** Stores a JSON value under a key with a lease, and puts it again if the key or the lease is lost, as `client.register` does. */
+  /**
+   * Stores a JSON value under a key with a lease, and puts it again if the key or the lease is lost, as
+   * `client.register` does.
+   */
   register(key: Bytes, value: Input, options: RegistrationOptions = {}): Promise<Registration<Input>> {
     return Registration.open(this.#parts, {
       key,

@@ -2,8 +2,8 @@
 import { isSame, type Snapshot } from "./snapshot.ts";
 
 /**
- * The maximum number of comparisons for matching edited array elements. Matching compares every unmatched old element with every
- * unmatched new one.
+ * The maximum number of comparisons for matching edited array elements. Matching compares every unmatched old element
+ * with every unmatched new one.
  */
 const comparisonsMax = 4_000_000;
 
@@ -39,8 +39,8 @@ export function matchElements(
 }
 
 /**
- * Returns the old element for each new one: the identical object, else an equal element at the same index, else any equal element,
- * unless that equality may be chance. An element without a match gets undefined.
+ * Returns the old element for each new one: the identical object, else an equal element at the same index, else any
+ * equal element, unless that equality may be chance. An element without a match gets undefined.
  */
 function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): (Snapshot | undefined)[] {
   const objects = new Map(before.filter(({ kind }) => kind !== "scalar").map((element) => [element.value, element]));
@@ -53,8 +53,8 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
     taken.add(element);
   }
 
-  // Match moved elements by content. Such a match can be wrong, because an edited copy can equal another old element by chance, for
-  // example when every counter in an array is incremented.
+  // Match moved elements by content. Such a match can be wrong, because an edited copy can equal another old element by
+  // chance, for example when every counter in an array is incremented.
   const moved = new Map<string, Snapshot[]>();
   for (const element of before.filter((one) => !taken.has(one)).reverse()) {
     const equals = moved.get(element.fingerprint) ?? [];
@@ -67,8 +67,9 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
 }
 
 /**
- * Finds the old array element that `element` is an edited copy of. The match is certain for the old element at the same index, if
- * the two share a field and no other candidate is more similar (or as similar, if the array has shrunk). Any other match is a guess.
+ * Finds the old array element that `element` is an edited copy of. The match is certain for the old element at the same
+ * index, if the two share a field and no other candidate is more similar (or as similar, if the array has shrunk). Any
+ * other match is a guess.
  */
 function matchCopy(
   element: Snapshot,

@@ -1,14 +1,16 @@
 /**
- * A three-way merge for `update`. The user's function receives the schema's output, which differs from the stored JSON by
- * defaults, transformations and unknown fields. Only the differences between what the function received and what it returned are
- * applied to the stored JSON.
+ * A three-way merge for `update`. The user's function receives the schema's output, which differs from the stored JSON
+ * by defaults, transformations and unknown fields. Only the differences between what the function received and what it
+ * returned are applied to the stored JSON.
  */
 import { stringifyValue } from "./json-entry.ts";
 import { childrenOf, isContained, parseSource, type Source } from "./json-source.ts";
 import { matchElements } from "./match-elements.ts";
 import { isSame, type Path, type Snapshot } from "./snapshot.ts";
 
-/** The part of a value at one path, as it was passed to the user's function (`shown`) and as the function returned it. */
+/**
+ * The part of a value at one path, as it was passed to the user's function (`shown`) and as the function returned it.
+ */
 export interface Part {
   readonly path: Path;
   readonly shown: Snapshot | undefined;
@@ -18,18 +20,21 @@ export interface Part {
 type Returned = Part & { readonly returned: Snapshot };
 
 /**
- * Merges the value that an update function returned into the stored JSON. Lists the parts that must be verified by parsing the
- * result with the schema.
+ * Merges the value that an update function returned into the stored JSON. Lists the parts that must be verified by
+ * parsing the result with the schema.
  */
 export class Merge {
   /** The scalars that were set, and the fields that were removed. */
   readonly changed: Part[] = [];
   /**
-   * Unchanged parts whose match in the stored JSON is uncertain, because the schema may have sorted their array or constructed
-   * their parent object.
+   * Unchanged parts whose match in the stored JSON is uncertain, because the schema may have sorted their array or
+   * constructed their parent object.
    */
   readonly assumed: Part[] = [];
-  /** Fields that the schema added as defaults and that the update did not change. They are not written to the stored JSON. */
+  /**
+   * Fields that the schema added as defaults and that the update did not change. They are not written to the stored
+   * JSON.
+   */
   readonly defaulted: Part[] = [];
   /** The paths at which the merge cannot determine which part of the stored JSON corresponds to the returned value. */
   readonly ambiguous: Path[] = [];
@@ -42,7 +47,10 @@ export class Merge {
     this.result = this.#merge({ path: [], shown, returned });
   }
 
-  /** Maps each part of the schema's output to its stored JSON in `#stored`, descending as long as the two have the same structure. */
+  /**
+   * Maps each part of the schema's output to its stored JSON in `#stored`, descending as long as the two have the same
+   * structure.
+   */
   #align(shown: Snapshot, stored: Source): void {
     this.#stored.set(shown, stored);
     if (shown.kind !== "scalar") this.#shownObjects.set(shown.value, shown);

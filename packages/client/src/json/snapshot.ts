@@ -1,6 +1,6 @@
 /**
- * Takes immutable snapshots of a value's contents, for later comparison. A schema's output may contain more than JSON: dates, sets
- * or bigints.
+ * Takes immutable snapshots of a value's contents, for later comparison. A schema's output may contain more than JSON:
+ * dates, sets or bigints.
  */
 
 /** The contents of a value at one moment. Later changes to the value do not affect it. */
@@ -8,7 +8,10 @@ export interface Snapshot {
   /** The original value. Its object identity is used to recognize an object after it has been moved or modified. */
   readonly value: unknown;
   readonly kind: "object" | "array" | "scalar";
-  /** A canonical string of the contents. It is the same for values with equal contents, regardless of the order of their fields. */
+  /**
+   * A canonical string of the contents. It is the same for values with equal contents, regardless of the order of their
+   * fields.
+   */
   readonly fingerprint: string;
   /** The fields by name, or the elements by index. */
   readonly children: ReadonlyMap<string, Snapshot>;

@@ -1,4 +1,6 @@
-/** The part of the Standard Schema interface (version 1) that the client uses. Zod, Valibot and ArkType implement it. */
+/**
+ * The part of the Standard Schema interface (version 1) that the client uses. Zod, Valibot and ArkType implement it.
+ */
 import { wrongType } from "../arguments/index.ts";
 
 /** One reason why a value is invalid. */
@@ -23,7 +25,10 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-/** Throws unless the value is undefined or a Standard Schema. A schema may be an object or, in some libraries, a function. */
+/**
+ * Throws unless the value is undefined or a Standard Schema. A schema may be an object or, in some libraries, a
+ * function.
+ */
 export function checkSchema(value: unknown): void {
   if (value === undefined || typeof (value as Partial<StandardSchema> | null)?.["~standard"]?.validate === "function")
     return;

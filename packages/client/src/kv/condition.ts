@@ -1,4 +1,6 @@
-/** Transaction conditions (etcd's compares), such as `{ key: "a", version: 0 }` or `{ key: "b", value: { not: "x" } }`. */
+/**
+ * Transaction conditions (etcd's compares), such as `{ key: "a", version: 0 }` or `{ key: "b", value: { not: "x" } }`.
+ */
 import { Compare, CompareResult, CompareTarget } from "@etcd-ts/proto";
 import {
   type Check,
@@ -28,7 +30,10 @@ export type Condition = ({ readonly key: Bytes } | KeyRange) & {
   readonly lease?: Comparison<bigint>;
 };
 
-/** The property names that a condition may have. They include `keyBytes` and `valueBytes`, because an `Entry` is a valid condition. */
+/**
+ * The property names that a condition may have. They include `keyBytes` and `valueBytes`, because an `Entry` is a valid
+ * condition.
+ */
 const properties: ReadonlySet<string> = new Set([
   ...["key", "prefix", "from", "to", "keyBytes", "valueBytes"],
   ...["exists", "value", "version", "createRevision", "modRevision", "lease"],
@@ -89,8 +94,8 @@ export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
 }
 
 /**
- * Returns the full key, including its original namespace, if the condition is an `Entry`, or comes from `pinned` and its key has
- * not been changed since. Otherwise returns undefined.
+ * Returns the full key, including its original namespace, if the condition is an `Entry`, or comes from `pinned` and
+ * its key has not been changed since. Otherwise returns undefined.
  */
 function pinnedKeyOf(condition: Readonly<Record<string, unknown>>): Uint8Array | undefined {
   const origin = (condition as Pinned)[pin];

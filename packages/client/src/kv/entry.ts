@@ -101,8 +101,8 @@ function isUtf8(bytes: Uint8Array): boolean {
 }
 
 /**
- * Returns a copy of `bytes` if it is a small view of a large buffer, so that a retained entry does not keep the whole network
- * buffer in memory.
+ * Returns a copy of `bytes` if it is a small view of a large buffer, so that a retained entry does not keep the whole
+ * network buffer in memory.
  */
 function detached(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 4 * bytes.length + 256 ? new Uint8Array(bytes) : bytes;

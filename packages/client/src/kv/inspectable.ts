@@ -1,4 +1,7 @@
-/** Makes `console.log` and spreading include the properties that a class offers as getters, which they would otherwise leave out. */
+/**
+ * Makes `console.log` and spreading include the properties that a class offers as getters, which they would otherwise
+ * leave out.
+ */
 
 type Inspect = (value: unknown, options: object) => string;
 
@@ -14,7 +17,10 @@ export abstract class Inspectable {
   }
 }
 
-/** Returns a function that copies the named getters of a class onto an instance as enumerable properties, without calling them. */
+/**
+ * Returns a function that copies the named getters of a class onto an instance as enumerable properties, without
+ * calling them.
+ */
 export function ownGetters<Instance extends object>(
   prototype: Instance,
   names: readonly (keyof Instance)[],

@@ -34,7 +34,10 @@ import { type Bytes, checkTarget, type KeyRange, type KeySpace, type KeyTarget, 
 export interface ReadOptions {
   /** Revision to read at. Default: the latest revision. */
   readonly revision?: number | undefined;
-  /** Whether to read the member's local state instead of reading linearizably. The latency is lower, but the data may be stale. */
+  /**
+   * Whether to read the member's local state instead of reading linearizably. The latency is lower, but the data may be
+   * stale.
+   */
   readonly serializable?: boolean | undefined;
 }
 
@@ -100,7 +103,8 @@ export interface Operation<Result> {
   request(keys: KeySpace): RequestOp;
   read(response: ResponseOp, keys: KeySpace): Result;
   /**
-   * Warnings about the operation's arguments. The client reports them when it commits a transaction with this operation.
+   * Warnings about the operation's arguments. The client reports them when it commits a transaction with this
+   * operation.
    * @internal
    */
   readonly warnings?: readonly string[];
@@ -161,7 +165,10 @@ export const optionNames = {
   delete: checkDeleteFields.names,
 };
 
-/** Checks the options of a delete. Throws for a revision filter or a limit on a range: etcd has neither, and would delete too much. */
+/**
+ * Checks the options of a delete. Throws for a revision filter or a limit on a range: etcd has neither, and would
+ * delete too much.
+ */
 function checkDeleteOptions(target: KeyTarget, options: DeleteOptions): DeleteOptions {
   const narrowing = isRecord(target) ? ["limit", ...revisionFilters] : revisionFilters;
   const name = firstSet(options, narrowing) ?? firstSet(target, narrowing);
@@ -253,8 +260,8 @@ export function rangeRequest(keys: KeySpace, target: KeyTarget, given: RangeOpti
 }
 
 /**
- * Validates the arguments of a count, and returns its request. Throws for a revision filter, because etcd counts keys before it
- * filters them.
+ * Validates the arguments of a count, and returns its request. Throws for a revision filter, because etcd counts keys
+ * before it filters them.
  */
 export function countRequest(keys: KeySpace, range: KeyRange, options: ReadOptions): RangeRequest {
   const name = firstSet(options, revisionFilters);
@@ -263,7 +270,10 @@ export function countRequest(keys: KeySpace, range: KeyRange, options: ReadOptio
   return { ...rangeRequest(keys, range, options), countOnly: true };
 }
 
-/** Validates the arguments of a put, and returns its request. The value is not copied, so encode the request immediately. */
+/**
+ * Validates the arguments of a put, and returns its request. The value is not copied, so encode the request
+ * immediately.
+ */
 export function putRequest(
   keys: KeySpace,
   { key, value, options }: { key: Bytes; value: Bytes; options: PutOptions },

@@ -9,7 +9,9 @@ import type { Entry } from "./entry.ts";
 import type { Bytes } from "./key-space.ts";
 import { type Operation, op, type PutOptions, type ReadOptions } from "./operations.ts";
 
-/** The reads and writes of one `transact` attempt. Writes are buffered until the commit and are visible to later reads. */
+/**
+ * The reads and writes of one `transact` attempt. Writes are buffered until the commit and are visible to later reads.
+ */
 export interface Attempt {
   /** Reads a key's value as text. Resolves to undefined if the key does not exist. */
   get(key: Bytes): Promise<string | undefined>;
@@ -77,7 +79,9 @@ export class Run implements Attempt {
     this.#write(key, { value: undefined, operation: op.delete(key) });
   }
 
-  /** Whether `error` is a `compacted` error from one of this attempt's reads, in which case the attempt can be retried. */
+  /**
+   * Whether `error` is a `compacted` error from one of this attempt's reads, in which case the attempt can be retried.
+   */
   isOutdatedBy(error: unknown): boolean {
     return this.#readErrors.has(error) && (error as EtcdError).code === "compacted";
   }

@@ -1,4 +1,7 @@
-/** Lets `JSON.stringify` serialize etcd's protobuf messages. It would otherwise throw on their 64-bit ids, which are bigints. */
+/**
+ * Lets `JSON.stringify` serialize etcd's protobuf messages. It would otherwise throw on their 64-bit ids, which are
+ * bigints.
+ */
 import { isBytes, isRecord } from "../arguments/index.ts";
 
 const hiddenToJson: PropertyDescriptor = {
@@ -9,13 +12,19 @@ const hiddenToJson: PropertyDescriptor = {
   },
 };
 
-/** Gives a message a `toJSON` that writes ids in decimal and bytes in Base64, and returns it. Its fields stay as they are. */
+/**
+ * Gives a message a `toJSON` that writes ids in decimal and bytes in Base64, and returns it. Its fields stay as they
+ * are.
+ */
 export function serializable<Message>(message: Message): Message {
   if (isRecord(message) && !("toJSON" in message)) Reflect.defineProperty(message, "toJSON", hiddenToJson);
   return message;
 }
 
-/** Adds a `toJSON` to a message and to every message nested in it, so that `JSON.stringify` accepts them. Returns the message. */
+/**
+ * Adds a `toJSON` to a message and to every message nested in it, so that `JSON.stringify` accepts them. Returns the
+ * message.
+ */
 export function deeplySerializable<Message>(message: Message): Message {
   if (isRecord(message) || Array.isArray(message)) Object.values(message).forEach(deeplySerializable);
   return serializable(message);

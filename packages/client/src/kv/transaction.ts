@@ -44,8 +44,8 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
   /** Whether this builder was committed or extended. */
   #isUsed = false;
   /**
-   * The builder most recently derived from this one. If the derived builder is never used, the caller probably assumed that
-   * builders are mutable, so `commit` emits a warning.
+   * The builder most recently derived from this one. If the derived builder is never used, the caller probably assumed
+   * that builders are mutable, so `commit` emits a warning.
    */
   #derived: Transaction<readonly unknown[], readonly unknown[]> | undefined;
 

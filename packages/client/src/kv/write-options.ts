@@ -7,13 +7,19 @@ import type { PutOptions } from "./operations.ts";
 
 /** The option that makes a write conditional. */
 export interface GuardOptions {
-  /** A condition, such as `lock.guard`. If it does not hold, nothing is written and the call rejects with `failedPrecondition`. */
+  /**
+   * A condition, such as `lock.guard`. If it does not hold, nothing is written and the call rejects with
+   * `failedPrecondition`.
+   */
   readonly guard?: Condition | undefined;
 }
 
 /** Options of a put outside a transaction. */
 export interface WriteOptions extends PutOptions, GuardOptions {
-  /** Deletes the key after this many seconds, unless it is put again. The key gets a lease of its own, which is not renewed. */
+  /**
+   * Deletes the key after this many seconds, unless it is put again. The key gets a lease of its own, which is not
+   * renewed.
+   */
   readonly ttlSeconds?: number | undefined;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. If a member does not respond within a
- * sixth of the TTL, the client fails over to the next member. A lease counts as lost when its TTL has passed on the local clock
- * since the last acknowledged renewal was sent. That moment is never later than the one at which the cluster expires the
- * lease.
+ * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. If a member does not
+ * respond within a sixth of the TTL, the client fails over to the next member. A lease counts as lost when its TTL has
+ * passed on the local clock since the last acknowledged renewal was sent. That moment is never later than the one at
+ * which the cluster expires the lease.
  *
- * A member ends the whole stream when it rejects one renewal. The rejected lease then gets its own stream until it is renewed
- * again or expires, so that it cannot block the renewal of the others.
+ * A member ends the whole stream when it rejects one renewal. The rejected lease then gets its own stream until it is
+ * renewed again or expires, so that it cannot block the renewal of the others.
  */
 import {
   grpcCodes,
@@ -31,14 +31,18 @@ const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = services.Lease;
 const backoffMinMs = 50;
 const backoffMaxMs = 500;
 const checkIntervalMs = 20;
-/** The maximum backoff during an outage, as a fraction of the time until the first lease with a pending renewal expires. */
+/**
+ * The maximum backoff during an outage, as a fraction of the time until the first lease with a pending renewal expires.
+ */
 const backoffShareMax = 0.05;
 /**
- * The number of consecutive refusals on the shared keepalive stream after which every lease with a pending renewal is moved to its
- * own stream. Before that, each refusal moves only the lease with the oldest pending renewal.
+ * The number of consecutive refusals on the shared keepalive stream after which every lease with a pending renewal is
+ * moved to its own stream. Before that, each refusal moves only the lease with the oldest pending renewal.
  */
 const refusalsMax = 3;
-/** The maximum time that a cleanup, such as the release of a lock after `withLock`, waits for its lease to be revoked. */
+/**
+ * The maximum time that a cleanup, such as the release of a lock after `withLock`, waits for its lease to be revoked.
+ */
 const cleanupWaitMs = 5_000;
 
 const closedText = "the lease is no longer renewed, because the client is closed";
@@ -74,7 +78,10 @@ export class LeaseKeeper implements LeaseKeeping {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
   readonly #held = new Map<bigint, Held>();
-  /** The leases that keep Node from exiting: those being renewed, and those whose `signal` must still abort when they expire. */
+  /**
+   * The leases that keep Node from exiting: those being renewed, and those whose `signal` must still abort when they
+   * expire.
+   */
   readonly #active = new Set<Lease>();
   readonly #observed = new WeakSet<Lease>();
   /** IDs of the leases whose revocation is in flight. Closing the client cancels those calls, and sends them again. */
@@ -105,7 +112,8 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#caller.warnings.checkUnused(options, callUsage("lease", checkLeaseOptions.names));
 
     const { clock } = this.#caller.ports;
-    // The TTL counts from the first attempt that may have granted the lease, because earlier, failed attempts may have taken long.
+    // The TTL counts from the first attempt that may have granted the lease, because earlier, failed attempts may have
+    // taken long.
     let grantedMs = clock.nowMs();
     const request = { ttl: checkCount(ttlSeconds, "ttlSeconds"), id: checkLeaseOptions(options).id ?? 0n };
     const { id, ttl } = await this.#caller.call(LeaseGrant, request, options, () => {
@@ -160,8 +168,8 @@ export class LeaseKeeper implements LeaseKeeping {
   }
 
   /**
-   * Waits up to `cleanupWaitMs` for a lease revocation. After that, the revocation continues in the background. A failure is
-   * reported to `onWarning` instead of being thrown.
+   * Waits up to `cleanupWaitMs` for a lease revocation. After that, the revocation continues in the background. A
+   * failure is reported to `onWarning` instead of being thrown.
    */
   awaitCleanup(revocation: Promise<void>): Promise<void> {
     const { ports, warnings } = this.#caller;
@@ -208,8 +216,8 @@ export class LeaseKeeper implements LeaseKeeping {
   }
 
   /**
-   * Schedules `#check` for `dueMs`, unless it is already scheduled earlier. The delay is at least `checkIntervalMs`, so that one
-   * run handles all leases that are due at about the same time.
+   * Schedules `#check` for `dueMs`, unless it is already scheduled earlier. The delay is at least `checkIntervalMs`, so
+   * that one run handles all leases that are due at about the same time.
    */
   #wakeAt(dueMs: number): void {
     if (this.#held.size === 0 || (this.#timer !== undefined && this.#timerMs <= dueMs)) return;
@@ -255,8 +263,8 @@ export class LeaseKeeper implements LeaseKeeping {
         continue;
       }
 
-      // Our estimate and the member's TTL both give a lower bound for the expiry, so use the later one. The member's TTL is rounded to
-      // whole seconds, but reflects renewals that are still in flight.
+      // Our estimate and the member's TTL both give a lower bound for the expiry, so use the later one. The member's
+      // TTL is rounded to whole seconds, but reflects renewals that are still in flight.
       held.expiresMs = Math.max(held.expiresMs - byMs, nowMs + 1000 * (ttl ?? 0));
       if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (nowMs + held.expiresMs) / 2);
       this.checkExpiry(held.lease);
@@ -323,8 +331,8 @@ export class LeaseKeeper implements LeaseKeeping {
       },
       onEnd: (error) => {
         if (held.ownStream !== stream) return;
-        // A failure other than a refusal is not specific to this lease, so move the lease back to the shared stream, which retries
-        // with backoff.
+        // A failure other than a refusal is not specific to this lease, so move the lease back to the shared stream,
+        // which retries with backoff.
         held.isIsolated = isRefusal(error);
         this.#retryAt(held, { dueMs: this.#nowMs + (held.isIsolated ? intervalMsOf(held.lease) / 2 : 0), error });
       },
@@ -411,7 +419,10 @@ function deadlineMsOf({ lease, sentMs }: Held): number {
   return sentMs === undefined ? Number.POSITIVE_INFINITY : sentMs + intervalMsOf(lease) / 2;
 }
 
-/** Whether a renewal failed with a permission error, which means that the user may no longer write one of the lease's keys. */
+/**
+ * Whether a renewal failed with a permission error, which means that the user may no longer write one of the lease's
+ * keys.
+ */
 function isRefusal(error: EtcdError | undefined): boolean {
   return error?.code === "permissionDenied" || error?.code === "authStorePermissionDenied";
 }
@@ -420,7 +431,9 @@ function leaseGone(): EtcdError {
   return new EtcdError(wireErrors.leaseNotFound);
 }
 
-/** Returns the reason for a loss that no member has reported. Every lost lease has the same code, whatever the cause. */
+/**
+ * Returns the reason for a loss that no member has reported. Every lost lease has the same code, whatever the cause.
+ */
 function leaseLost(text: string, cause?: EtcdError): EtcdError {
   return new EtcdError({ grpc: wireErrors.leaseNotFound.grpc, text }, { code: "leaseNotFound", cause });
 }

@@ -56,8 +56,8 @@ export class Lease {
   }
 
   /**
-   * Stops renewing the lease. When the lease later expires, its keys are deleted and `signal` aborts. The process may exit before
-   * that, unless `signal` is in use.
+   * Stops renewing the lease. When the lease later expires, its keys are deleted and `signal` aborts. The process may
+   * exit before that, unless `signal` is in use.
    */
   release(): void {
     this.#keeping.forget(this);
@@ -76,14 +76,17 @@ export class Lease {
     this.#lost.abort(reason);
   }
 
-  /** Returns the id and the TTL, for `JSON.stringify`. The id is a decimal string, which every method accepts in place of a lease. */
+  /**
+   * Returns the id and the TTL, for `JSON.stringify`. The id is a decimal string, which every method accepts in place
+   * of a lease.
+   */
   toJSON(): { id: string; ttlSeconds: number } {
     return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }
 
   /**
-   * Revokes the lease. A failure is reported to `onWarning` instead of being thrown, so that it cannot replace the outcome of an
-   * `await using` block.
+   * Revokes the lease. A failure is reported to `onWarning` instead of being thrown, so that it cannot replace the
+   * outcome of an `await using` block.
    */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#keeping.dispose(this);

@@ -65,7 +65,9 @@ export async function claimTick(
   }
 }
 
-/** Returns the name of a tick. A Date is recognized by its tag, because it may come from another realm or a fake clock. */
+/**
+ * Returns the name of a tick. A Date is recognized by its tag, because it may come from another realm or a fake clock.
+ */
 function checkTick(tick: unknown): string {
   const advice = "pass the time for which the run is scheduled";
   if (Object.prototype.toString.call(tick) === "[object Date]") {

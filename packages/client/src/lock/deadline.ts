@@ -1,4 +1,7 @@
-/** Combines everything that can cancel a wait into one signal: the caller's signal, the timeout, and the loss of the lease. */
+/**
+ * Combines everything that can cancel a wait into one signal: the caller's signal, the timeout, and the loss of the
+ * lease.
+ */
 import { type grpcCodes, wireErrors } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
 import { type CallOptions, EtcdError } from "../rpc/index.ts";

@@ -68,7 +68,9 @@ export class Election {
     }
   }
 
-  /** Yields the leader's entry, or undefined if there is no leader, whenever the leader or its value may have changed. */
+  /**
+   * Yields the leader's entry, or undefined if there is no leader, whenever the leader or its value may have changed.
+   */
   async *#leaders(signal: AbortSignal | undefined): AsyncGenerator<Entry | undefined, void, undefined> {
     const run = () => this.#first({ signal });
     const isAborted = (): boolean => signal?.aborted === true || this.#parts.caller.isClosed;
@@ -162,7 +164,10 @@ export class Leadership extends Inspectable {
     if (!succeeded) throw errorOf("electionNotLeader");
   }
 
-  /** Resigns, so that the next candidate becomes the leader. Call it when the work has ended, even if the client is closed. */
+  /**
+   * Resigns, so that the next candidate becomes the leader. Call it when the work has ended, even if the client is
+   * closed.
+   */
   resign(): Promise<void> {
     return this.#turn.lease.end();
   }

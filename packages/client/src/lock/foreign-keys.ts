@@ -8,14 +8,16 @@ import type { Entry } from "../kv/index.ts";
 import { EtcdError } from "../rpc/index.ts";
 
 /**
- * Whether a key was not created by a waiter for the lock or election `name`. A waiter's key is `NAME/` followed by its lease id,
- * in hexadecimal, or in decimal if it comes from npm's `etcd3`.
+ * Whether a key was not created by a waiter for the lock or election `name`. A waiter's key is `NAME/` followed by its
+ * lease id, in hexadecimal, or in decimal if it comes from npm's `etcd3`.
  */
 export function isForeign(name: string, { key, lease }: Entry): boolean {
   return lease === 0n || (key !== `${name}/${lease.toString(16)}` && key !== `${name}/${lease}`);
 }
 
-/** Returns a message which explains that the lock or election is blocked by a key that does not belong to any waiter. */
+/**
+ * Returns a message which explains that the lock or election is blocked by a key that does not belong to any waiter.
+ */
 export function describeForeign(name: string, { key }: Entry): string {
   return (
     `the lock or election ${JSON.stringify(name)} is blocked by the key ${JSON.stringify(key)}, ` +
@@ -23,7 +25,10 @@ export function describeForeign(name: string, { key }: Entry): string {
   );
 }
 
-/** Throws `failedPrecondition` if the key that holds a lock has no lease, because such a key would block the lock forever. */
+/**
+ * Throws `failedPrecondition` if the key that holds a lock has no lease, because such a key would block the lock
+ * forever.
+ */
 export function refusePermanent(name: string, holder: Entry | undefined): void {
   if (holder?.lease !== 0n) return;
   throw new EtcdError({ grpc: grpcCodes.failedPrecondition, text: describeForeign(name, holder) });

@@ -60,7 +60,10 @@ export interface TurnOptions extends CallOptions {
 
 /** Options for acquiring a lock. */
 export interface LockOptions extends TurnOptions {
-  /** Whether to also hold the key that npm's `etcd3` uses for a lock of this name, so that the two locks exclude each other. */
+  /**
+   * Whether to also hold the key that npm's `etcd3` uses for a lock of this name, so that the two locks exclude each
+   * other.
+   */
   readonly excludesEtcd3?: boolean;
 }
 
@@ -75,8 +78,8 @@ export interface Turn {
 }
 
 /**
- * Joins the wait queue of a lock or election, and resolves when this client is first in it. If `waits` is false, resolves to
- * undefined instead of waiting.
+ * Joins the wait queue of a lock or election, and resolves when this client is first in it. If `waits` is false,
+ * resolves to undefined instead of waiting.
  */
 export async function takeTurn(
   parts: QueueParts,
@@ -120,8 +123,8 @@ export async function takeTurn(
     parts.leases.sessions.set(lease, "holding");
     return turn;
   } catch (error) {
-    // End the deadline first: revoking the lease aborts the lease's signal, and that abort must not replace the reason for this
-    // failure.
+    // End the deadline first: revoking the lease aborts the lease's signal, and that abort must not replace the reason
+    // for this failure.
     deadline.end();
     if (lease !== undefined) await leave(parts, lease);
     return throwAtCaller(deadline.signal.aborted ? deadline.signal.reason : error);
@@ -130,13 +133,19 @@ export async function takeTurn(
   }
 }
 
-/** Validates the name of a lock or an election, and returns it as a string. Integers and UTF-8 bytes are converted to text. */
+/**
+ * Validates the name of a lock or an election, and returns it as a string. Integers and UTF-8 bytes are converted to
+ * text.
+ */
 export function checkName(name: unknown, argument = "name"): string {
   if (typeof name === "bigint" || Number.isSafeInteger(name)) return String(name);
   return utf8.decode(borrowBytes(name, argument));
 }
 
-/** Returns a transaction condition that is true only while the key of this Turn exists with its original create revision. */
+/**
+ * Returns a transaction condition that is true only while the key of this Turn exists with its original create
+ * revision.
+ */
 export function guardOf({ key, keys, revision }: Turn): Condition {
   return pinned({ key, createRevision: revision }, keys);
 }
@@ -147,7 +156,9 @@ interface Place {
   readonly isFirst: boolean;
 }
 
-/** Creates the waiter's key. The key is unique to the lease, so the request is safe to retry after an unknown outcome. */
+/**
+ * Creates the waiter's key. The key is unique to the lease, so the request is safe to retry after an unknown outcome.
+ */
 async function enter(
   { values, caller }: QueueParts,
   { lease, name, value, deadline }: { lease: Lease; name: string; value: Uint8Array; deadline: Deadline },
@@ -189,7 +200,10 @@ function checkHolder(
   else warnings.warn(deadline.obstacle);
 }
 
-/** Resolves once a single read shows both that no earlier key is left in the queue and that this waiter's key still exists. */
+/**
+ * Resolves once a single read shows both that no earlier key is left in the queue and that this waiter's key still
+ * exists.
+ */
 async function waitForEarlier(
   parts: QueueParts,
   { name, turn, deadline }: { name: string; turn: Turn; deadline: Deadline },
@@ -215,16 +229,16 @@ async function waitForEarlier(
     const [holder = last] = done.results[1].entries;
     checkHolder(caller, { name, holder, deadline });
 
-    // If the preceding key does not belong to a waiter, wait for the holder's key instead. The holder may still delete that foreign
-    // key, so it is checked only once it is first in the queue.
+    // If the preceding key does not belong to a waiter, wait for the holder's key instead. The holder may still delete
+    // that foreign key, so it is checked only once it is first in the queue.
     const awaited = isForeign(name, last) ? holder : last;
     await waitForDelete(parts, { key: awaited.keyBytes, after: done.revision, deadline });
   }
 }
 
 /**
- * Takes a lock as npm's `etcd3` does: by creating the key `name` on a lease. Resolves to false if another client holds it and
- * `waits` is false.
+ * Takes a lock as npm's `etcd3` does: by creating the key `name` on a lease. Resolves to false if another client holds
+ * it and `waits` is false.
  */
 async function takeEtcd3Lock(
   parts: QueueParts,
@@ -252,7 +266,10 @@ async function takeEtcd3Lock(
   }
 }
 
-/** Resolves when `key` is deleted after revision `after`, or when the watch cannot resume. The caller must then read again. */
+/**
+ * Resolves when `key` is deleted after revision `after`, or when the watch cannot resume. The caller must then read
+ * again.
+ */
 async function waitForDelete(
   { watch }: QueueParts,
   { key, after, deadline }: { key: Bytes; after: number; deadline: Deadline },
@@ -269,8 +286,8 @@ async function waitForDelete(
 }
 
 /**
- * Marks the lease of a lock or leadership as lost when its key is deleted, by `Unlock`, `etcdctl del` or a revocation. Runs until
- * the lease is lost, and never rejects.
+ * Marks the lease of a lock or leadership as lost when its key is deleted, by `Unlock`, `etcdctl del` or a revocation.
+ * Runs until the lease is lost, and never rejects.
  */
 async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, revision }: Turn): Promise<void> {
   const { signal } = lease;
@@ -289,8 +306,8 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
       await watcher.next();
       break;
     } catch {
-      // The watch was compacted or refused, or the cluster was restored. Read the key again, and restart the watch from the revision
-      // of that read.
+      // The watch was compacted or refused, or the cluster was restored. Read the key again, and restart the watch from
+      // the revision of that read.
       seenRevision = undefined;
     }
   }
@@ -300,7 +317,10 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
   await lease.revoke().catch(() => {});
 }
 
-/** Revokes the lease so that the key does not block other waiters. If no member is reachable, that continues in the background. */
+/**
+ * Revokes the lease so that the key does not block other waiters. If no member is reachable, that continues in the
+ * background.
+ */
 function leave({ caller }: QueueParts, lease: Lease): Promise<void> {
   return new Promise((resolve) => {
     const timer = caller.ports.clock.setTimer(cleanupMs, resolve);

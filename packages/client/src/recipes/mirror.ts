@@ -56,7 +56,10 @@ export interface MirrorOptions {
   readonly signal?: AbortSignal | undefined;
   /** Timeout of each request that loads a page. */
   readonly timeoutMs?: number | undefined;
-  /** Called with each invalid value, each failed reload (unless a compaction or restore interrupted it), and a fatal error. */
+  /**
+   * Called with each invalid value, each failed reload (unless a compaction or restore interrupted it), and a fatal
+   * error.
+   */
   readonly onError?: ((error: Error) => void) | undefined;
   /** Called with true when the mirror loses contact with the cluster, and with false when it has caught up again. */
   readonly onStaleChange?: ((isStale: boolean) => void) | undefined;
@@ -95,8 +98,9 @@ interface Slot<Item> {
 type Update<Item> = readonly [id: string, slot: Slot<Item> | undefined];
 
 /**
- * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an outage
- * it keeps its last contents, and `isStale` is true. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
+ * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an
+ * outage it keeps its last contents, and `isStale` is true. After an error that it cannot recover from, such as
+ * `permissionDenied`, reads throw that error.
  */
 export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> {
   readonly #parts: RecipeParts;
@@ -146,7 +150,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return mirror;
   }
 
-  /** The revision of the store that the contents are from. It decreases if the cluster is restored without a revision bump. */
+  /**
+   * The revision of the store that the contents are from. It decreases if the cluster is restored without a revision
+   * bump.
+   */
   get revision(): number {
     return this.#revision;
   }
@@ -157,12 +164,18 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return this.#size;
   }
 
-  /** Whether the contents may be outdated: the mirror has lost contact with the cluster and not yet caught up, or has stopped. */
+  /**
+   * Whether the contents may be outdated: the mirror has lost contact with the cluster and not yet caught up, or has
+   * stopped.
+   */
   get isStale(): boolean {
     return this.#isStale || this.signal.aborted;
   }
 
-  /** Aborts when the mirror stops following the range: it was closed or has failed. After a failure, the reason is the error. */
+  /**
+   * Aborts when the mirror stops following the range: it was closed or has failed. After a failure, the reason is the
+   * error.
+   */
   get signal(): AbortSignal {
     return this.#lifetime.signal;
   }
@@ -184,7 +197,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return this.#sortedItems();
   }
 
-  /** Returns the revision and the entries, for `JSON.stringify` and `console.log`. A failed mirror returns its last contents. */
+  /**
+   * Returns the revision and the entries, for `JSON.stringify` and `console.log`. A failed mirror returns its last
+   * contents.
+   */
   toJSON(): { revision: number; entries: Item[] } {
     return { revision: this.#revision, entries: this.#sortedItems() };
   }
@@ -236,7 +252,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     if (this.#failure !== undefined) throwAtCaller(this.#failure);
   }
 
-  /** Waits until the mirror has the store's current state. Resolves to false if it reloaded meanwhile, possibly after a restore. */
+  /**
+   * Waits until the mirror has the store's current state. Resolves to false if it reloaded meanwhile, possibly after a
+   * restore.
+   */
   async #catchUp(deadline: Deadline): Promise<boolean> {
     const { values, caller } = this.#parts;
     const loaded = this.#loaded;
@@ -249,9 +268,9 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const isRestored = page.revision < revisionBefore || isOtherCluster(loaded, caller.lastSeen);
     if (isRestored && this.#loaded === loaded) this.#watcher?.cancel();
 
-    // The mirror may never reach the store's revision, which can belong to a key outside the watched range. So also accept the mirror
-    // as current once it has the range's latest put and the same number of keys: after that put only deletions can be missing, and
-    // they would leave too many keys.
+    // The mirror may never reach the store's revision, which can belong to a key outside the watched range. So also
+    // accept the mirror as current once it has the range's latest put and the same number of keys: after that put only
+    // deletions can be missing, and they would leave too many keys.
     const isCurrent = (): boolean =>
       this.#revision >= page.revision ||
       (this.#revision >= lastPut && this.#slots.size === page.count && this.#lastPut() === lastPut);
@@ -265,8 +284,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   }
 
   /**
-   * Returns the highest `modRevision` of the mirrored keys. After a restore with a revision bump, it may be higher than every
-   * `modRevision` in the store.
+   * Returns the highest `modRevision` of the mirrored keys. After a restore with a revision bump, it may be higher than
+   * every `modRevision` in the store.
    */
   #lastPut(): number {
     let revision = 0;
@@ -287,7 +306,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     });
   }
 
-  /** Watches the range and applies its events, reloading it when needed. Runs until the mirror is closed or fails, and never rejects. */
+  /**
+   * Watches the range and applies its events, reloading it when needed. Runs until the mirror is closed or fails, and
+   * never rejects.
+   */
   async #follow(): Promise<void> {
     const { signal } = this;
     const { caller, watch } = this.#parts;
@@ -361,7 +383,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const { caller } = this.#parts;
     let loaded: HistoryPoint | undefined;
     for await (const page of this.#parts.values.pages(range, { signal: this.signal, timeoutMs: options.timeoutMs })) {
-      // Record the revision of the first page only. Later pages are read at that revision, but report the store's current revision.
+      // Record the revision of the first page only. Later pages are read at that revision, but report the store's
+      // current revision.
       loaded ??= { clusterId: caller.lastSeen.clusterId, revision: page.revision };
       for (const entry of page.entries) {
         const id = idOf(entry.keyBytes);
@@ -395,7 +418,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   #withLastValid(slot: Slot<Item>, before: Slot<Item> | undefined): Slot<Item> {
     if (slot.item !== undefined || this.#request.options.keepsLastValid !== true) return slot;
 
-    // Keep the last valid item only if the create revision is unchanged: a reload does not see that a key was deleted and re-created.
+    // Keep the last valid item only if the create revision is unchanged: a reload does not see that a key was deleted
+    // and re-created.
     return before?.stored.createRevision === slot.stored.createRevision ? { ...slot, item: before.item } : slot;
   }
 
@@ -431,7 +455,10 @@ function rangeOf(given: KeyTarget): KeyRange {
   return { from: key, to };
 }
 
-/** Compares two entries by value as well as by revision, because a restored cluster uses the same revisions for other writes. */
+/**
+ * Compares two entries by value as well as by revision, because a restored cluster uses the same revisions for other
+ * writes.
+ */
 function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
   if (entry.modRevision !== known?.modRevision || entry.createRevision !== known.createRevision) return false;
   if (entry.version !== known.version || entry.lease !== known.lease) return false;
@@ -441,8 +468,8 @@ function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
 }
 
 /**
- * Returns a string that uniquely identifies a key. Different binary keys can decode to the same text, so the id of a binary key
- * lists its byte values.
+ * Returns a string that uniquely identifies a key. Different binary keys can decode to the same text, so the id of a
+ * binary key lists its byte values.
  */
 function idOf(key: Uint8Array): string {
   const text = utf8.decode(key);

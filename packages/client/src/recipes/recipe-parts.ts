@@ -1,4 +1,7 @@
-/** Code that mirrors and registrations share: the client components that they use, and helpers for their lifetime and callbacks. */
+/**
+ * Code that mirrors and registrations share: the client components that they use, and helpers for their lifetime and
+ * callbacks.
+ */
 import { type Check, checkFunction } from "../arguments/index.ts";
 import type { QueueParts } from "../lock/index.ts";
 import { type Caller, closedError } from "../rpc/index.ts";
@@ -12,7 +15,10 @@ export const checkErrorCallback: Check<(error: Error) => void> = (value, name) =
   return value as (error: Error) => void;
 };
 
-/** Returns an AbortController that also aborts when the client is closed or `signal` aborts. Once aborted, it removes its listeners. */
+/**
+ * Returns an AbortController that also aborts when the client is closed or `signal` aborts. Once aborted, it removes
+ * its listeners.
+ */
 export function lifetimeOf(caller: Caller, signal: AbortSignal | undefined): AbortController {
   if (caller.isClosed) throw closedError();
 
@@ -29,8 +35,8 @@ export function lifetimeOf(caller: Caller, signal: AbortSignal | undefined): Abo
 }
 
 /**
- * Runs a user's callback. If it throws, the error becomes an unhandled rejection and does not stop the mirror or registration that
- * called it.
+ * Runs a user's callback. If it throws, the error becomes an unhandled rejection and does not stop the mirror or
+ * registration that called it.
  */
 export function notify<Value>(callback: ((value: Value) => void) | undefined, value: Value): void {
   try {

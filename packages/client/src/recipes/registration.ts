@@ -41,7 +41,9 @@ interface Placed {
   readonly revision: number;
 }
 
-/** A key that exists while this process runs and can reach the cluster, until the registration or the client is closed. */
+/**
+ * A key that exists while this process runs and can reach the cluster, until the registration or the client is closed.
+ */
 export class Registration<Value = Bytes> extends Inspectable {
   readonly #parts: RecipeParts;
   readonly #key: Uint8Array;
@@ -99,7 +101,10 @@ export class Registration<Value = Bytes> extends Inspectable {
     return this.#placed?.lease.isHeld === true && !this.#isDeleted;
   }
 
-  /** Stores a new value, which is also used whenever the key is put again. If this call rejects, the earlier value stays in use. */
+  /**
+   * Stores a new value, which is also used whenever the key is put again. If this call rejects, the earlier value stays
+   * in use.
+   */
   async update(value: Value): Promise<void> {
     const encoded = Promise.resolve(this.#encode(value, this.#key));
     // Avoid an unhandled rejection: the error is reported when the queued put runs.
@@ -149,7 +154,10 @@ export class Registration<Value = Bytes> extends Inspectable {
     }
   }
 
-  /** Puts the key again whenever it is deleted or its lease is lost. Runs until the registration ends, and never rejects. */
+  /**
+   * Puts the key again whenever it is deleted or its lease is lost. Runs until the registration ends, and never
+   * rejects.
+   */
   async #maintain(): Promise<void> {
     const { signal } = this.#lifetime;
     const { clock, random } = this.#parts.caller.ports;

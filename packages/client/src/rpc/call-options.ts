@@ -17,7 +17,9 @@ import {
 export interface CallOptions {
   /** Cancels the call when aborted. The call fails with `canceled`, and the signal's reason is the error's `cause`. */
   readonly signal?: AbortSignal | undefined;
-  /** Timeout for the whole call, including retries at other members. On expiry the call fails with `deadlineExceeded`. */
+  /**
+   * Timeout for the whole call, including retries at other members. On expiry the call fails with `deadlineExceeded`.
+   */
   readonly timeoutMs?: number | undefined;
   /** The only endpoint to send the call to. Setting it disables failover. */
   readonly endpoint?: string | undefined;
@@ -48,7 +50,10 @@ export const checkCallOptions: OptionsCheck<CallOptions> = optionsCheck(
   { timeout: "use timeoutMs", deadline: "use timeoutMs" },
 );
 
-/** Returns the `Usage`, for warnings about unused options, of a call that accepts the options `own` and all `CallOptions`. */
+/**
+ * Returns the `Usage`, for warnings about unused options, of a call that accepts the options `own` and all
+ * `CallOptions`.
+ */
 export function callUsage(call: string, own: readonly string[] = []): Usage {
   return { call, uses: [...own, ...checkCallOptions.names] };
 }

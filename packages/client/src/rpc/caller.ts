@@ -1,4 +1,7 @@
-/** Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is safe. */
+/**
+ * Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is
+ * safe.
+ */
 import { grpcCodes, type MethodInfo, methodRulesOf, services } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
 import type { Warnings } from "../arguments/index.ts";
@@ -43,7 +46,9 @@ export class Caller {
   #isClosed = false;
   #closed: Promise<void> = Promise.resolve();
 
-  /** Creates a caller. If `shared` is given, it uses that connection pool, which stays open when this caller is closed. */
+  /**
+   * Creates a caller. If `shared` is given, it uses that connection pool, which stays open when this caller is closed.
+   */
   constructor(options: CallerOptions, ports: ClientPorts, shared?: ConnectionPool) {
     this.ports = ports;
     this.warnings = options.warnings;
@@ -119,8 +124,8 @@ export class Caller {
   }
 
   /**
-   * Sends a final call while the client is closing, from an `onClose` callback. The connections stay open until the call has
-   * ended. Its outcome is ignored.
+   * Sends a final call while the client is closing, from an `onClose` callback. The connections stay open until the
+   * call has ended. Its outcome is ignored.
    */
   callLast<Request, Response>(method: MethodInfo<Request, Response>, request: Partial<Request>): void {
     const { clock, pool } = this.#context;
@@ -131,8 +136,8 @@ export class Caller {
         pool.lastCalls.delete(ended);
         resolve();
       };
-      // Start the call only after `close` has cancelled the calls in flight, because they may include a login that this call would
-      // share.
+      // Start the call only after `close` has cancelled the calls in flight, because they may include a login that this
+      // call would share.
       clock.endOfTurn(() =>
         new UnaryCall(this.#context, { method, message, options, only: undefined, resolve: end, reject: end }).start(),
       );
@@ -174,7 +179,10 @@ export class Caller {
     return new MessageStream((listener) => this.open(method, listener, options));
   }
 
-  /** Registers a callback that runs on `close`, before in-flight calls are cancelled. Returns a function that removes it. */
+  /**
+   * Registers a callback that runs on `close`, before in-flight calls are cancelled. Returns a function that removes
+   * it.
+   */
   onClose(run: (error: EtcdError) => void): () => void {
     this.#closeListeners.add(run);
     return () => this.#closeListeners.delete(run);
@@ -186,8 +194,8 @@ export class Caller {
   }
 
   /**
-   * Fails all in-flight calls with `canceled`. Resolves when the calls of `callLast` have ended and the connections are closed.
-   * Connections that belong to another caller stay open.
+   * Fails all in-flight calls with `canceled`. Resolves when the calls of `callLast` have ended and the connections are
+   * closed. Connections that belong to another caller stay open.
    */
   close(): Promise<void> {
     if (this.#isClosed) return this.#closed;
@@ -227,8 +235,8 @@ export class Caller {
   }
 
   /**
-   * Logs in and returns the new token. Returns undefined if authentication is disabled, so that a client with credentials also
-   * works with a cluster that does not require them.
+   * Logs in and returns the new token. Returns undefined if authentication is disabled, so that a client with
+   * credentials also works with a cluster that does not require them.
    */
   async #authenticate(name: string, password: string): Promise<string | undefined> {
     const anonymous = { authenticate: () => Promise.resolve(undefined), pool: this.#context.pool };

@@ -17,19 +17,28 @@ export class ConnectionPool {
   readonly #settings: ConnectionSettings;
   /** The connections to the configured endpoints, with the preferred one first. Never empty. */
   #connections: readonly Connection[] = [];
-  /** Connections to endpoints that are not in the current list: former endpoints, and those that calls named in their `endpoint` option. */
+  /**
+   * Connections to endpoints that are not in the current list: former endpoints, and those that calls named in their
+   * `endpoint` option.
+   */
   readonly #others = new Map<string, Connection>();
   #finding: Promise<Connection> | undefined;
   #isClosed = false;
   /** The calls that closing clients have sent with `Caller.callLast`. They must end before the connections close. */
   readonly lastCalls = new Set<Promise<void>>();
-  /** The last retryable error, cleared when a call succeeds. It is the `cause` for calls that time out before they are sent. */
+  /**
+   * The last retryable error, cleared when a call succeeds. It is the `cause` for calls that time out before they are
+   * sent.
+   */
   lastError: EtcdError | undefined;
-  /** The cluster id and revision of the latest response. A lagging member may have sent it, so the revision can decrease. */
+  /**
+   * The cluster id and revision of the latest response. A lagging member may have sent it, so the revision can
+   * decrease.
+   */
   lastSeen: HistoryPoint = { clusterId: 0n, revision: 0 };
   /**
-   * Number of HTTP/2 connections (`MemberLink`s) that were lost so far. After any such loss, the cluster may have been restored
-   * from a backup.
+   * Number of HTTP/2 connections (`MemberLink`s) that were lost so far. After any such loss, the cluster may have been
+   * restored from a backup.
    */
   lossCount = 0;
 
@@ -56,7 +65,10 @@ export class ConnectionPool {
     return first?.client === undefined ? undefined : first;
   }
 
-  /** Replaces the endpoints. Connections to endpoints that remain are kept; the others close after their calls in flight. */
+  /**
+   * Replaces the endpoints. Connections to endpoints that remain are kept; the others close after their calls in
+   * flight.
+   */
   retarget(targets: readonly Target[]): void {
     const before = this.#connections;
     this.#connections = targets.map((target) => this.at(target));
@@ -76,8 +88,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Resolves to a connection to a reachable member, and makes that member the preferred one. Rejects with the last error if no
-   * member is reachable.
+   * Resolves to a connection to a reachable member, and makes that member the preferred one. Rejects with the last
+   * error if no member is reachable.
    */
   find(): Promise<Connection> {
     this.#finding ??= this.#race().finally(() => {

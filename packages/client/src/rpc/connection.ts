@@ -99,7 +99,10 @@ export class Connection {
     });
   }
 
-  /** Creates a link, and resolves after its HTTP/2 handshake. A TCP connection is not enough, because a frozen member accepts those. */
+  /**
+   * Creates a link, and resolves after its HTTP/2 handshake. A TCP connection is not enough, because a frozen member
+   * accepts those.
+   */
   #handshake(stream: ByteStream): Promise<MemberLink> {
     const { ports, settings, onUnresponsive } = this.#parts;
     const { connectTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs } = settings;

@@ -2,8 +2,8 @@
  * The client's credentials: a fixed token, or a user name and password. A password is exchanged for a token on first
  * use, and again whenever a member rejects the token.
  *
- * A simple token ends in the Raft index of its login, and Go's etcd waits for that index before it checks the token. A restore resets
- * the index, so requests with an older token hang instead of being rejected. `recheck` detects that.
+ * A simple token ends in the Raft index of its login, and Go's etcd waits for that index before it checks the token. A
+ * restore resets the index, so requests with an older token hang instead of being rejected. `recheck` detects that.
  */
 import { requestMetadata } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
@@ -15,7 +15,9 @@ import { isTransient } from "./retry-rules.ts";
 /** A user name and password, or an auth token that was obtained elsewhere. */
 export type Identity = { readonly username: string; readonly password: string } | { readonly token: string };
 
-/** The metadata that every attempt of a write shares: its request ID, and a log position from before the first attempt. */
+/**
+ * The metadata that every attempt of a write shares: its request ID, and a log position from before the first attempt.
+ */
 export interface RequestName {
   readonly id: string;
   readonly position: string;
@@ -70,7 +72,10 @@ export class Credentials {
     return this.#token;
   }
 
-  /** Logs in to obtain a new token, unless the token `stale` has already been replaced. Concurrent callers share one login. */
+  /**
+   * Logs in to obtain a new token, unless the token `stale` has already been replaced. Concurrent callers share one
+   * login.
+   */
   renew(stale: string | undefined): Promise<void> {
     const identity = this.#identity;
     const isRenewed = !this.#needsToken && this.#token !== stale;
@@ -91,9 +96,9 @@ export class Credentials {
   /**
    * Checks whether the token predates a restore of the cluster. Call it after sending a request.
    *
-   * If a connection was lost since the last login, it logs in again in the background. It then calls `onVoid` if the request's
-   * token was issued before a restore, because no member will process that request. Requests do not wait for this login, which
-   * needs a quorum.
+   * If a connection was lost since the last login, it logs in again in the background. It then calls `onVoid` if the
+   * request's token was issued before a restore, because no member will process that request. Requests do not wait for
+   * this login, which needs a quorum.
    */
   recheck(onVoid: () => void): void {
     if (this.#lossCount === this.#pool.lossCount || !this.hasPassword) return;
@@ -105,7 +110,8 @@ export class Credentials {
         if ((raftIndexOf(this.#token) ?? index) < index) onVoid();
       },
       (error: EtcdError) => {
-        // After a transient error, the next request repeats the login. A refused login is not repeated, because it would fail again.
+        // After a transient error, the next request repeats the login. A refused login is not repeated, because it
+        // would fail again.
         if (!isTransient(error)) this.#lossCount = this.#pool.lossCount;
       },
     );
@@ -125,7 +131,10 @@ export class Credentials {
     return Metadata.of(entries);
   }
 
-  /** Like `metadataOf`, with a write's log position. Successive writes get the same object, which a connection encodes only once. */
+  /**
+   * Like `metadataOf`, with a write's log position. Successive writes get the same object, which a connection encodes
+   * only once.
+   */
   metadataAt(position: string, { requireLeader }: CallOptions): Metadata {
     const token = this.#token;
     const last = this.#lastShared;

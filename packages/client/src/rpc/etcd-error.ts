@@ -20,7 +20,10 @@ export interface EtcdErrorOptions {
   readonly isFinal?: boolean;
 }
 
-/** The error of a failed call, watch, lease or lock. Test `code` to handle it; if a member sent it, `message` is etcd's own text. */
+/**
+ * The error of a failed call, watch, lease or lock. Test `code` to handle it; if a member sent it, `message` is etcd's
+ * own text.
+ */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: ErrorCode;
@@ -29,7 +32,10 @@ export class EtcdError extends Error {
   readonly endpoint: string | undefined;
   /** For a watch that failed with `compacted`: the oldest revision that is still available. */
   readonly compactRevision: number | undefined;
-  /** How long to wait before a retry, if a rate limit or an overloaded member rejected the request without processing it. */
+  /**
+   * How long to wait before a retry, if a rate limit or an overloaded member rejected the request without processing
+   * it.
+   */
   readonly retryAfterMs: number | undefined;
   /** Whether the error is the result of a write with a request ID, which every attempt with that ID gets. */
   readonly isFinal: boolean;

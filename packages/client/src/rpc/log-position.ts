@@ -34,8 +34,8 @@ export class LogPosition {
   }
 
   /**
-   * Renews `value` if that is due. Returns undefined if it can be used now. Otherwise returns a promise of whether the member has
-   * responded in time, which never rejects.
+   * Renews `value` if that is due. Returns undefined if it can be used now. Otherwise returns a promise of whether the
+   * member has responded in time, which never rejects.
    */
   prepare(nowMs: number): Promise<boolean> | undefined {
     if (nowMs < this.#renewAtMs) return undefined;

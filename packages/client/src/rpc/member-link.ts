@@ -1,9 +1,9 @@
 /**
- * One HTTP/2 connection to a member, with failure detection. The kernel of a frozen member (a paused VM, a stopped process) still
- * accepts connections and acknowledges data, so only bytes from the member itself show that it runs.
+ * One HTTP/2 connection to a member, with failure detection. The kernel of a frozen member (a paused VM, a stopped
+ * process) still accepts connections and acknowledges data, so only bytes from the member itself show that it runs.
  *
- * When nothing at all arrives after a request, the link sends a health check; any response to it will do. HTTP/2 pings cannot be used:
- * members disconnect clients that ping more often than every 5 s.
+ * When nothing at all arrives after a request, the link sends a health check; any response to it will do. HTTP/2 pings
+ * cannot be used: members disconnect clients that ping more often than every 5 s.
  *
  * A link keeps the process alive only during its handshake and while it has calls in flight.
  */
@@ -41,7 +41,10 @@ export class MemberLink extends GrpcClient {
   readonly #clock: WireClock;
   readonly #onUnresponsive: () => void;
   #onConnected: (() => void) | undefined;
-  /** Time of the first request that was sent after the last data from the member arrived. Undefined if there is no such request. */
+  /**
+   * Time of the first request that was sent after the last data from the member arrived. Undefined if there is no such
+   * request.
+   */
   #silentSinceMs: number | undefined;
   #timer: { cancel(): void } | undefined;
   #probe: ClientCall | undefined;
@@ -49,7 +52,8 @@ export class MemberLink extends GrpcClient {
   #closesWhenIdle = false;
 
   constructor(stream: ByteStream, options: MemberLinkOptions) {
-    // If the stream has no `setRef`, it cannot keep the process alive until a deadline, so the timers must stay referenced to do that.
+    // If the stream has no `setRef`, it cannot keep the process alive until a deadline, so the timers must stay
+    // referenced to do that.
     const clock = stream.setRef === undefined ? options.clock : withoutRef(options.clock);
     super(stream, { ...options, clock });
     this.position = new LogPosition(this, clock);
@@ -143,7 +147,10 @@ export class MemberLink extends GrpcClient {
     });
   }
 
-  /** Calls `run` after a delay, once pending input is read, so that a stall of this process is not mistaken for a silent member. */
+  /**
+   * Calls `run` after a delay, once pending input is read, so that a stall of this process is not mistaken for a silent
+   * member.
+   */
   #after(delayMs: number, run: () => void): void {
     this.#timer = this.#clock.setTimer(delayMs, () =>
       this.#clock.endOfTurn(() => {

@@ -16,7 +16,10 @@ import { FakeMembers } from "../testing/index.ts";
 
 const { Auth, Health, KV, Lease, Requests } = services;
 
-/** What a member does with its successive writes. `old` as the first item makes it a member that does not know request IDs. */
+/**
+ * What a member does with its successive writes. `old` as the first item makes it a member that does not know request
+ * IDs.
+ */
 type Script = ("old" | "ok" | "hang" | "crash" | "audit" | EtcdErrorCode | `final ${EtcdErrorCode}`)[];
 
 /** Returns a client of scripted members, and the writes that they receive, as "host id position". */

@@ -1,9 +1,10 @@
 /**
- * A write that carries a request ID, and so can be sent again when its member fails or stays silent (ADR 0037). Each attempt is a
- * `UnaryCall`, which itself retries only what no member has processed. Earlier attempts stay open, and the first result wins.
+ * A write that carries a request ID, and so can be sent again when its member fails or stays silent (ADR 0037). Each
+ * attempt is a `UnaryCall`, which itself retries only what no member has processed. Earlier attempts stay open, and the
+ * first result wins.
  *
- * Invariant: while an attempt with an ID may take effect, the write is sent only with that ID, and only to members that honour it.
- * Bounds: at most one open attempt for each endpoint; no new attempt after the deadline or `retryTimeoutMs`.
+ * Invariant: while an attempt with an ID may take effect, the write is sent only with that ID, and only to members that
+ * honour it. Bounds: at most one open attempt for each endpoint; no new attempt after the deadline or `retryTimeoutMs`.
  */
 import { grpcCodes, methodRulesOf, requestMetadata, wireErrors } from "@etcd-ts/proto";
 import { Backoff } from "./backoff.ts";
@@ -127,7 +128,10 @@ export class NamedWrite<Response> implements Naming<Response> {
     else this.#continueUnnamed();
   }
 
-  /** Ends a write whose outcome cannot be found out. Lease calls are harmless to repeat, and are repeated as they are without IDs. */
+  /**
+   * Ends a write whose outcome cannot be found out. Lease calls are harmless to repeat, and are repeated as they are
+   * without IDs.
+   */
   #giveUp(cause: EtcdError): void {
     const isRepeatable = this.#ownName === undefined && methodRulesOf(this.#request.method.path).retry === "repeat";
     if (isRepeatable && !this.#isOverdue) return this.#continueUnnamed();

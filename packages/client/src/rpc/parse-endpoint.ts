@@ -1,4 +1,7 @@
-/** Parses endpoints: `http://host:port`, `https://…`, `host:port`, `:port`, `unix:path`, `unix:///path` and `unixs:///path`. */
+/**
+ * Parses endpoints: `http://host:port`, `https://…`, `host:port`, `:port`, `unix:path`, `unix:///path` and
+ * `unixs:///path`.
+ */
 import type { Target } from "../ports/index.ts";
 
 const defaultPort = 2379;
@@ -26,7 +29,9 @@ export function parseEndpoint(text: string, isSecure: boolean): Target {
   return { url: text, host, port, path: undefined, isSecure: kind === "" ? isSecure : kind === "https" };
 }
 
-/** Expands the short forms `:port` and `unix:path`, which Go's client also accepts. `unix:2379` stays a host and a port. */
+/**
+ * Expands the short forms `:port` and `unix:path`, which Go's client also accepts. `unix:2379` stays a host and a port.
+ */
 function expandShortForm(text: string): string {
   return text.replace(/^(https?:\/\/)?(?=:\d+\/*$)/i, "$1localhost").replace(/^unixs?:(?!\/\/|\d*$)/i, "$&//");
 }

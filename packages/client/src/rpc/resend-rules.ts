@@ -1,6 +1,7 @@
 /**
- * Decides how a write with a request ID continues after one of its attempts has failed (ADR 0037). A further attempt under the same
- * ID is always safe. The rules only ensure that no error is reported as a plain failure while another attempt may take effect.
+ * Decides how a write with a request ID continues after one of its attempts has failed (ADR 0037). A further attempt
+ * under the same ID is always safe. The rules only ensure that no error is reported as a plain failure while another
+ * attempt may take effect.
  */
 import { auditRefusalText, grpcCodes, wireErrors } from "@etcd-ts/proto";
 import type { EtcdError } from "./etcd-error.ts";

@@ -1,6 +1,6 @@
 /**
- * The retry policy, which follows etcd's Go client. A failed call is retried only if no member processed it, or if it is
- * read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
+ * The retry policy, which follows etcd's Go client. A failed call is retried only if no member processed it, or if it
+ * is read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
  */
 import { grpcCodes, methodRulesOf } from "@etcd-ts/proto";
 import { type ErrorCode, EtcdError } from "./etcd-error.ts";
@@ -22,8 +22,8 @@ const transientStatuses: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Whether logging in again would fix an error: the token has expired, predates a change of users or roles, or is missing because
- * authentication was enabled after the client connected.
+ * Whether logging in again would fix an error: the token has expired, predates a change of users or roles, or is
+ * missing because authentication was enabled after the client connected.
  */
 export function isStaleToken({ code }: EtcdError): boolean {
   return staleTokenCodes.has(code);
@@ -34,7 +34,10 @@ export function isTransient({ code, grpc }: EtcdError): boolean {
   return code === "notSupportedForLearner" || transientStatuses.has(grpc);
 }
 
-/** Whether a watch or a paged read cannot continue from its revision, so that its owner must read the current state again. */
+/**
+ * Whether a watch or a paged read cannot continue from its revision, so that its owner must read the current state
+ * again.
+ */
 export function needsReload(error: unknown): boolean {
   return error instanceof EtcdError && reloadCodes.has(error.code);
 }

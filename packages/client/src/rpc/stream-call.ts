@@ -38,7 +38,10 @@ export class StreamCall<Request, Response> {
   readonly #early: Uint8Array[] = [];
   #stream: ClientStream | undefined;
   #connection: Connection | undefined;
-  /** The link that carries the stream and is checked for responsiveness. Undefined if there is no other member to fail over to. */
+  /**
+   * The link that carries the stream and is checked for responsiveness. Undefined if there is no other member to fail
+   * over to.
+   */
   #monitored: MemberLink | undefined;
   /** The token that was sent when the stream was opened. */
   #token: string | undefined;
@@ -105,7 +108,10 @@ export class StreamCall<Request, Response> {
     this.#stream?.cancel();
   }
 
-  /** Cancels the stream because its member is unresponsive. New calls use another member, or a new connection to the same one. */
+  /**
+   * Cancels the stream because its member is unresponsive. New calls use another member, or a new connection to the
+   * same one.
+   */
   leave(error: EtcdError): void {
     if (this.#connection !== undefined) {
       this.#connection.retire();
@@ -182,7 +188,10 @@ export class StreamCall<Request, Response> {
     this.#request.listener.onMessage(response);
   }
 
-  /** Expires the token if a watch response reports it as stale. A member rejects a watch in a response, and leaves the stream open. */
+  /**
+   * Expires the token if a watch response reports it as stale. A member rejects a watch in a response, and leaves the
+   * stream open.
+   */
   #checkCancel(response: WatchResponse): void {
     if (response.canceled && isStaleToken(errorOfCancel(response))) this.#context.credentials.expire(this.#token);
   }

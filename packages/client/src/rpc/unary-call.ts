@@ -1,4 +1,7 @@
-/** A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or listener. */
+/**
+ * A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or
+ * listener.
+ */
 import { grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
 import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
@@ -35,18 +38,27 @@ export interface UnaryRequest<Response> {
   readonly only: Connection | undefined;
   readonly resolve: (response: Response) => void;
   readonly reject: (error: unknown) => void;
-  /** Called before each attempt that reaches a member, unless an earlier attempt with the same request ID may take effect. */
+  /**
+   * Called before each attempt that reaches a member, unless an earlier attempt with the same request ID may take
+   * effect.
+   */
   readonly onSend?: (() => void) | undefined;
 }
 
-/** A write with a request ID, as seen by the calls that are its attempts. It gets their outcomes instead of `resolve` and `reject`. */
+/**
+ * A write with a request ID, as seen by the calls that are its attempts. It gets their outcomes instead of `resolve`
+ * and `reject`.
+ */
 export interface Naming<Response> {
   /**
-   * Returns the name to send to a member, undefined to send none, or an error if the request must not go to that member. `position`
-   * is undefined if the member does not honour request IDs.
+   * Returns the name to send to a member, undefined to send none, or an error if the request must not go to that
+   * member. `position` is undefined if the member does not honour request IDs.
    */
   nameFor(call: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined;
-  /** Reports that the request was applied with an error, which no other attempt can change. Unless abandoned, the call then handles it. */
+  /**
+   * Reports that the request was applied with an error, which no other attempt can change. Unless abandoned, the call
+   * then handles it.
+   */
   onFinalError(call: UnaryCall<Response>, error: EtcdError): void;
   onSilence(call: UnaryCall<Response>): void;
   onSuccess(call: UnaryCall<Response>, response: Response): void;
@@ -58,13 +70,13 @@ const backoffMaxMs = 500;
 /** Maximum jitter that is added to a retry delay that a member requested. */
 const spreadMaxMs = 1_000;
 /**
- * The maximum number of retries after `authOldRevision` for a client with a fixed token. The retries cover a race with a role
- * change. An outdated JWT still fails.
+ * The maximum number of retries after `authOldRevision` for a client with a fixed token. The retries cover a race with
+ * a role change. An outdated JWT still fails.
  */
 const oldRevisionRetriesMax = 2;
 /**
- * The time after which an attempt of a blocking call, such as Lock, counts as having blocked. If such an attempt fails, the retry
- * timeout starts again.
+ * The time after which an attempt of a blocking call, such as Lock, counts as having blocked. If such an attempt fails,
+ * the retry timeout starts again.
  */
 const blockedMs = 1_000;
 
@@ -180,7 +192,8 @@ export class UnaryCall<Response> {
       this.#timer?.cancel();
       if (this.#isSettled) return;
 
-      // Nothing has been sent to a member that does not even report its position, so each other member can be tried once.
+      // Nothing has been sent to a member that does not even report its position, so each other member can be tried
+      // once.
       if (!isSilent || this.#attemptCount >= pool.size) return this.#send(found);
       pool.avoid(found);
       this.#attempt();
@@ -269,7 +282,10 @@ export class UnaryCall<Response> {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been applied. */
+  /**
+   * Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been
+   * applied.
+   */
   #limitWait(): void {
     const { clock, keepaliveTimeoutMs } = this.#context;
     const sent = this.#sent;
@@ -340,8 +356,8 @@ export class UnaryCall<Response> {
     const nowMs = clock.nowMs();
 
     const hasBlocked = methodRulesOf(method.path).isBlocking === true && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
-    // Start the retry timeout now: the time that the first attempt or a blocked attempt took to fail, such as a keepalive timeout,
-    // does not count as time spent retrying.
+    // Start the retry timeout now: the time that the first attempt or a blocked attempt took to fail, such as a
+    // keepalive timeout, does not count as time spent retrying.
     if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
 
     // A member that missed a deadline or cannot write may be frozen or partitioned, so the next call tries another.
@@ -351,8 +367,8 @@ export class UnaryCall<Response> {
     if (remedy === "retry") pool.lastError = error;
     if (remedy === "authenticate") credentials.expire(about.token);
 
-    // Log in again without a delay only the first time, or after a blocking call has waited. That avoids a tight loop against a member
-    // that rejects every token.
+    // Log in again without a delay only the first time, or after a blocking call has waited. That avoids a tight loop
+    // against a member that rejects every token.
     if (remedy === "authenticate" && (!this.#hasLoggedInAgain || hasBlocked)) {
       this.#hasLoggedInAgain = true;
       return this.#attempt();
@@ -364,8 +380,8 @@ export class UnaryCall<Response> {
   }
 
   /**
-   * Retries after the delay that the member requested, or fails at once if that would pass the deadline. Jitter, which grows with each
-   * attempt, keeps calls that were rejected together from retrying together.
+   * Retries after the delay that the member requested, or fails at once if that would pass the deadline. Jitter, which
+   * grows with each attempt, keeps calls that were rejected together from retrying together.
    */
   #retryAfter(delayMs: number, error: EtcdError): void {
     const { clock, random, retryTimeoutMs } = this.#context;

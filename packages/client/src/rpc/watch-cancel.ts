@@ -1,11 +1,14 @@
 /**
- * Builds the error for a watch that a member cancelled. The cancellation arrives in a WatchResponse, not as the gRPC status of the
- * stream.
+ * Builds the error for a watch that a member cancelled. The cancellation arrives in a WatchResponse, not as the gRPC
+ * status of the stream.
  */
 import { errorCodeOfText, grpcCodeNames, grpcCodes, type WatchResponse, wireErrors } from "@etcd-ts/proto";
 import { EtcdError } from "./etcd-error.ts";
 
-/** Returns the EtcdError for a cancelled watch. The reason may be in Go's format: `rpc error: code = PermissionDenied desc = …`. */
+/**
+ * Returns the EtcdError for a cancelled watch. The reason may be in Go's format:
+ * `rpc error: code = PermissionDenied desc = …`.
+ */
 export function errorOfCancel({
   compactRevision,
   cancelReason,

@@ -1,4 +1,7 @@
-/** Fake members for tests: in-memory gRPC servers with scripted responses, and a transport that connects to them by host name. */
+/**
+ * Fake members for tests: in-memory gRPC servers with scripted responses, and a transport that connects to them by host
+ * name.
+ */
 import { type ByteStream, GrpcServer, streamPair, type WireClock } from "@etcd-ts/wire";
 import { NodeClock } from "@etcd-ts/wire/node";
 import type { ClientPorts, Target } from "../ports/index.ts";

@@ -2,7 +2,8 @@
  * Requests watch progress notifications (bookmarks) periodically. Without them, an idle watch would resume from an old
  * revision after a disconnect and could fail with `compacted`, although it missed no event.
  *
- * Progress is not requested from etcd before 3.4.25, or 3.5 before 3.5.8: those versions may report it ahead of pending events.
+ * Progress is not requested from etcd before 3.4.25, or 3.5 before 3.5.8: those versions may report it ahead of pending
+ * events.
  */
 import { services } from "@etcd-ts/proto";
 import type { Caller } from "../rpc/index.ts";

@@ -20,7 +20,10 @@ export interface WatchListener {
 export class Subscription {
   readonly request: WatchCreateRequest;
   readonly listener: WatchListener;
-  /** The first revision that was not reported yet. Without a start revision, it is 0 until the watch is first established. */
+  /**
+   * The first revision that was not reported yet. Without a start revision, it is 0 until the watch is first
+   * established.
+   */
   nextRevision: number;
   /** The watch's id on the current stream; undefined while it is not established there. */
   watchId: number | undefined;
@@ -33,8 +36,8 @@ export class Subscription {
    */
   seen: HistoryPoint | undefined;
   /**
-   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`. If it has, a member at a lower
-   * revision is only lagging.
+   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`. If it has, a member at a
+   * lower revision is only lagging.
    * @internal
    */
   isConfirmed = false;
@@ -50,8 +53,8 @@ export class Subscription {
   }
 
   /**
-   * The highest revision that both the watch and the cluster are known to have reached. It can be below `nextRevision - 1`,
-   * because a watch may start at a future revision.
+   * The highest revision that both the watch and the cluster are known to have reached. It can be below
+   * `nextRevision - 1`, because a watch may start at a future revision.
    * @internal
    */
   get reachedRevision(): number {

@@ -1,14 +1,14 @@
 /**
- * Keeps the watches of a client established. Each watch records the revision that it needs next, so it can resume on a new stream,
- * perhaps at another member, without losing or repeating an event.
+ * Keeps the watches of a client established. Each watch records the revision that it needs next, so it can resume on a
+ * new stream, perhaps at another member, without losing or repeating an event.
  *
- * Watches share one stream. A member checks the stream's token only when a watch is created, so a stream with a stale token still
- * serves its existing watches. Those stay on it, and new watches go to a new stream after a login. The failure of one watch never
- * affects another.
+ * Watches share one stream. A member checks the stream's token only when a watch is created, so a stream with a stale
+ * token still serves its existing watches. Those stay on it, and new watches go to a new stream after a login. The
+ * failure of one watch never affects another.
  *
- * A watch ends with `historyChanged` if the cluster's history was replaced: if the cluster id differs, or if the cluster's
- * revision is lower than one that the watch has already seen. Only a linearizable read proves the latter, because a member may
- * lag.
+ * A watch ends with `historyChanged` if the cluster's history was replaced: if the cluster id differs, or if the
+ * cluster's revision is lower than one that the watch has already seen. Only a linearizable read proves the latter,
+ * because a member may lag.
  */
 import { services, wireErrors } from "@etcd-ts/proto";
 import { Backoff, type Caller, EtcdError, isStaleToken, isTransient } from "../rpc/index.ts";
@@ -19,11 +19,13 @@ const backoffMinMs = 25;
 const backoffMaxMs = 1_000;
 /** The time that a watch stream must stay open to count as stable. If a stable stream fails, the backoff is reset. */
 const stableMs = 2 * backoffMaxMs;
-/** The maximum number of open streams. Opening one more closes the oldest stream, and moves its watches to the new one. */
+/**
+ * The maximum number of open streams. Opening one more closes the oldest stream, and moves its watches to the new one.
+ */
 const streamCountMax = 16;
 /**
- * The maximum number of retries of a watch that was refused with `authOldRevision`, for a client without a password. The retries
- * cover a race with a role change. An outdated JWT still fails.
+ * The maximum number of retries of a watch that was refused with `authOldRevision`, for a client without a password.
+ * The retries cover a race with a role change. An outdated JWT still fails.
  */
 const oldRevisionRetriesMax = 4;
 
@@ -31,7 +33,10 @@ const oldRevisionRetriesMax = 4;
 export class WatchHub {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
-  /** Map from each watch to the number of times that it was refused with `authOldRevision`. Only clients without a password count. */
+  /**
+   * Map from each watch to the number of times that it was refused with `authOldRevision`. Only clients without a
+   * password count.
+   */
   readonly #subscriptions = new Map<Subscription, number>();
   /** Watches that are not on a stream. They are added to one when the backoff timer fires. */
   readonly #waiting = new Set<Subscription>();
@@ -52,11 +57,14 @@ export class WatchHub {
     });
   }
 
-  /** Establishes a watch, and resumes it after recoverable failures until it ends or is removed. Throws if the client is closed. */
+  /**
+   * Establishes a watch, and resumes it after recoverable failures until it ends or is removed. Throws if the client is
+   * closed.
+   */
   add(subscription: Subscription): void {
     if (this.#subscriptions.has(subscription)) return;
-    // Associate an explicit start revision with the cluster that the client saw last, because the revision usually comes from the
-    // client's latest read.
+    // Associate an explicit start revision with the cluster that the client saw last, because the revision usually
+    // comes from the client's latest read.
     if (subscription.nextRevision > 0) subscription.seen ??= this.#caller.lastSeen;
     subscription.isConfirmed = false;
     this.#place(subscription);
@@ -84,9 +92,9 @@ export class WatchHub {
   }
 
   /**
-   * Requests progress on every open stream. For each response, advances the `nextRevision` of the watches that it covers,
-   * and then calls `done` with its revision, before any later event is delivered. There may be no response, so callers
-   * need a timeout. A later request replaces `done`.
+   * Requests progress on every open stream. For each response, advances the `nextRevision` of the watches that it
+   * covers, and then calls `done` with its revision, before any later event is delivered. There may be no response, so
+   * callers need a timeout. A later request replaces `done`.
    */
   requestProgress(done: (revision: number) => void): void {
     for (const stream of this.#streams) stream.requestProgress(done);
@@ -127,8 +135,8 @@ export class WatchHub {
   }
 
   /**
-   * Uses a linearizable read to find out why the watch's member is at a lower revision than expected. Resumes the watch if the
-   * member only lags, and ends it if the cluster was restored. Never rejects.
+   * Uses a linearizable read to find out why the watch's member is at a lower revision than expected. Resumes the watch
+   * if the member only lags, and ends it if the cluster was restored. Never rejects.
    */
   async #confirm(stream: WatchStream, subscription: Subscription): Promise<void> {
     if (stream.size === 0) this.#close(stream);
@@ -136,7 +144,8 @@ export class WatchHub {
     const { signal } = reading;
     this.#confirming.set(subscription, reading);
 
-    // Read the watch's first key, which the user has permission for. In a watch, the empty key stands for the lowest key.
+    // Read the watch's first key, which the user has permission for. In a watch, the empty key stands for the lowest
+    // key.
     const key = subscription.request.key.length > 0 ? subscription.request.key : Uint8Array.of(0);
     const result = await this.#caller
       .call(services.KV.Range, { key, countOnly: true }, { signal, requireLeader: true })

@@ -1,6 +1,6 @@
 /**
- * One gRPC stream and the watches on it. A member responds to create requests in order, which is how ids are matched to watches.
- * Only whole revisions are delivered, so a watch can always resume at the next one.
+ * One gRPC stream and the watches on it. A member responds to create requests in order, which is how ids are matched to
+ * watches. Only whole revisions are delivered, so a watch can always resume at the next one.
  */
 import { grpcCodes, services, type WatchRequest, type WatchResponse, wireErrors } from "@etcd-ts/proto";
 import { type Caller, EtcdError, errorOfCancel, isOtherCluster, type StreamCall } from "../rpc/index.ts";
@@ -15,8 +15,8 @@ export interface WatchStreamListener {
   /** Called when the member has refused or cancelled one watch. */
   onCancelled(subscription: Subscription, error: EtcdError): void;
   /**
-   * Called when the member's revision is lower than one that the watch has already seen: either the member lags, or the cluster
-   * was restored.
+   * Called when the member's revision is lower than one that the watch has already seen: either the member lags, or the
+   * cluster was restored.
    */
   onBehind(subscription: Subscription): void;
   /** Called when the stream has ended, with the watches that were on it. */
@@ -42,8 +42,8 @@ export class WatchStream {
   readonly #creating: Placement[] = [];
   readonly #byId = new Map<number, Placement>();
   /**
-   * The watches that were already established when the pending progress request was sent. Its response does not apply to watches
-   * established later.
+   * The watches that were already established when the pending progress request was sent. Its response does not apply
+   * to watches established later.
    */
   #bookmarked: Placement[] = [];
   /** Number of progress requests without a response. Members drop or merge some. */
@@ -143,8 +143,8 @@ export class WatchStream {
   }
 
   /**
-   * Handles the member's `created` response for a watch. Starts the watch, unless the member's history may differ from the history
-   * that the watch has followed so far.
+   * Handles the member's `created` response for a watch. Starts the watch, unless the member's history may differ from
+   * the history that the watch has followed so far.
    */
   #establish(placement: Placement, { watchId, header }: WatchResponse): void {
     const { subscription } = placement;
@@ -191,8 +191,8 @@ export class WatchStream {
 }
 
 /**
- * Delivers a response's events. A fragmented response may span many revisions. Only the events of its last revision are held back,
- * because that revision may be incomplete.
+ * Delivers a response's events. A fragmented response may span many revisions. Only the events of its last revision are
+ * held back, because that revision may be incomplete.
  */
 function deliver(subscription: Subscription, { events, header, fragment }: WatchResponse): void {
   const { listener, partial: whole } = subscription;

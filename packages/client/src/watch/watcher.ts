@@ -1,6 +1,7 @@
 /**
- * A watch as an async iterator. Its buffer is bounded in events and in bytes: when it is full, the watch is cancelled at the member,
- * and created again from the next revision once the reader has caught up. Other watches on the stream are not held up.
+ * A watch as an async iterator. Its buffer is bounded in events and in bytes: when it is full, the watch is cancelled
+ * at the member, and created again from the next revision once the reader has caught up. Other watches on the stream
+ * are not held up.
  */
 import { type Event, FilterType, grpcCodes, WatchCreateRequest } from "@etcd-ts/proto";
 import { checkBoolean, checkCount, checkSignal, oneOf, optionsCheck } from "../arguments/index.ts";
@@ -31,8 +32,8 @@ const waitingEventsMax = 10_000;
 const waitingBytesMax = 16 * 1024 * 1024;
 
 /**
- * Yields each event exactly once, in revision order. Leaving the loop cancels the watch, and closing the client ends the
- * loop. Throws an EtcdError if the watch cannot be resumed.
+ * Yields each event exactly once, in revision order. Leaving the loop cancels the watch, and closing the client ends
+ * the loop. Throws an EtcdError if the watch cannot be resumed.
  */
 export class Watcher implements AsyncIterableIterator<WatchEvent> {
   readonly #caller: Caller;
@@ -111,7 +112,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     });
 
     while (!this.#isStarted && this.#end === undefined) {
-      // As with a unary call, `retryTimeoutMs` limits only the retries, so it ends the watch only after an attempt has failed.
+      // As with a unary call, `retryTimeoutMs` limits only the retries, so it ends the watch only after an attempt has
+      // failed.
       if (hasTimedOut && this.#startError !== undefined) this.#finish(this.#startError);
       else await this.#nextUpdate();
     }
@@ -139,8 +141,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   }
 
   /**
-   * Waits for an event, and resolves to all buffered events, or to an empty array if the watch has ended. The events of one
-   * transaction are never split over two batches.
+   * Waits for an event, and resolves to all buffered events, or to an empty array if the watch has ended. The events of
+   * one transaction are never split over two batches.
    */
   async nextBatch(): Promise<WatchEvent[]> {
     const first = await this.next();
@@ -195,7 +197,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     this.#takenCount = 0;
 
     for (const stored of events) {
-      // Convert the event immediately, because even a small protobuf event is a view that would keep a whole network buffer in memory.
+      // Convert the event immediately, because even a small protobuf event is a view that would keep a whole network
+      // buffer in memory.
       const event = new WatchEvent(stored, this.#keys);
       this.#waiting.push(event);
       this.#waitingBytes += sizeOf(event);

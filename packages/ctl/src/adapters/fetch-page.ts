@@ -31,8 +31,8 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
       response.on("error", reject);
     });
 
-    // Read the certificate before any other `secureConnect` listener runs, because before Node 24 it may be unavailable once it has
-    // been verified.
+    // Read the certificate before any other `secureConnect` listener runs, because before Node 24 it may be unavailable
+    // once it has been verified.
     asked.once("socket", (socket) =>
       socket.prependOnceListener("secureConnect", () => {
         certificateExpiresMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);

@@ -7,10 +7,16 @@ import { pathToFileURL } from "node:url";
 import type { InputFile } from "../ports/index.ts";
 import { spool, unzipped } from "./unpack/index.ts";
 
-/** The minimum size of an asynchronous read. Shorter reads are synchronous, which is faster than passing them to the thread pool. */
+/**
+ * The minimum size of an asynchronous read. Shorter reads are synchronous, which is faster than passing them to the
+ * thread pool.
+ */
 const asyncReadBytesMin = 16 * 1024;
 
-/** Opens a path, or `stdin` for `-`. A zip archive is unpacked. A read rejects if the file has been modified since it was opened. */
+/**
+ * Opens a path, or `stdin` for `-`. A zip archive is unpacked. A read rejects if the file has been modified since it
+ * was opened.
+ */
 export async function openInputFile(path: string, stdin: AsyncIterable<Uint8Array>): Promise<InputFile> {
   const opened = path === "-" ? await spool(stdin) : await openSeekable(path);
   const handle = await unzipped(opened, path === "-" ? "standard input" : path);

@@ -1,6 +1,6 @@
 /**
- * Reads this process's standard input: all at once, by lines, or as a password typed at the terminal. It is opened on first
- * use, so that a command that reads nothing leaves it to other programs.
+ * Reads this process's standard input: all at once, by lines, or as a password typed at the terminal. It is opened on
+ * first use, so that a command that reads nothing leaves it to other programs.
  */
 import { type Line, passwordOf } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
@@ -43,7 +43,10 @@ export class Input {
     for (let chunk = await this.#next(); chunk !== undefined; chunk = await this.#next()) yield chunk;
   }
 
-  /** Reads one line, or returns undefined at EOF. Skips the byte order mark that Windows tools write at the start of a text file. */
+  /**
+   * Reads one line, or returns undefined at EOF. Skips the byte order mark that Windows tools write at the start of a
+   * text file.
+   */
   async readLine(): Promise<Line | undefined> {
     const line = await this.#readRawLine();
     const hasMark = this.#isAtStart && line?.text.startsWith("\ufeff") === true;

@@ -1,6 +1,6 @@
 /**
- * Writes a new file in large pieces, and syncs as it goes. One fsync at the end of a large backup would keep the disk busy for seconds,
- * and delay every write of a member on the same disk.
+ * Writes a new file in large pieces, and syncs as it goes. One fsync at the end of a large backup would keep the disk
+ * busy for seconds, and delay every write of a member on the same disk.
  */
 import { open, rm, stat } from "node:fs/promises";
 import type { FileWriter } from "../ports/index.ts";
@@ -12,11 +12,12 @@ const pieceBytes = 1024 * 1024;
 const syncBytes = 16 * 1024 * 1024;
 
 /**
- * Creates or replaces a file that only its owner can read. A failed write or sync rejects a later `write`, or `finish`. If the
- * process is interrupted before `finish` or `close`, the file is removed, because it may hold secrets.
+ * Creates or replaces a file that only its owner can read. A failed write or sync rejects a later `write`, or `finish`.
+ * If the process is interrupted before `finish` or `close`, the file is removed, because it may hold secrets.
  */
 export async function createFileWriter(path: string): Promise<FileWriter> {
-  // Remove and recreate the file instead of truncating it, because another process may still be writing to the same path.
+  // Remove and recreate the file instead of truncating it, because another process may still be writing to the same
+  // path.
   await rm(path, { force: true });
   const file = await open(path, "wx", ownerOnly);
   const keep = removeOnExit(path);

@@ -106,8 +106,8 @@ export class NodeShell implements Shell {
   besides(program: string): string {
     const folder = dirname(process.argv[1] ?? "");
 
-    // In a release archive, use the launchers in the parent folder, which run the bundled Node. The commands in `bin/` need Node on
-    // the PATH.
+    // In a release archive, use the launchers in the parent folder, which run the bundled Node. The commands in `bin/`
+    // need Node on the PATH.
     const isArchive = existsSync(join(folder, "../runtime/node"));
     return join(folder, isArchive ? ".." : ".", program);
   }
@@ -234,7 +234,10 @@ export class NodeShell implements Shell {
   }
 }
 
-/** Returns the command-line arguments. If Node has replaced invalid UTF-8 in them with U+FFFD, rereads the bytes from /proc. */
+/**
+ * Returns the command-line arguments. If Node has replaced invalid UTF-8 in them with U+FFFD, rereads the bytes from
+ * /proc.
+ */
 function wordsOfProcess(): string[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes("\ufffd"))) return words;
@@ -242,8 +245,8 @@ function wordsOfProcess(): string[] {
 }
 
 /**
- * Returns the environment variables. If Node has replaced invalid UTF-8 in an `ETCDCTL_` variable with U+FFFD, rereads its bytes
- * from /proc.
+ * Returns the environment variables. If Node has replaced invalid UTF-8 in an `ETCDCTL_` variable with U+FFFD, rereads
+ * its bytes from /proc.
  */
 function environmentOfProcess(): Shell["env"] {
   const env = { ...process.env };

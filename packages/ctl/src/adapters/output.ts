@@ -1,7 +1,7 @@
 /**
- * Buffers stdout and stderr until the end of the event loop iteration, so that printing a hundred thousand keys takes few
- * writes, and the order between the two streams is kept. A stream that fails, because its pipe is closed or its disk is full,
- * discards all later output.
+ * Buffers stdout and stderr until the end of the event loop iteration, so that printing a hundred thousand keys takes
+ * few writes, and the order between the two streams is kept. A stream that fails, because its pipe is closed or its
+ * disk is full, discards all later output.
  */
 import { writeSync } from "node:fs";
 import { ExitError, exitCodes, type Piece } from "../ports/index.ts";
@@ -64,7 +64,8 @@ function writeSome(stream: number, bytes: Uint8Array): number {
     return writeSync(stream, bytes);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
-    // The pipe is full, and another process has made it non-blocking. Sleep briefly before the caller retries the write.
+    // The pipe is full, and another process has made it non-blocking. Sleep briefly before the caller retries the
+    // write.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryMs);
     return 0;
   }

@@ -24,7 +24,8 @@ export async function runChild(
   stop?.addEventListener("abort", onStop);
 
   try {
-    // For some failures, `spawn` throws instead of emitting an error: an empty name, a NUL byte, or an environment that is too large.
+    // For some failures, `spawn` throws instead of emitting an error: an empty name, a NUL byte, or an environment that
+    // is too large.
     child = spawn(program, args, { env: { ...process.env, ...env }, stdio: ["ignore", "inherit", "inherit"] });
     return await endingOf(child);
   } catch (error) {

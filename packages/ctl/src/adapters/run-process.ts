@@ -2,7 +2,10 @@
 import { ExitError } from "../ports/index.ts";
 import { NodeShell } from "./node-shell.ts";
 
-/** Runs `program` and ends the process with its exit code; an `ExitError` is printed on stderr, and other errors are rethrown. */
+/**
+ * Runs `program` and ends the process with its exit code; an `ExitError` is printed on stderr, and other errors are
+ * rethrown.
+ */
 export async function runProcess(program: (shell: NodeShell) => Promise<number>): Promise<never> {
   const shell = new NodeShell();
   try {

@@ -1,7 +1,7 @@
 /**
- * Stops a child process and its descendants, because a shell script that gets SIGTERM leaves its current command running. The
- * child stays in our process group, so that Ctrl-C and the terminal reach it. Its descendants therefore cannot be signalled as a
- * group, and are looked up in the process table.
+ * Stops a child process and its descendants, because a shell script that gets SIGTERM leaves its current command
+ * running. The child stays in our process group, so that Ctrl-C and the terminal reach it. Its descendants therefore
+ * cannot be signalled as a group, and are looked up in the process table.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -33,7 +33,10 @@ function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
   }
 }
 
-/** Returns the PIDs in `pids` that are still running, together with their descendants. Parents come before their children. */
+/**
+ * Returns the PIDs in `pids` that are still running, together with their descendants. Parents come before their
+ * children.
+ */
 function withDescendants(pids: readonly number[]): number[] {
   const parents = readParents();
   if (parents === undefined) return [...pids];
@@ -42,7 +45,10 @@ function withDescendants(pids: readonly number[]): number[] {
   return [...found];
 }
 
-/** Returns a map from PID to parent PID for all processes except zombies, or undefined if the process table cannot be read. */
+/**
+ * Returns a map from PID to parent PID for all processes except zombies, or undefined if the process table cannot be
+ * read.
+ */
 function readParents(): Map<number, number> | undefined {
   try {
     const rows = process.platform === "linux" ? rowsOfProc() : rowsOfPs();

@@ -43,7 +43,9 @@ export interface Command<Context> {
   /** The exit code for an unknown flag or wrong arguments. Default: 1. */
   readonly usageExitCode?: number;
   readonly isHidden?: boolean;
-  /** Whether the command's name cannot be abbreviated. That keeps existing abbreviations of other commands unambiguous. */
+  /**
+   * Whether the command's name cannot be abbreviated. That keeps existing abbreviations of other commands unambiguous.
+   */
   readonly isWhole?: boolean;
   /** Runs the command. If absent, the command only prints its help. */
   readonly run?: (context: Context) => Promise<void> | void;

@@ -14,7 +14,10 @@ export interface Offer {
   readonly directive: number;
 }
 
-/** Returns the completions for the last of `words`, which are the words after the program's name. The last word may be empty. */
+/**
+ * Returns the completions for the last of `words`, which are the words after the program's name. The last word may be
+ * empty.
+ */
 export function completeWords<Context>(root: Command<Context>, words: readonly string[]): Offer {
   const started = words.at(-1) ?? "";
   const before = words.slice(0, -1);

@@ -1,6 +1,6 @@
 /**
- * The shell completion scripts. Each queries the program through the hidden command `__complete` or `__completeNoDesc`, so an installed
- * script never becomes outdated.
+ * The shell completion scripts. Each queries the program through the hidden command `__complete` or `__completeNoDesc`,
+ * so an installed script never becomes outdated.
  */
 
 /** The shells that have a completion script. */

@@ -23,7 +23,10 @@ export function findCommand<Context>(root: Command<Context>, words: readonly str
   }
 }
 
-/** Returns the subcommand with this name, or else the only one that `name` abbreviates. Hidden and `isWhole` ones need full names. */
+/**
+ * Returns the subcommand with this name, or else the only one that `name` abbreviates. Hidden and `isWhole` ones need
+ * full names.
+ */
 export function commandNamed<Context>(parent: Command<Context>, name: string): Command<Context> | undefined {
   const commands = parent.commands ?? [];
   const exact = commands.find((command) => nameOf(command) === name);

@@ -110,8 +110,8 @@ export class FlagValues {
 }
 
 /**
- * Splits a line into comma-separated values (RFC 4180). An empty line has no values. For a misplaced quote, returns the same error
- * as Go's `encoding/csv`.
+ * Splits a line into comma-separated values (RFC 4180). An empty line has no values. For a misplaced quote, returns the
+ * same error as Go's `encoding/csv`.
  */
 function parseCsvLine(line: string): Read<string[]> {
   const items: string[] = [];

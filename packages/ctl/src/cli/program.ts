@@ -1,6 +1,6 @@
 /**
- * Runs one command line and returns its exit code: finds the command, parses its flags, and shows help on request. Generic
- * usage errors are reported here, in cobra's wording.
+ * Runs one command line and returns its exit code: finds the command, parses its flags, and shows help on request.
+ * Generic usage errors are reported here, in cobra's wording.
  */
 import { goQuote } from "../text/index.ts";
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf, spellPath } from "./command.ts";
@@ -36,7 +36,10 @@ export interface Program<Context> {
   readonly contextOf: (invocation: Invocation<Context>) => Context;
 }
 
-/** Runs a command line, given as the words after the program's name. Returns the exit code, or rejects if the command throws. */
+/**
+ * Runs a command line, given as the words after the program's name. Returns the exit code, or rejects if the command
+ * throws.
+ */
 export async function runProgram<Context>(program: Program<Context>, words: readonly string[]): Promise<number> {
   const { root, output } = program;
   if (words[0] === "__complete" || words[0] === "__completeNoDesc") {
@@ -96,8 +99,8 @@ function unknownCommand<Context>(root: Command<Context>, word: string): string {
 }
 
 /**
- * Returns an error message if the command line violates `argumentCount` or `choices`, or lacks a required flag. Most commands
- * validate their arguments themselves, in `run`.
+ * Returns an error message if the command line violates `argumentCount` or `choices`, or lacks a required flag. Most
+ * commands validate their arguments themselves, in `run`.
  */
 function wrongArguments<Context>(
   path: CommandPath<Context>,

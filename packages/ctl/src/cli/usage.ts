@@ -67,7 +67,10 @@ const valueWords = {
   duration: " duration",
   stringSlice: " strings",
 };
-/** Returns whether a flag's default is the zero value of its type, which help does not show. For a string flag, "0" is not a zero value. */
+/**
+ * Returns whether a flag's default is the zero value of its type, which help does not show. For a string flag, "0" is
+ * not a zero value.
+ */
 const isNothing = ({ kind, preset }: Flag): boolean =>
   preset === "" || (kind !== "string" && ["0", "0s", "false"].includes(preset));
 
@@ -86,7 +89,9 @@ export function formatFlags(flags: readonly Flag[]): string {
   return lines.map(({ names, about }) => `${names.padEnd(width)}   ${about}\n`).join("");
 }
 
-/** Returns a flag's value placeholder and its description. As in pflag, a word in backquotes becomes the placeholder. */
+/**
+ * Returns a flag's value placeholder and its description. As in pflag, a word in backquotes becomes the placeholder.
+ */
 function unquoteUsage({ usage, kind }: Flag): { word: string; usage: string } {
   const named = /`([^`]*)`/.exec(usage);
   return named === null

@@ -63,7 +63,9 @@ export interface VerifiedTimeline {
   readonly compactRevision: number;
 }
 
-/** Reads and manages backup archives. When a method fails, it rejects with an error whose message is meant for the user. */
+/**
+ * Reads and manages backup archives. When a method fails, it rejects with an error whose message is meant for the user.
+ */
 export interface Archives {
   /** Returns whether an argument names an archive, as opposed to a file. */
   isUrl(text: string): boolean;
@@ -81,7 +83,9 @@ export interface Archives {
       onPruned(one: { timeline: string; completeAtMs: number }): void;
     },
   ): Promise<void>;
-  /** Parses a duration in the syntax of `--backup-retention`. Returns milliseconds, or undefined if the text is invalid. */
+  /**
+   * Parses a duration in the syntax of `--backup-retention`. Returns milliseconds, or undefined if the text is invalid.
+   */
   parseDuration(text: string): number | undefined;
   /** Converts the archive to an etcd snapshot file, and passes the file's bytes to `write`. */
   export(source: ArchiveSource, write: (bytes: Uint8Array) => Promise<void>): Promise<RestoredPoint>;

@@ -46,8 +46,8 @@ export interface Exporting extends Directory {
 }
 
 /**
- * The result of an export: the path of the database that was written, and the cluster version, such as `3.7.0`. The version is
- * undefined if the cluster never had one.
+ * The result of an export: the path of the database that was written, and the cluster version, such as `3.7.0`. The
+ * version is undefined if the cluster never had one.
  */
 export interface Exported {
   readonly path: string;
@@ -72,8 +72,8 @@ export interface DataFiles {
    */
   guardingOwners?(directories: readonly string[], command: () => Promise<void>): Promise<void>;
   /**
-   * Ends the quarantine of a data directory. Returns the cause of the quarantine, and a description of the data that exists only
-   * in this directory.
+   * Ends the quarantine of a data directory. Returns the cause of the quarantine, and a description of the data that
+   * exists only in this directory.
    */
   rejoin?(dataDir: string, options: { readonly keepsData: boolean }): Promise<{ reason: string; loses: string }>;
   /** Lists the data that a stopped or waiting member can go on with, or with `keep` carries out that choice. */
@@ -94,11 +94,14 @@ export interface DataFiles {
   /** Returns the SHA-256 of the first `sizeBytes` bytes of a file. */
   sha256(file: DataFile, sizeBytes: number): Promise<Uint8Array>;
   restore(file: BoltFile, restoring: Restoring): Promise<void>;
-  /** Creates a data directory from the records of all keys that existed at `revision`. The keys keep their revisions and leases. */
+  /**
+   * Creates a data directory from the records of all keys that existed at `revision`. The keys keep their revisions and
+   * leases.
+   */
   restoreKeys(content: { revision: number; records: AsyncIterable<KeyRecord> }, restoring: Restoring): Promise<unknown>;
   /**
-   * Runs `restore` on a temporary directory below `scratchDir`, and creates a journal from the result. Resolves with the journal's
-   * URL without the password.
+   * Runs `restore` on a temporary directory below `scratchDir`, and creates a journal from the result. Resolves with
+   * the journal's URL without the password.
    */
   restoreToJournal(to: {
     url: string;
@@ -106,15 +109,15 @@ export interface DataFiles {
     restore(dataDir: string): Promise<void>;
   }): Promise<string>;
   /**
-   * Defragments a stopped member's store, which returns its free pages to the file system. Rejects if the member is still running
-   * after `timeoutMs`.
+   * Defragments a stopped member's store, which returns its free pages to the file system. Rejects if the member is
+   * still running after `timeoutMs`.
    */
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes a member rebuild its store at its next start. Rejects if the member is still running after `timeoutMs`. */
   rebuild(dataDir: string, timeoutMs: number): Promise<void>;
   /**
-   * Makes a stopped member force a new cluster at its next start. Rejects if the recovery is refused, or if the member is still
-   * running after `timeoutMs`.
+   * Makes a stopped member force a new cluster at its next start. Rejects if the recovery is refused, or if the member
+   * is still running after `timeoutMs`.
    */
   recoverQuorum(
     dataDir: string,

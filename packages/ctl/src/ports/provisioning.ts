@@ -1,4 +1,7 @@
-/** The platform interfaces of `etcdutl init` and `etcdutl cert`: X.509, the cluster's folder, and TLS probes. All keys and certificates are PEM. */
+/**
+ * The platform interfaces of `etcdutl init` and `etcdutl cert`: X.509, the cluster's folder, and TLS probes. All keys
+ * and certificates are PEM.
+ */
 import type { CertificateFacts } from "@etcd-ts/server";
 
 /** The validity period of a certificate, in Unix milliseconds. */
@@ -69,8 +72,8 @@ export interface ClusterFolder {
   read(path: string): string | undefined;
   exists(path: string): boolean;
   /**
-   * Writes files that only their owner can read. Each file and each new folder appears atomically. If the process dies, either nothing
-   * has changed or the next `openFolder` writes the rest.
+   * Writes files that only their owner can read. Each file and each new folder appears atomically. If the process dies,
+   * either nothing has changed or the next `openFolder` writes the rest.
    */
   commit(files: ReadonlyMap<string, string>): void;
   remove(path: string): void;
@@ -105,7 +108,10 @@ export type ProbeResult =
 /** The cryptography, file and network access that `etcdutl init` and `etcdutl cert` need. */
 export interface Provisioning {
   readonly pki: Pki;
-  /** Opens a cluster's folder. If it does not exist, the first `commit` creates it. With `isReadOnly`, it need not be writable. */
+  /**
+   * Opens a cluster's folder. If it does not exist, the first `commit` creates it. With `isReadOnly`, it need not be
+   * writable.
+   */
   openFolder(dir: string, options?: { readonly isReadOnly?: boolean | undefined }): Promise<ClusterFolder>;
   probe(probe: Probe): Promise<ProbeResult>;
   /** Throws unless the URL can name a backup archive or a witness. */

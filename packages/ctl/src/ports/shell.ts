@@ -52,20 +52,26 @@ export interface Shell {
   err(piece: Piece): void;
   /** Reads standard input to its end. */
   readInput(): Promise<Uint8Array>;
-  /** Reads the next line of standard input, or returns undefined at EOF. A byte order mark at the start of the input is skipped. */
+  /**
+   * Reads the next line of standard input, or returns undefined at EOF. A byte order mark at the start of the input is
+   * skipped.
+   */
   readLine(): Promise<Line | undefined>;
   /** Prompts for a secret without echoing it; from a pipe, reads a whole line. */
   promptSecret(prompt: string, stream?: "out" | "err"): Promise<string>;
-  /** Calls `listener` instead of exiting when the program is interrupted or terminated. Returns a function that removes it. */
+  /**
+   * Calls `listener` instead of exiting when the program is interrupted or terminated. Returns a function that removes
+   * it.
+   */
   onInterrupt(listener: () => void): () => void;
   /**
-   * Calls `listener` instead of exiting when standard output fails. The error has no message if the pipe was closed. Only the latest
-   * listener is called. Returns a function that removes it.
+   * Calls `listener` instead of exiting when standard output fails. The error has no message if the pipe was closed.
+   * Only the latest listener is called. Returns a function that removes it.
    */
   onOutputError?(listener: (error: ExitError) => void): () => void;
   /**
-   * Runs a program that inherits stdout and stderr, with `env` added to its environment. When `stop` aborts, it and its descendants
-   * get SIGTERM and then SIGKILL, and the promise resolves once they are gone.
+   * Runs a program that inherits stdout and stderr, with `env` added to its environment. When `stop` aborts, it and its
+   * descendants get SIGTERM and then SIGKILL, and the promise resolves once they are gone.
    */
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
   /** The version of etcd-ts, if it is known. */
@@ -98,8 +104,8 @@ export interface Shell {
   /** Fetches a page over HTTP. Rejects with Go's error text if there is no response. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**
-   * Returns a client transport that reloads the certificate files when they change. Throws if one of the files is unusable.
-   * Without this method, a client reads the files once, through `readFile`.
+   * Returns a client transport that reloads the certificate files when they change. Throws if one of the files is
+   * unusable. Without this method, a client reads the files once, through `readFile`.
    */
   openTransport?(tls: PageTls): Transport;
   /** Returns when each certificate in a regular file expires, in Unix milliseconds; none if the file is unusable. */
@@ -140,7 +146,9 @@ export interface PageResponse {
   readonly certificateExpiresMs?: number | undefined;
 }
 
-/** An error that makes the program exit with `exitCode`. A non-empty message is printed on stderr as `Error: message`. */
+/**
+ * An error that makes the program exit with `exitCode`. A non-empty message is printed on stderr as `Error: message`.
+ */
 export class ExitError extends Error {
   readonly exitCode: number;
 

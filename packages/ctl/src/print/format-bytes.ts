@@ -1,6 +1,6 @@
 /**
- * Formats sizes: in decimal units where the output must match etcd's, and in binary units for quotas, because quotas are set in
- * binary units.
+ * Formats sizes: in decimal units where the output must match etcd's, and in binary units for quotas, because quotas
+ * are set in binary units.
  */
 const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 const binaryUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];

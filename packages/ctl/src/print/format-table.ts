@@ -26,7 +26,9 @@ export function formatTable({ titles, rows }: Rows): string {
   return `${head}${rows.length === 0 ? "" : line("├", "┼", "┤")}${body.join("")}${line("└", "┴", "┘")}`;
 }
 
-/** Returns the display width in terminal columns: two for East Asian characters and emoji, and none for combining marks. */
+/**
+ * Returns the display width in terminal columns: two for East Asian characters and emoji, and none for combining marks.
+ */
 function widthOf(text: string): number {
   let width = 0;
   for (const char of text) {

@@ -8,7 +8,10 @@ import { leaseName, type View } from "./view.ts";
 const titles = ["revision", "change", "version", "lease", "value"];
 const authorTitles = ["time", "user", "certificate", "address"];
 
-/** Shows the changes of a key in order. If `authors`, a map from revision to audit record, is given, also shows who made each change. */
+/**
+ * Shows the changes of a key in order. If `authors`, a map from revision to audit record, is given, also shows who made
+ * each change.
+ */
 export function historyView(
   changes: readonly mvccpb.Event[],
   authors?: ReadonlyMap<number, inspectpb.AuditedChange>,

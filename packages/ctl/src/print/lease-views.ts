@@ -1,6 +1,6 @@
 /**
- * Output formats of lease responses. Except for a revocation, the JSON format puts the header's fields at the same level as the
- * lease's, and the field names differ between responses.
+ * Output formats of lease responses. Except for a revocation, the JSON format puts the header's fields at the same
+ * level as the lease's, and the field names differ between responses.
  */
 import {
   type LeaseGrantResponse,
@@ -16,7 +16,10 @@ import { goQuote, textOf } from "../text/index.ts";
 import { membersOf, messageJson, toBase64 } from "./message-json.ts";
 import { headerFields, leaseName, type MessageForms, type Style, type View } from "./view.ts";
 
-/** Returns the JSON format, with the lease's fields after the header's, and the protobuf format, which has only the header. */
+/**
+ * Returns the JSON format, with the lease's fields after the header's, and the protobuf format, which has only the
+ * header.
+ */
 function leaseForms(header: ResponseHeader | undefined, own: readonly string[]): MessageForms {
   const known = header ?? ResponseHeader.create();
   return {

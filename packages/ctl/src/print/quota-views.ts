@@ -1,4 +1,7 @@
-/** Formats usage reports, quotas and rate limits. Their JSON includes fields with zero values, and shows prefixes as text. */
+/**
+ * Formats usage reports, quotas and rate limits. Their JSON includes fields with zero values, and shows prefixes as
+ * text.
+ */
 import { quotapb } from "@etcd-ts/proto";
 import { goQuote, isUtf8, textOf } from "../text/index.ts";
 import { formatBinaryBytes } from "./format-bytes.ts";
@@ -119,7 +122,10 @@ function limitText(limit: number, format: (limit: number) => string = String): s
   return limit === 0 ? "unlimited" : format(limit);
 }
 
-/** Returns the JSON fields for a prefix. If it is not valid UTF-8, `prefix` is escaped, and `prefix_base64` has the exact bytes. */
+/**
+ * Returns the JSON fields for a prefix. If it is not valid UTF-8, `prefix` is escaped, and `prefix_base64` has the
+ * exact bytes.
+ */
 function prefixJson(prefix: Uint8Array): { prefix: string; prefix_base64?: string } {
   const text = textOf(prefix);
   return isUtf8(text) ? { prefix: text } : { prefix: printable(text), prefix_base64: toBase64(prefix) };

@@ -1,4 +1,7 @@
-/** Defines View, which holds a response and its output formats. A command creates the view, and `--write-out` selects the format. */
+/**
+ * Defines View, which holds a response and its output formats. A command creates the view, and `--write-out` selects
+ * the format.
+ */
 import type { MessageType, ResponseHeader } from "@etcd-ts/proto";
 import type { Piece } from "../ports/index.ts";
 import { formatTable, type Rows } from "./format-table.ts";
@@ -34,7 +37,10 @@ export type Shown =
   | { readonly ok: true; readonly pieces: Iterable<Piece> }
   | { readonly ok: false; readonly error: string };
 
-/** Renders a view in the given format. Returns the pieces to print, or an error if the view does not support that format. */
+/**
+ * Renders a view in the given format. Returns the pieces to print, or an error if the view does not support that
+ * format.
+ */
 export function showView(view: View, { format, ...style }: Style & { readonly format: Format }): Shown {
   const pieces = ((): Iterable<Piece> | undefined => {
     switch (format) {

@@ -1,10 +1,15 @@
-/** Runs `etcdctl` inside the calling process, for tests of many command lines. Input is parsed by the same code as in a real process. */
+/**
+ * Runs `etcdctl` inside the calling process, for tests of many command lines. Input is parsed by the same code as in a
+ * real process.
+ */
 import { Input, NodeShell } from "../adapters/index.ts";
 import { ExitError, type Piece } from "../ports/index.ts";
 import { runEtcdctl } from "../run-etcdctl.ts";
 import { bytesOf, joinBytes, textOf } from "../text/index.ts";
 
-/** The arguments, environment variables and standard input of one `etcdctl` run. Each is given as bytes or as a string. */
+/**
+ * The arguments, environment variables and standard input of one `etcdctl` run. Each is given as bytes or as a string.
+ */
 export interface CommandLine {
   readonly args: readonly Piece[];
   readonly env?: Readonly<Record<string, Piece>>;

@@ -1,6 +1,7 @@
 /**
- * Converts between keys and values, which are bytes, and arguments, which are strings. Invalid UTF-8 bytes are represented by the lone
- * surrogates U+DC80 to U+DCFF, which valid text never contains, so nothing is lost between the command line and the server.
+ * Converts between keys and values, which are bytes, and arguments, which are strings. Invalid UTF-8 bytes are
+ * represented by the lone surrogates U+DC80 to U+DCFF, which valid text never contains, so nothing is lost between the
+ * command line and the server.
  */
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();

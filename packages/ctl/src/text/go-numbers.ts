@@ -9,7 +9,10 @@ const prefixes: Readonly<Record<string, number>> = { "0x": 16, "0o": 8, "0b": 2 
 
 /** The syntax and the range of an integer type. */
 export interface IntegerKind {
-  /** The radix. With 0, the prefix selects the radix (`0x1f`, `0o17`, `017`, `0b11`), and underscores between digits are allowed. */
+  /**
+   * The radix. With 0, the prefix selects the radix (`0x1f`, `0o17`, `017`, `0b11`), and underscores between digits are
+   * allowed.
+   */
   readonly base: 0 | 10 | 16;
   readonly signed: boolean;
 }
@@ -38,7 +41,10 @@ export function parseInteger(text: string, { base, signed }: IntegerKind): Read<
   return size > most ? refuse("value out of range") : { ok: true, value: sign * size };
 }
 
-/** Converts a bigint to a `number`, clamped to the safe integer range. Real revisions, TTLs and limits are far inside that range. */
+/**
+ * Converts a bigint to a `number`, clamped to the safe integer range. Real revisions, TTLs and limits are far inside
+ * that range.
+ */
 export function clampInteger(value: bigint): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(value)));
 }

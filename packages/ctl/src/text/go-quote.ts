@@ -1,5 +1,6 @@
 /**
- * Quotes strings as Go's `%q` does, and unquotes them as `strconv.Unquote` does. Source: the documentation of `strconv`.
+ * Quotes strings as Go's `%q` does, and unquotes them as `strconv.Unquote` does. Source: the documentation of
+ * `strconv`.
  */
 import { bytesOf, joinBytes, runesOf, textOf } from "./bytes-text.ts";
 
@@ -57,7 +58,10 @@ export interface Unquoted {
   readonly rest: string;
 }
 
-/** Parses the double-quoted or backquoted string at the start of `input`. Returns undefined if Go would reject the string. */
+/**
+ * Parses the double-quoted or backquoted string at the start of `input`. Returns undefined if Go would reject the
+ * string.
+ */
 export function readQuoted(input: string): Unquoted | undefined {
   if (input.startsWith("`")) {
     const end = input.indexOf("`", 1);

@@ -3,8 +3,8 @@
 const sizeForm = /^(\d+(?:\.\d+)?|\.\d+) *(?:([kmgtp])(i?))?b?$/i;
 
 /**
- * Converts a size such as `4096`, `100MiB`, `100MB` or `1.5G` to a number of bytes; undefined if it is malformed or too large. As in
- * Kubernetes, units with an `i` are powers of 1024, and the others powers of 1000.
+ * Converts a size such as `4096`, `100MiB`, `100MB` or `1.5G` to a number of bytes; undefined if it is malformed or too
+ * large. As in Kubernetes, units with an `i` are powers of 1024, and the others powers of 1000.
  */
 export function parseSize(text: string): number | undefined {
   const [, digits, unit = "", binary = ""] = sizeForm.exec(text.trim()) ?? [];

@@ -3,8 +3,8 @@ import { controlCharacters, strictText } from "@etcd-ts/data";
 import { goQuote } from "./go-quote.ts";
 
 /**
- * Returns the bytes as plain text if they are valid UTF-8 without control characters, and otherwise as a quoted, escaped string.
- * With `isMultiline`, plain text may contain tabs and line feeds.
+ * Returns the bytes as plain text if they are valid UTF-8 without control characters, and otherwise as a quoted,
+ * escaped string. With `isMultiline`, plain text may contain tabs and line feeds.
  */
 export function terminalText(bytes: Uint8Array, { isMultiline = false } = {}): string {
   const text = strictText(bytes);

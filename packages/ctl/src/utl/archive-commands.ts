@@ -1,4 +1,7 @@
-/** `etcdutl snapshot list`, `verify` and `export`, and `restore` from a URL: the commands for the archive of a continuous backup. */
+/**
+ * `etcdutl snapshot list`, `verify` and `export`, and `restore` from a URL: the commands for the archive of a
+ * continuous backup.
+ */
 import type { Command } from "../cli/index.ts";
 import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type Restoring } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";

@@ -74,7 +74,10 @@ function timeFlag(text: string): number {
   );
 }
 
-/** Runs `read` on the archive in the first argument, with a progress bar on a terminal. Rethrows any failure as an ExitError. */
+/**
+ * Runs `read` on the archive in the first argument, with a progress bar on a terminal. Rethrows any failure as an
+ * ExitError.
+ */
 export async function readingArchive<Result>(
   session: UtlSession,
   read: (source: ArchiveSource) => Promise<Result>,

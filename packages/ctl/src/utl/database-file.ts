@@ -5,7 +5,10 @@ import { crc32c } from "@node-rs/crc32";
 import { type DataFile, type DataFiles, ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText, textOf } from "../text/index.ts";
 
-/** Opens a database file, passes it to `use`, and closes it. Throws an ExitError if the file cannot be opened or is corrupt. */
+/**
+ * Opens a database file, passes it to `use`, and closes it. Throws an ExitError if the file cannot be opened or is
+ * corrupt.
+ */
 export async function readingDatabase<T>(
   files: DataFiles,
   path: string,
@@ -92,7 +95,10 @@ function revisionOf(key: Uint8Array): RecordRevision {
   return { main: Number(main), isTombstone: key.length > plainBytes };
 }
 
-/** Validates a file without using a checksum: checks the page structure, and that every record of the `key` bucket decodes. */
+/**
+ * Validates a file without using a checksum: checks the page structure, and that every record of the `key` bucket
+ * decodes.
+ */
 export async function checkStructure(database: BoltFile): Promise<void> {
   await database.check();
   for await (const entries of (await database.bucket("key"))?.slices() ?? []) {
@@ -108,8 +114,8 @@ export interface KeysHash {
 }
 
 /**
- * Hashes the keys up to a revision (0 for the latest), as a running member does. At or below the compaction revision, only
- * the versions that are visible at the hashed revision are included.
+ * Hashes the keys up to a revision (0 for the latest), as a running member does. At or below the compaction revision,
+ * only the versions that are visible at the hashed revision are included.
  */
 export async function hashKeys(database: BoltFile, wanted: number): Promise<KeysHash> {
   const meta = await database.bucket("meta");
@@ -152,7 +158,10 @@ async function* recordsOf(database: BoltFile): AsyncGenerator<StoredRecord> {
   }
 }
 
-/** Returns the `newestRecords` at `revision`. If no key exists at `revision`, returns those at the compaction revision instead. */
+/**
+ * Returns the `newestRecords` at `revision`. If no key exists at `revision`, returns those at the compaction revision
+ * instead.
+ */
 async function visibleRecords(
   database: BoltFile,
   at: { revision: number; compacted: number },
@@ -161,7 +170,10 @@ async function visibleRecords(
   return atRevision.size > 0 ? atRevision : newestRecords(database, at.compacted);
 }
 
-/** Returns a map from each user key that exists at `revision` to the backend key of its newest record up to that revision. */
+/**
+ * Returns a map from each user key that exists at `revision` to the backend key of its newest record up to that
+ * revision.
+ */
 async function newestRecords(database: BoltFile, revision: number): Promise<Map<string, string>> {
   const newest = new Map<string, string>();
   for await (const { main, isTombstone, name, key } of recordsOf(database)) {

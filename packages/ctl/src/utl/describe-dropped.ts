@@ -1,4 +1,7 @@
-/** Formats the warning of `etcdutl export` about the quotas and rate limits that it drops, because Go etcd does not support them. */
+/**
+ * Formats the warning of `etcdutl export` about the quotas and rate limits that it drops, because Go etcd does not
+ * support them.
+ */
 import type { DataFiles } from "../ports/index.ts";
 import { goQuote, textOf } from "../text/index.ts";
 

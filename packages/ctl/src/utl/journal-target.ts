@@ -1,12 +1,19 @@
-/** Adds `--journal-url` to `snapshot restore`: the restore goes to a temporary directory, and from there into a new journal. */
+/**
+ * Adds `--journal-url` to `snapshot restore`: the restore goes to a temporary directory, and from there into a new
+ * journal.
+ */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** The flags that describe a Raft member. They are rejected with `--journal-url`, because a journal does not use Raft. */
+/**
+ * The flags that describe a Raft member. They are rejected with `--journal-url`, because a journal does not use Raft.
+ */
 const raftFlags = ["name", "wal-dir", "initial-cluster", "initial-cluster-token", "initial-advertise-peer-urls"];
 
-/** Returns the restore command with `--journal-url` added. If that flag is not set, the command behaves as the original. */
+/**
+ * Returns the restore command with `--journal-url` added. If that flag is not set, the command behaves as the original.
+ */
 export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSession> {
   const usage = "Restore to a new journal in this PostgreSQL database; --data-dir then only holds temporary files";
   return {

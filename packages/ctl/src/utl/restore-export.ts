@@ -1,4 +1,7 @@
-/** `etcdutl snapshot restore` for the output of `etcdctl export`: creates a new cluster whose keys have their original revisions. */
+/**
+ * `etcdutl snapshot restore` for the output of `etcdctl export`: creates a new cluster whose keys have their original
+ * revisions.
+ */
 import type { KeyFile, KeyRecord } from "@etcd-ts/data";
 import { type DataFile, ExitError, exitCodes, type Restoring } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
@@ -6,8 +9,8 @@ import { ProgressLine, readKeyFile } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /**
- * If the file is an export, restores it and returns true. Returns false if the file cannot be opened or does not begin like JSON, so
- * that the caller can read it as a snapshot.
+ * If the file is an export, restores it and returns true. Returns false if the file cannot be opened or does not begin
+ * like JSON, so that the caller can read it as a snapshot.
  */
 export async function restoreIfExport(
   { files, shell, flags }: UtlSession,
@@ -45,7 +48,10 @@ async function beginsLikeJson(input: DataFile): Promise<boolean> {
   return /^\s*\{\s*"/.test(String.fromCharCode(...ascii));
 }
 
-/** Throws unless the file is an export of all of a cluster's keys, with their revisions and TTLs. Returns the cluster's revision. */
+/**
+ * Throws unless the file is an export of all of a cluster's keys, with their revisions and TTLs. Returns the cluster's
+ * revision.
+ */
 async function checkRestorable(file: KeyFile, { acceptsEdits }: { acceptsEdits: boolean }): Promise<number> {
   const { prefix, revision = 0 } = file.header ?? {};
   if (prefix?.length !== 0 || revision === 0) {

@@ -5,7 +5,10 @@ import { checkStructure } from "./database-file.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 const checksumBytes = 32;
-/** The size of every database file is a multiple of this many bytes. A remainder of `checksumBytes` shows that a checksum is appended. */
+/**
+ * The size of every database file is a multiple of this many bytes. A remainder of `checksumBytes` shows that a
+ * checksum is appended.
+ */
 const blockBytes = 512;
 
 /** Fails the command if the checksum is wrong or cut short, and warns if the file has none. */
@@ -22,7 +25,10 @@ export async function verifyChecksum(session: UtlSession, file: DataFile): Promi
   if (problem !== undefined) throw new ExitError(exitCodes.error, `snapshot file integrity check failed: ${problem}`);
 }
 
-/** Fails the command unless the checksum matches. With `--skip-hash-check`, a mismatch is a warning and the structure is checked. */
+/**
+ * Fails the command unless the checksum matches. With `--skip-hash-check`, a mismatch is a warning and the structure is
+ * checked.
+ */
 export async function verifyForRestore(
   session: UtlSession,
   { database, file }: { readonly database: BoltFile; readonly file: DataFile },

@@ -274,7 +274,10 @@ export const backupCommand: Command<UtlSession> = {
   },
 };
 
-/** Defines the command `etcdutl migrate`, which changes nothing: etcd-ts has one storage format for all emulated releases. */
+/**
+ * Defines the command `etcdutl migrate`, which changes nothing: etcd-ts has one storage format for all emulated
+ * releases.
+ */
 export const migrateCommand: Command<UtlSession> = {
   use: "migrate",
   short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",

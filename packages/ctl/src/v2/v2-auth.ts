@@ -91,8 +91,8 @@ const userCommands: readonly V2Command[] = [
         roles: readonly (string | { readonly role: string })[] | null;
       };
 
-      // Match Go's client, which prints an extra empty name for each role object. Scripts that split the output at spaces rely on
-      // those empty names.
+      // Match Go's client, which prints an extra empty name for each role object. Scripts that split the output at
+      // spaces rely on those empty names.
       const names = (roles ?? []).map((role) => (typeof role === "string" ? role : role.role));
       if (roles?.some((role) => typeof role !== "string")) names.unshift(...names.map(() => ""));
       session.shell.out(`User: ${user}\nRoles: ${names.join(" ")}\n`);

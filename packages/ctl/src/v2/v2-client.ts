@@ -1,6 +1,6 @@
 /**
- * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and can discover the client URLs of
- * all members from the first member that responds.
+ * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and can discover the client
+ * URLs of all members from the first member that responds.
  */
 import type { PageResponse, PageTls, Shell } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
@@ -66,7 +66,10 @@ export class V2Client {
     return this.#cluster.tls;
   }
 
-  /** Replaces the configured endpoints with those that the members advertise. Returns false if the member list has no client URLs. */
+  /**
+   * Replaces the configured endpoints with those that the members advertise. Returns false if the member list has no
+   * client URLs.
+   */
   async sync(): Promise<boolean> {
     const { status, text } = await this.ask({ path: "/members" });
     if (status !== 200) return true;
@@ -76,7 +79,10 @@ export class V2Client {
     return published.length > 0;
   }
 
-  /** Sends the request to each endpoint in turn, and returns the first response below status 500. Throws if there is none. */
+  /**
+   * Sends the request to each endpoint in turn, and returns the first response below status 500. Throws if there is
+   * none.
+   */
   async ask(request: V2Request): Promise<PageResponse> {
     const reasons: string[] = [];
     let isUnreachable = true;

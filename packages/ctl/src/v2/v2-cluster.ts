@@ -114,7 +114,10 @@ const updateCommand: V2Command = {
 
 const healthPauseMs = 10_000;
 
-/** Requests `/health` at each client URL of a member until one responds. Prints the result, and returns whether the member is healthy. */
+/**
+ * Requests `/health` at each client URL of a member until one responds. Prints the result, and returns whether the
+ * member is healthy.
+ */
 async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member, tls: PageTls): Promise<boolean> {
   if (clientURLs.length === 0) {
     shell.out(`member ${id} is unreachable: no available published client urls\n`);

@@ -42,7 +42,10 @@ export function v2Number(name: string, usage: string): Flag {
   return { name, kind: "int", preset: "0", usage };
 }
 
-/** Splits a command line into flags and arguments. With `isLeading`, flag parsing stops at the first word that is not a flag. */
+/**
+ * Splits a command line into flags and arguments. With `isLeading`, flag parsing stops at the first word that is not a
+ * flag.
+ */
 export function parseV2Flags(
   words: readonly string[],
   { known, isLeading }: { readonly known: readonly Flag[]; readonly isLeading: boolean },
@@ -75,7 +78,9 @@ export function parseV2Flags(
   return { ok: true, flags, args, dashAt: undefined };
 }
 
-/** Returns the help text of the last command in `path`. If `path` has only the root, that is the help of etcdctl itself. */
+/**
+ * Returns the help text of the last command in `path`. If `path` has only the root, that is the help of etcdctl itself.
+ */
 export function formatV2Help(path: readonly V2Command[], globalFlags: readonly Flag[]): string {
   const command = path.at(-1)!;
   const isRoot = path.length === 1;

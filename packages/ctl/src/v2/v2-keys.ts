@@ -26,7 +26,10 @@ export interface V2Response {
   readonly index: number;
 }
 
-/** Returns the percent-encoded URL path of a key below `/v2`. Resolves `.`, `..` and repeated slashes, as Go's etcdctl does. */
+/**
+ * Returns the percent-encoded URL path of a key below `/v2`. Resolves `.`, `..` and repeated slashes, as Go's etcdctl
+ * does.
+ */
 export function keyPath(key: string): string {
   const isFolder = key.endsWith("/");
   const parts: string[] = [];

@@ -59,7 +59,10 @@ export class V2Session {
     throw new ExitError(1);
   }
 
-  /** Creates a client for the endpoints of all members. With `--no-sync` or `isSynced: false`, it uses only the configured ones. */
+  /**
+   * Creates a client for the endpoints of all members. With `--no-sync` or `isSynced: false`, it uses only the
+   * configured ones.
+   */
   async client({ isSynced = true }: { readonly isSynced?: boolean } = {}): Promise<V2Client> {
     const { globals } = this;
     const client = new V2Client(this.shell, {

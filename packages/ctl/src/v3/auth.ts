@@ -70,7 +70,9 @@ const permissionTypes: Readonly<Record<string, authpb.PermissionType>> = {
   READWRITE: authpb.PermissionType.READWRITE,
 };
 
-/** Returns the key range of a permission. The range end comes from the `endkey` argument, `--prefix` or `--from-key`. */
+/**
+ * Returns the key range of a permission. The range end comes from the `endkey` argument, `--prefix` or `--from-key`.
+ */
 function permissionRange(
   { flags }: Session,
   [first = "", end]: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * Retry policy of the commands that run until they are interrupted: they wait out an unavailable cluster, and log in again when their
- * token has expired, was lost in a restart, or predates a change of users or roles.
+ * Retry policy of the commands that run until they are interrupted: they wait out an unavailable cluster, and log in
+ * again when their token has expired, was lost in a restart, or predates a change of users or roles.
  */
 import { type EtcdClient, EtcdError, type Interval, isStaleToken, services } from "@etcd-ts/client";
 import { grpcCodes } from "@etcd-ts/proto";
@@ -44,10 +44,14 @@ export class Backoff {
     this.#delayMs = Math.min(2 * this.#delayMs, delayMaxMs);
   }
 
-  /** Replaces a stale token if needed, then waits before the next attempt. Rejects on a permanent error, unless the signal has aborted. */
+  /**
+   * Replaces a stale token if needed, then waits before the next attempt. Rejects on a permanent error, unless the
+   * signal has aborted.
+   */
   async recover(error: unknown): Promise<void> {
     if (this.#options.signal?.aborted === true) return;
-    // The Election service returns `lostWatcher` when its internal watch was refused, so treat that error like a stale token.
+    // The Election service returns `lostWatcher` when its internal watch was refused, so treat that error like a stale
+    // token.
     if (error instanceof EtcdError && (isStaleToken(error) || error.code === "lostWatcher")) {
       const refusal = await this.logInAgain(anyKey);
       if (refusal !== undefined && refusal.code !== "permissionDenied") throw refusal;
@@ -56,8 +60,9 @@ export class Backoff {
   }
 
   /**
-   * Replaces a stale token by sending a Range request, because the client logs in again whenever a unary call needs it. Returns
-   * the error if the cluster still refuses the read, and undefined if the read succeeded or failed with a transient error.
+   * Replaces a stale token by sending a Range request, because the client logs in again whenever a unary call needs it.
+   * Returns the error if the cluster still refuses the read, and undefined if the read succeeded or failed with a
+   * transient error.
    */
   async logInAgain({ key, rangeEnd }: Interval): Promise<EtcdError | undefined> {
     const request = { key: key.length === 0 ? anyKey.key : key, rangeEnd, countOnly: true, serializable: true };
@@ -70,7 +75,9 @@ export class Backoff {
     }
   }
 
-  /** Repeats an idempotent operation until it succeeds. Rejects with a permanent error, or when the signal has aborted. */
+  /**
+   * Repeats an idempotent operation until it succeeds. Rejects with a permanent error, or when the signal has aborted.
+   */
   async retry<Result>(attempt: () => Promise<Result>): Promise<Result> {
     for (;;) {
       try {

@@ -16,8 +16,8 @@ export interface ClientReports {
 }
 
 /**
- * Fetches the client activity from every voting member, whether or not it is among the endpoints. It does not reject if a request
- * fails.
+ * Fetches the client activity from every voting member, whether or not it is among the endpoints. It does not reject if
+ * a request fails.
  */
 export async function readClientReports(session: Session): Promise<ClientReports> {
   const client = await session.client();
@@ -73,7 +73,10 @@ export function clientTable({ reports, missing }: ClientReports, rowsMax: number
 
 const idle = { writes: 0, reads: 0, writeBytes: 0, readBytes: 0, rejected: 0, watches: 0 };
 
-/** Returns a client's load in requests, counting each 4 KiB of data as one more request, as the server's own ranking does. */
+/**
+ * Returns a client's load in requests, counting each 4 KiB of data as one more request, as the server's own ranking
+ * does.
+ */
 function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: quotapb.ClientActivity): number {
   return writes + reads + rejected + watches + (writeBytes + readBytes) / 4096;
 }

@@ -6,7 +6,9 @@ import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 
-/** A cluster and its connection settings. They come from the global flags, or from `--dest-…` for a destination cluster. */
+/**
+ * A cluster and its connection settings. They come from the global flags, or from `--dest-…` for a destination cluster.
+ */
 export interface Cluster {
   readonly endpoints: readonly string[];
   readonly cert: string;
@@ -68,7 +70,10 @@ export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prom
   };
 }
 
-/** Returns the credentials from `user` (`name` or `name:password`) and `password`. Prompts if neither contains a password. */
+/**
+ * Returns the credentials from `user` (`name` or `name:password`) and `password`. Prompts if neither contains a
+ * password.
+ */
 export async function fetchIdentity(
   {
     user,
@@ -103,7 +108,8 @@ export async function connectTo(
   const { cert, cacert, serverName, isInsecure, insecureSkipVerify, auth } = cluster;
   const isSecure = cert !== "" || cacert !== "" || serverName !== "" || insecureSkipVerify || !isInsecure;
   const transport = openTransport(cluster, shell);
-  // A custom transport loads the certificates itself. In that case, the empty `tls` only selects TLS for endpoints without a scheme.
+  // A custom transport loads the certificates itself. In that case, the empty `tls` only selects TLS for endpoints
+  // without a scheme.
   const tls = transport === undefined ? await readTlsOptions(cluster, shell) : {};
 
   const options = {

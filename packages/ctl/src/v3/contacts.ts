@@ -1,6 +1,6 @@
 /**
- * The connections of `etcdctl doctor` and `witness status`. They log in at each endpoint separately, because a token from one
- * endpoint is not valid at another that has no quorum or belongs to another cluster.
+ * The connections of `etcdctl doctor` and `witness status`. They log in at each endpoint separately, because a token
+ * from one endpoint is not valid at another that has no quorum or belongs to another cluster.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo, StatusResponse } from "@etcd-ts/proto";
@@ -28,12 +28,18 @@ export function isReached(contact: Contact): contact is Reached {
   return "status" in contact;
 }
 
-/** Returns an error's text. If the error was caused by another EtcdError, as a timeout can be, returns the message of the cause. */
+/**
+ * Returns an error's text. If the error was caused by another EtcdError, as a timeout can be, returns the message of
+ * the cause.
+ */
 export function reasonOf(error: unknown): string {
   return error instanceof EtcdError && error.cause instanceof EtcdError ? error.cause.message : errorText(error);
 }
 
-/** Logs in and calls Status at each endpoint, and caches the result, so that an endpoint that is down costs only one timeout. */
+/**
+ * Logs in and calls Status at each endpoint, and caches the result, so that an endpoint that is down costs only one
+ * timeout.
+ */
 export class Contacts {
   readonly #session: Session;
   readonly #contacts = new Map<string, Promise<Contact>>();

@@ -1,7 +1,7 @@
 /**
- * One contender for a lock or an election, in the queue that etcd's clients share: it puts the key `NAME/LEASE` and has its turn when no
- * older key is left. Names and values are any bytes. The server's Lock and Election services are not used: an interrupted call to them
- * deletes the key, even if a retry of that call is already using the same key.
+ * One contender for a lock or an election, in the queue that etcd's clients share: it puts the key `NAME/LEASE` and has
+ * its turn when no older key is left. Names and values are any bytes. The server's Lock and Election services are not
+ * used: an interrupted call to them deletes the key, even if a retry of that call is already using the same key.
  */
 import { type EtcdClient, type Lease, services } from "@etcd-ts/client";
 import {
@@ -57,14 +57,17 @@ export class Contender {
     return new Contender(session, { client, lease, options });
   }
 
-  /** Aborts when the lease has ended or was not renewed within its TTL, or when the key was deleted. The reason is a string. */
+  /**
+   * Aborts when the lease has ended or was not renewed within its TTL, or when the key was deleted. The reason is a
+   * string.
+   */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
 
   /**
-   * Waits until this contender is first in the queue, and resolves to the revision at which that was confirmed. Resolves to
-   * undefined if `lost` or `interrupt` aborts first. Rejects if a request fails with a permanent error.
+   * Waits until this contender is first in the queue, and resolves to the revision at which that was confirmed.
+   * Resolves to undefined if `lost` or `interrupt` aborts first. Rejects if a request fails with a permanent error.
    */
   async win(interrupt: AbortSignal): Promise<number | undefined> {
     const signal = AbortSignal.any([interrupt, this.lost]);
@@ -91,7 +94,10 @@ export class Contender {
     return undefined;
   }
 
-  /** Leaves the queue by revoking the lease; rejects if that fails. If `lost` has aborted, the lease is left to expire instead. */
+  /**
+   * Leaves the queue by revoking the lease; rejects if that fails. If `lost` has aborted, the lease is left to expire
+   * instead.
+   */
   async resign(): Promise<void> {
     this.#ended.abort();
     this.#lease.release();
@@ -109,7 +115,10 @@ export class Contender {
     };
   }
 
-  /** Returns the transaction that reads the preceding key in the queue, provided that the contender's own key still exists. */
+  /**
+   * Returns the transaction that reads the preceding key in the queue, provided that the contender's own key still
+   * exists.
+   */
   #predecessorQuery(createRevision: number): Partial<TxnRequest> {
     const prefix = bytesOf(`${this.#options.name}/`);
     const requestRange = RangeRequest.create({
@@ -123,7 +132,10 @@ export class Contender {
     return { compare: [createdAt(this.key, createRevision)], success: [RequestOp.create({ requestRange })] };
   }
 
-  /** Resolves to true when a key is deleted after a revision, and to false if the watch is refused, compacted or aborted. */
+  /**
+   * Resolves to true when a key is deleted after a revision, and to false if the watch is refused, compacted or
+   * aborted.
+   */
   async #isDeleted(key: Uint8Array, { revision, signal }: { revision: number; signal: AbortSignal }): Promise<boolean> {
     const request = { key, startRevision: revision + 1, filters: [FilterType.NOPUT] };
     for await (const { events } of new ResumedWatch(this.#client, { request, shell: this.#session.shell, signal })) {
@@ -132,7 +144,10 @@ export class Contender {
     return false;
   }
 
-  /** Aborts `lost` when the contender's own key is deleted. If the watch is refused or compacted, reads the key and watches again. */
+  /**
+   * Aborts `lost` when the contender's own key is deleted. If the watch is refused or compacted, reads the key and
+   * watches again.
+   */
   async #monitor(createRevision: number): Promise<void> {
     const { signal } = this.#ended;
     const backoff = new Backoff(this.#client, { shell: this.#session.shell, signal });
@@ -143,7 +158,8 @@ export class Contender {
         if (response.kvs[0]?.createRevision !== createRevision) return this.#loseKey();
         revision = revisionOf(response);
       } catch {
-        // Ignore the failed read of the key. If the user has lost access, the lease cannot be renewed either, so it will expire.
+        // Ignore the failed read of the key. If the user has lost access, the lease cannot be renewed either, so it
+        // will expire.
       }
     }
   }

@@ -1,4 +1,7 @@
-/** `--decode`: prints Kubernetes objects as JSON or YAML, and other keys and values in a form that is safe for a terminal. */
+/**
+ * `--decode`: prints Kubernetes objects as JSON or YAML, and other keys and values in a form that is safe for a
+ * terminal.
+ */
 import {
   type DecodedValue,
   isSecretKey,
@@ -26,7 +29,9 @@ export const managedFieldsFlag: Flag = switchFlag(
   "With --decode, show changes of metadata.managedFields too",
 );
 
-/** Returns the decoder that the flags ask for, and makes `session.show` use it. Returns undefined without `--decode`. */
+/**
+ * Returns the decoder that the flags ask for, and makes `session.show` use it. Returns undefined without `--decode`.
+ */
 export async function decoderOf(session: Session, { isForDiff = false } = {}): Promise<ValueDecoder | undefined> {
   const { flags, shell } = session;
   const showSecrets = flags.isOn("show-secrets");

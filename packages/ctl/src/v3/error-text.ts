@@ -1,4 +1,7 @@
-/** Formats errors as etcd's tools do: an `etcdserver:` message is printed as it is, and other RPC errors as `rpc error: code = …`. */
+/**
+ * Formats errors as etcd's tools do: an `etcdserver:` message is printed as it is, and other RPC errors as
+ * `rpc error: code = …`.
+ */
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodeNames } from "@etcd-ts/proto";
 

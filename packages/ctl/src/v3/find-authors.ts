@@ -1,6 +1,6 @@
 /**
- * Finds who made the changes to a key, from the audit logs. Each member logs only the requests that it served, so all members are
- * queried.
+ * Finds who made the changes to a key, from the audit logs. Each member logs only the requests that it served, so all
+ * members are queried.
  */
 import { services } from "@etcd-ts/client";
 import { type inspectpb, mvccpb } from "@etcd-ts/proto";
@@ -12,7 +12,10 @@ const revisionsMax = 100_000;
 /** The default timeout of a search. It is long, because a search may read a gigabyte of audit logs. */
 const searchTimeoutMs = 60_000;
 
-/** Returns the audit record of each change that has one, by revision. Warns about members whose log could not be searched. */
+/**
+ * Returns the audit record of each change that has one, by revision. Warns about members whose log could not be
+ * searched.
+ */
 export async function findAuthors(
   session: Session,
   { key, changes }: { readonly key: Uint8Array; readonly changes: readonly mvccpb.Event[] },

@@ -114,8 +114,8 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   const sortTarget = target === "" ? SortTarget.KEY : sortTargets[target.toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(exitCodes.badFeature, `bad sort target ${target}`);
 
-  // Do not request a sort for ascending key order: keys are already in that order, and a sort would make the member read all of them
-  // first.
+  // Do not request a sort for ascending key order: keys are already in that order, and a sort would make the member
+  // read all of them first.
   const isUsual = sortTarget === SortTarget.KEY && sortOrder === SortOrder.ASCEND;
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
 }
@@ -164,7 +164,10 @@ export const getCommand: Command<Session> = {
   },
 };
 
-/** Calls RangeStream, and merges its chunks into one response: the keys of all chunks, the last header, and the greatest count. */
+/**
+ * Calls RangeStream, and merges its chunks into one response: the keys of all chunks, the last header, and the greatest
+ * count.
+ */
 async function readStream(
   session: Session,
   request: Partial<RangeRequest>,

@@ -1,6 +1,6 @@
 /**
- * Flags that every command of etcdctl takes. Each can also be set as an environment variable, for example `--dial-timeout` as
- * `ETCDCTL_DIAL_TIMEOUT`.
+ * Flags that every command of etcdctl takes. Each can also be set as an environment variable, for example
+ * `--dial-timeout` as `ETCDCTL_DIAL_TIMEOUT`.
  */
 import type { Flag, FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
@@ -97,7 +97,10 @@ const rows: readonly Flag[] = [
 /** The global flags, hidden from each command's usage. `etcdctl options` lists them. */
 export const globalFlags: readonly Flag[] = rows.map((flag) => ({ ...flag, hidden: true }));
 
-/** A hidden variant of `--endpoints` that may be combined with `ETCDCTL_ENDPOINTS`. The commands that `doctor` suggests use it. */
+/**
+ * A hidden variant of `--endpoints` that may be combined with `ETCDCTL_ENDPOINTS`. The commands that `doctor` suggests
+ * use it.
+ */
 export const overrideEndpointsFlag: Flag = {
   name: "override-endpoints",
   kind: "stringSlice",
@@ -116,8 +119,9 @@ export function variableOf(flagName: string): string {
 }
 
 /**
- * Sets inherited flags from their environment variables. Setting both a flag and its variable is an error, as one would be ignored.
- * An invalid value causes a warning. So does an unknown variable, whose value is not printed because it may hold a password.
+ * Sets inherited flags from their environment variables. Setting both a flag and its variable is an error, as one would
+ * be ignored. An invalid value causes a warning. So does an unknown variable, whose value is not printed because it may
+ * hold a password.
  */
 export function readEnvironment(
   flags: FlagValues,

@@ -1,5 +1,6 @@
 /**
- * `etcdctl history`: the changes to a key since the last compaction, oldest first. Upstream etcdctl has no such command.
+ * `etcdctl history`: the changes to a key since the last compaction, oldest first. Upstream etcdctl has no such
+ * command.
  */
 import { services } from "@etcd-ts/client";
 import { type KeyValue, mvccpb, WatchCreateRequest, WatchProgressRequest } from "@etcd-ts/proto";
@@ -68,13 +69,16 @@ interface Stretch {
   /** The cluster's revision when the history was requested. */
   readonly revision: number;
   /**
-   * The revision of the key's last change, at which reading stops. Undefined if the key does not exist, in which case a progress
-   * notification marks the end.
+   * The revision of the key's last change, at which reading stops. Undefined if the key does not exist, in which case a
+   * progress notification marks the end.
    */
   readonly until: number | undefined;
 }
 
-/** The interval between progress requests. They are repeated because the server responds only once the watch has caught up. */
+/**
+ * The interval between progress requests. They are repeated because the server responds only once the watch has caught
+ * up.
+ */
 const retryMs = 50;
 
 /** Returns the changes from a revision on, or the compaction revision if some of them are compacted. */

@@ -89,8 +89,8 @@ const keepAliveCommand: Command<Session> = {
       if (isOnce) return;
 
       const intervalMs = (response.ttl * 1000) / 3;
-      // Limit the duration of each attempt, so that if a member does not respond, there is time to try another before the lease
-      // expires.
+      // Limit the duration of each attempt, so that if a member does not respond, there is time to try another before
+      // the lease expires.
       timeoutMs = Math.min(intervalMs, renewalTimeoutMaxMs);
       await session.shell.sleep(intervalMs);
     }

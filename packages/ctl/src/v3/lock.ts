@@ -1,6 +1,6 @@
 /**
- * `etcdctl lock` and `etcdctl elect`: acquire a lock or a leadership, which has one holder at a time. If the holder loses it, the
- * command stops the program that it runs, and fails.
+ * `etcdctl lock` and `etcdctl elect`: acquire a lock or a leadership, which has one holder at a time. If the holder
+ * loses it, the command stops the program that it runs, and fails.
  */
 import { services } from "@etcd-ts/client";
 import { RangeResponse } from "@etcd-ts/proto";
@@ -14,7 +14,10 @@ import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
-/** The default TTL of an election's lease, as in Go's etcdctl. It also applies to a lock's lease if `--ttl` is not positive. */
+/**
+ * The default TTL of an election's lease, as in Go's etcdctl. It also applies to a lock's lease if `--ttl` is not
+ * positive.
+ */
 const ttlSecondsDefault = 60;
 
 /** Returns a signal that aborts when the user interrupts the program. */
@@ -42,11 +45,12 @@ interface TurnOptions extends ContenderOptions {
 }
 
 /**
- * Acquires the lock or leadership, runs `hold`, and releases it. If the lock was lost, throws an error that says so. Otherwise
- * throws the first error that occurred, if any.
+ * Acquires the lock or leadership, runs `hold`, and releases it. If the lock was lost, throws an error that says so.
+ * Otherwise throws the first error that occurred, if any.
  */
 async function takeTurn(session: Session, { hold, errorPrefix, ...options }: TurnOptions): Promise<void> {
-  // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt exits the program.
+  // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt exits the
+  // program.
   await session.client();
   const interrupt = interruptSignal(session);
 

@@ -16,7 +16,10 @@ import type { Session } from "./session.ts";
 
 const pageKeys = 1_000;
 const reportMs = 30_000;
-/** Maximum bytes of keys and values in one transaction of the initial copy. It is below the default request limit of 1.5 MiB. */
+/**
+ * Maximum bytes of keys and values in one transaction of the initial copy. It is below the default request limit of
+ * 1.5 MiB.
+ */
 const batchBytesMax = 1_000_000;
 
 /** Defines the command `etcdctl make-mirror`. */
@@ -142,7 +145,10 @@ class Mirror {
     return revision + 1;
   }
 
-  /** Mirrors the changes from a revision on. Each source revision becomes one transaction, or several if it exceeds `operationsMax`. */
+  /**
+   * Mirrors the changes from a revision on. Each source revision becomes one transaction, or several if it exceeds
+   * `operationsMax`.
+   */
   async follow(startRevision: number): Promise<void> {
     const { source, operationsMax } = this.#options;
     const request = { key: this.#key, rangeEnd: this.#rangeEnd, startRevision };
@@ -186,8 +192,9 @@ class Mirror {
   }
 
   /**
-   * Retries a request until the cluster responds. That is safe, because applying a batch twice leaves the same keys and values.
-   * Before the first key is copied, requests are not retried, because an unreachable cluster then probably means a wrong address.
+   * Retries a request until the cluster responds. That is safe, because applying a batch twice leaves the same keys and
+   * values. Before the first key is copied, requests are not retried, because an unreachable cluster then probably
+   * means a wrong address.
    */
   #call<Request, Response>(
     client: EtcdClient,

@@ -14,7 +14,10 @@ export interface MemberFigures {
 const responseTimeoutMs = 2_000;
 const line = /^([a-z0-9_]+)(?:\{([^}]*)\})? (\S+)$/gm;
 
-/** Fetches and parses `/metrics` at every endpoint. An endpoint that does not serve its metrics is omitted from the result. */
+/**
+ * Fetches and parses `/metrics` at every endpoint. An endpoint that does not serve its metrics is omitted from the
+ * result.
+ */
 export async function readMemberFigures(session: Session): Promise<MemberFigures[]> {
   const { endpoints, isInsecure: _, ...tls } = await session.cluster();
   const found = await Promise.all(

@@ -186,7 +186,10 @@ function sizeOf({ flags }: Session, name: string): number {
   throw refuse(`invalid argument ${goQuote(text)} for "--${name}" flag: expected a size such as 4096, 100MiB or 1GB`);
 }
 
-/** Calls an RPC. If the server responds with Unimplemented, throws an error which says that the server runs Go etcd or an older etcd-ts. */
+/**
+ * Calls an RPC. If the server responds with Unimplemented, throws an error which says that the server runs Go etcd or
+ * an older etcd-ts.
+ */
 async function call<Request, Response>(
   session: Session,
   method: MethodInfo<Request, Response>,

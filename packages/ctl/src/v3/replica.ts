@@ -1,6 +1,6 @@
 /**
- * `etcdctl replica`: shows the status of, or promotes, a cluster that was started with `--replica-of`. Go's etcdctl has no such
- * command.
+ * `etcdctl replica`: shows the status of, or promotes, a cluster that was started with `--replica-of`. Go's etcdctl has
+ * no such command.
  */
 import { services } from "@etcd-ts/client";
 import type { replicapb } from "@etcd-ts/proto";
@@ -11,7 +11,9 @@ import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** The default timeout of Promote. It exceeds the 30 seconds for which the server may wait for the rest of the archive. */
+/**
+ * The default timeout of Promote. It exceeds the 30 seconds for which the server may wait for the rest of the archive.
+ */
 const promoteTimeoutMs = 45_000;
 
 /** The default of `--bump-revision`: more revisions than a cluster makes in a week at 1,500 writes a second. */
@@ -51,7 +53,8 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
     refuseArguments(session, "promote");
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
 
-    // Check the status first, so that an unreachable replica or one without data fails before the long promotion timeout.
+    // Check the status first, so that an unreachable replica or one without data fails before the long promotion
+    // timeout.
     const { state, problem, lagMs } = await session.call(services.Replica.Status, {});
     if (state === "loading")
       throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);

@@ -1,6 +1,7 @@
 /**
- * A watch that survives a lost connection or an expired token. It resumes from the revision after the last event, so that no event is
- * missed or repeated. It ends on a permanent error, such as a compacted revision, or when its signal aborts.
+ * A watch that survives a lost connection or an expired token. It resumes from the revision after the last event, so
+ * that no event is missed or repeated. It ends on a permanent error, such as a compacted revision, or when its signal
+ * aborts.
  */
 import { type EtcdClient, EtcdError, type MessageStream, services } from "@etcd-ts/client";
 import {
@@ -23,7 +24,10 @@ const authRefusals = [
   wireErrors.permissionDenied,
 ];
 
-/** The options of a `ResumedWatch`. `onCut` is called when the stream fails with Unavailable, before the watch is resumed. */
+/**
+ * The options of a `ResumedWatch`. `onCut` is called when the stream fails with Unavailable, before the watch is
+ * resumed.
+ */
 export interface WatchOptions {
   readonly request: Partial<WatchCreateRequest>;
   readonly shell: Shell;
@@ -49,7 +53,10 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     void this.#stream?.send({ progressRequest: WatchProgressRequest.create() });
   }
 
-  /** Yields the responses, except those that confirm a creation and cancellations that are retried. The last may be a cancellation. */
+  /**
+   * Yields the responses, except those that confirm a creation and cancellations that are retried. The last may be a
+   * cancellation.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, void> {
     const { signal, shell, onCut } = this.#options;
     const isOver = (): boolean => signal?.aborted === true;
@@ -87,8 +94,8 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
   }
 
   /**
-   * Advances `#nextRevision` past the last revision that a response covers. This is safe because the events of one revision are
-   * never split across responses.
+   * Advances `#nextRevision` past the last revision that a response covers. This is safe because the events of one
+   * revision are never split across responses.
    */
   #note({ header, events, created }: WatchResponse): void {
     const last = events.at(-1)?.kv?.modRevision;

@@ -56,13 +56,18 @@ export class Session {
     this.program = world.program;
   }
 
-  /** Returns the client for the cluster that the global flags describe. The first call creates it, and later calls reuse it. */
+  /**
+   * Returns the client for the cluster that the global flags describe. The first call creates it, and later calls reuse
+   * it.
+   */
   client(): Promise<EtcdClient> {
     this.#client ??= this.cluster().then((cluster) => this.connect(cluster));
     return this.#client;
   }
 
-  /** Returns the cluster that the global flags describe. The first call prompts for a password if `--user` needs one. */
+  /**
+   * Returns the cluster that the global flags describe. The first call prompts for a password if `--user` needs one.
+   */
   cluster(): Promise<Cluster> {
     this.#cluster ??= this.#readCluster();
     return this.#cluster;
@@ -107,8 +112,8 @@ export class Session {
     { exitCode, complaint, ...options }: SessionCall = {},
   ): Promise<Response> {
     const client = await this.client();
-    // Reject invalid UTF-8. Encoding the request would replace invalid bytes with U+FFFD, which would make different names or
-    // passwords equal.
+    // Reject invalid UTF-8. Encoding the request would replace invalid bytes with U+FFFD, which would make different
+    // names or passwords equal.
     const [field] = Object.entries(request).find(([, value]) => typeof value === "string" && !isUtf8(value)) ?? [];
     if (field !== undefined) throw new ExitError(exitCodes.error, `the ${field} contains invalid UTF-8`);
 
@@ -155,7 +160,10 @@ export class Session {
     return error.code === "deadlineExceeded" && !this.#isAnswered && this.flags.text("user") !== "";
   }
 
-  /** Returns the cluster settings from the global flags and their environment variables. With `--debug`, prints those flags. */
+  /**
+   * Returns the cluster settings from the global flags and their environment variables. With `--debug`, prints those
+   * flags.
+   */
   #readCluster(): Promise<Cluster> {
     this.#readEnvironment();
     if (this.flags.isOn("debug")) {

@@ -17,7 +17,10 @@ const example = `  # Save a snapshot of the member at 127.0.0.1:2379
   # Save a snapshot of another member, over TLS
   etcdctl --endpoints=https://10.0.0.2:2379 --cacert=ca.crt --cert=client.crt --key=client.key snapshot save backup.db`;
 
-/** The size of every database file is a multiple of this many bytes. A complete snapshot is such a file followed by its SHA-256. */
+/**
+ * The size of every database file is a multiple of this many bytes. A complete snapshot is such a file followed by its
+ * SHA-256.
+ */
 const blockBytes = 512;
 const checksumBytes = 32;
 
@@ -64,7 +67,9 @@ async function connectToSource(session: Session): Promise<EtcdClient> {
   throw failure(`${reason}, and none is known to be up to date: select one with --override-endpoints`);
 }
 
-/** Saves to a temporary file and renames it at the end, so that the file is never partial. Returns the server's version. */
+/**
+ * Saves to a temporary file and renames it at the end, so that the file is never partial. Returns the server's version.
+ */
 async function saveSnapshot(session: Session, { path, client }: { path: string; client: EtcdClient }): Promise<string> {
   const { shell, flags } = session;
   const partPath = `${path}.part`;
@@ -120,8 +125,8 @@ const restoreFlags: readonly Flag[] = [
 ];
 
 /**
- * Defines an `etcdctl snapshot` subcommand that forwards to `etcdutl`. If the subcommand did not exist, etcdctl would print its
- * help and exit with 0, which a script would mistake for success.
+ * Defines an `etcdctl snapshot` subcommand that forwards to `etcdutl`. If the subcommand did not exist, etcdctl would
+ * print its help and exit with 0, which a script would mistake for success.
  */
 function forwarded(name: string, own: readonly Flag[]): Command<Session> {
   return {

@@ -5,7 +5,10 @@
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { readQuoted } from "../text/index.ts";
 
-/** Matches one quoted or bare word. As in Go, only ASCII white space separates words, so a no-break space can be part of a key. */
+/**
+ * Matches one quoted or bare word. As in Go, only ASCII white space separates words, so a no-break space can be part of
+ * a key.
+ */
 const word = /"[^"\\]*(?:\\[^\n][^"\\]*)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
 
 /** Splits a line into words, and removes their quotes. Throws an ExitError for an invalid escape sequence. */

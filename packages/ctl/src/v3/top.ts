@@ -135,7 +135,10 @@ class KeySpace {
     this.#depth = depth;
   }
 
-  /** Counts the keys of each prefix group, with one Range to find the group and one to count it. Returns the revision that was read. */
+  /**
+   * Counts the keys of each prefix group, with one Range to find the group and one to count it. Returns the revision
+   * that was read.
+   */
   async count(): Promise<number> {
     const end = this.#prefix.length === 0 ? new Uint8Array(1) : prefixEnd(this.#prefix);
     let key = this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix;
@@ -164,8 +167,8 @@ class KeySpace {
   }
 
   /**
-   * Watches and counts changes indefinitely. If it missed changes because they were compacted, it recounts all keys. Rejects if
-   * the watch is refused.
+   * Watches and counts changes indefinitely. If it missed changes because they were compacted, it recounts all keys.
+   * Rejects if the watch is refused.
    */
   async follow(firstRevision: number): Promise<never> {
     const { shell } = this.#session;
@@ -218,8 +221,8 @@ class KeySpace {
   }
 
   /**
-   * Returns the group that a key is counted under: the prefix and the next `#depth` path segments, with their trailing slash.
-   * Returns the whole key if it has fewer segments.
+   * Returns the group that a key is counted under: the prefix and the next `#depth` path segments, with their trailing
+   * slash. Returns the whole key if it has fewer segments.
    */
   #partOf(key: Uint8Array): Uint8Array {
     let at = this.#prefix.length;

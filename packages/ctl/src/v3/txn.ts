@@ -58,8 +58,8 @@ For example:
 };
 
 /**
- * Reads and parses lines up to the next empty line. Throws if the input ends first, because a truncated transaction would have a
- * different effect.
+ * Reads and parses lines up to the next empty line. Throws if the input ends first, because a truncated transaction
+ * would have a different effect.
  */
 async function readPart<Item>({ shell }: Session, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> {
   const items: Item[] = [];
@@ -72,7 +72,10 @@ async function readPart<Item>({ shell }: Session, parse: (line: string) => Item 
   }
 }
 
-/** An empty stand-in for standard input, so that a `put` without a value does not read the rest of the transaction as its value. */
+/**
+ * An empty stand-in for standard input, so that a `put` without a value does not read the rest of the transaction as
+ * its value.
+ */
 const noInput = { readInput: () => Promise.resolve(new Uint8Array()) };
 
 const requestCommands: Command<Session> = {

@@ -41,7 +41,8 @@ const addCommand: Command<Session> = {
     let password = noPassword ? "" : flags.text("new-user-password");
     if (!noPassword && password === "") {
       const cut = name.indexOf(":");
-      // Splitting a SPIFFE ID at its colon would add the user "spiffe", with the rest of the ID as a guessable password.
+      // Splitting a SPIFFE ID at its colon would add the user "spiffe", with the rest of the ID as a guessable
+      // password.
       if (name.startsWith("spiffe://")) throw refuse(`${name} logs in with its certificate: add --no-password`);
       if (cut === 0) throw refuse("empty user name is not allowed");
       password = cut < 0 ? await newPassword(session, name) : name.slice(cut + 1);

@@ -139,7 +139,10 @@ async function runForEvents(
   }
 }
 
-/** Reads `watch …` and `progress` commands line by line. The watches run concurrently, and a failing program ends all of them. */
+/**
+ * Reads `watch …` and `progress` commands line by line. The watches run concurrently, and a failing program ends all of
+ * them.
+ */
 async function readWatches(session: Session): Promise<void> {
   const { shell } = session;
   const open = new Set<ResumedWatch>();
@@ -166,8 +169,8 @@ async function readWatches(session: Session): Promise<void> {
 }
 
 /**
- * Parses a line of interactive input. Returns the watch that it describes, or the reason why the line is skipped. Throws an
- * ExitError for invalid flags.
+ * Parses a line of interactive input. Returns the watch that it describes, or the reason why the line is skipped.
+ * Throws an ExitError for invalid flags.
  */
 function parseWatchLine(session: Session, words: readonly string[]): Following | string {
   const hasKey = words.length >= 2 || (session.shell.env["ETCDCTL_WATCH_KEY"] ?? "") !== "";

@@ -1,6 +1,6 @@
 /**
- * `etcdctl witness`: manages the witness, which breaks ties in a cluster with an even number of voters. Go's etcdctl has no such
- * command.
+ * `etcdctl witness`: manages the witness, which breaks ties in a cluster with an even number of voters. Go's etcdctl
+ * has no such command.
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { etcdError, grpcCodes, type witnesspb } from "@etcd-ts/proto";
@@ -10,9 +10,15 @@ import { Contacts, isReached, type Reached } from "./contacts.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** The default timeout of `witness set`. The server probes the object store with about a dozen round trips before it responds. */
+/**
+ * The default timeout of `witness set`. The server probes the object store with about a dozen round trips before it
+ * responds.
+ */
 const setTimeoutMs = 30_000;
-/** Maximum time to wait for a new witness to become ready, which depends on the other members and on the leader's first write. */
+/**
+ * Maximum time to wait for a new witness to become ready, which depends on the other members and on the leader's first
+ * write.
+ */
 const settleMs = 15_000;
 const pollMs = 200;
 

@@ -25,9 +25,9 @@ export function oncePerFrame(run: () => void): () => void {
 }
 
 /**
- * Calls `run` immediately, and again after each pause of `pauseMs`, while the page is visible. It also calls `run` as soon as the
- * page is shown again. Without `pauseMs`, it calls `run` only once. The returned function stops the loop, and aborts the signal
- * passed to `run`. `run` must not throw.
+ * Calls `run` immediately, and again after each pause of `pauseMs`, while the page is visible. It also calls `run` as
+ * soon as the page is shown again. Without `pauseMs`, it calls `run` only once. The returned function stops the loop,
+ * and aborts the signal passed to `run`. `run` must not throw.
  */
 export function repeatWhileVisible(
   pauseMs: number | undefined,

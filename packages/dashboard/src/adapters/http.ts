@@ -1,4 +1,6 @@
-/** Requests to the member that served this page. URLs are relative to the page, so they work under any path and proxy. */
+/**
+ * Requests to the member that served this page. URLs are relative to the page, so they work under any path and proxy.
+ */
 
 /** An HTTP request. It is aborted if the whole response has not arrived within `timeoutMs`. */
 export interface HttpRequest {

@@ -1,6 +1,9 @@
 /** Decompresses with the browser's own DEFLATE decoder. */
 
-/** Decompresses raw DEFLATE data. Returns undefined if it is malformed, or does not expand to exactly `plainBytes` bytes. */
+/**
+ * Decompresses raw DEFLATE data. Returns undefined if it is malformed, or does not expand to exactly `plainBytes`
+ * bytes.
+ */
 export async function inflate(data: Uint8Array, plainBytes: number): Promise<Uint8Array | undefined> {
   const plain = new Uint8Array(plainBytes);
   let length = 0;

@@ -1,4 +1,6 @@
-/** Browser APIs for the page as a whole: the title, the URL fragment, the colour scheme, the clipboard and downloads. */
+/**
+ * Browser APIs for the page as a whole: the title, the URL fragment, the colour scheme, the clipboard and downloads.
+ */
 
 /** Returns the element that the views are drawn in. */
 export function viewRoot(): HTMLElement {

@@ -1,4 +1,7 @@
-/** Draws time-series line graphs on a canvas with uPlot. Colours come from the style sheet, so that they match the page's theme. */
+/**
+ * Draws time-series line graphs on a canvas with uPlot. Colours come from the style sheet, so that they match the
+ * page's theme.
+ */
 import UPlot from "uplot";
 import { formatTime } from "../lib/format.ts";
 
@@ -19,8 +22,8 @@ export interface PlotOptions {
   /** Whether axis ticks are at powers of two, as for byte sizes. */
   readonly isBinary: boolean;
   /**
-   * Called with the index of the sample under the pointer, or with undefined when the pointer leaves the graph. All graphs share
-   * one cursor.
+   * Called with the index of the sample under the pointer, or with undefined when the pointer leaves the graph. All
+   * graphs share one cursor.
    */
   readonly onPoint: (step: number | undefined) => void;
 }
@@ -109,8 +112,8 @@ export class Plot {
 const powersOfTwo = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
 /**
- * uPlot's options for points. They draw a dot only for a value between two gaps, which would otherwise be invisible because no
- * line passes through it.
+ * uPlot's options for points. They draw a dot only for a value between two gaps, which would otherwise be invisible
+ * because no line passes through it.
  */
 const lonePoints: UPlot.Series.Points = {
   show: false,
@@ -146,7 +149,9 @@ function axesOf({ element, format, isBinary }: PlotOptions, colorOf: ColorReader
   ];
 }
 
-/** Returns the range of the time axis. uPlot's default is empty without samples, and spans years for a single sample. */
+/**
+ * Returns the range of the time axis. uPlot's default is empty without samples, and spans years for a single sample.
+ */
 function timeRange(plot: UPlot): UPlot.Range.MinMax {
   const times = plot.data[0] ?? [];
   const end = times[times.length - 1] ?? Date.now() / 1000;
@@ -161,7 +166,10 @@ function timesOf(moments: readonly number[]): string[] {
 /** Returns the current colour of a CSS custom property. */
 type ColorReader = (variable: string) => string;
 
-/** Returns a caching `ColorReader`. It reads each colour from a temporary element, because the value depends on the colour scheme. */
+/**
+ * Returns a caching `ColorReader`. It reads each colour from a temporary element, because the value depends on the
+ * colour scheme.
+ */
 function colorReader(element: HTMLElement): ColorReader {
   const colors = new Map<string, string>();
   return (variable) => {

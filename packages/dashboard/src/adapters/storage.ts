@@ -1,9 +1,15 @@
-/** Stores short strings across page reloads, for this tab or permanently. If the browser forbids storage, the strings are silently lost. */
+/**
+ * Stores short strings across page reloads, for this tab or permanently. If the browser forbids storage, the strings
+ * are silently lost.
+ */
 
 /** How long a text is stored: until the tab is closed, or permanently. */
 export type Keeping = "tab" | "always";
 
-/** Returns the text stored under `name` in the browser's storage, or undefined if there is none or the storage is unavailable. */
+/**
+ * Returns the text stored under `name` in the browser's storage, or undefined if there is none or the storage is
+ * unavailable.
+ */
 export function keptText(name: string, keeping: Keeping): string | undefined {
   try {
     return storageOf(keeping).getItem(name) ?? undefined;

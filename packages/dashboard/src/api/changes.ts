@@ -9,7 +9,10 @@ export type Change = Omit<ChangeReport, "key" | "value"> & {
   readonly value: ByteString | undefined;
 };
 
-/** A batch of changes, in the order in which they were made. The first batch is empty and signals that the stream is open. */
+/**
+ * A batch of changes, in the order in which they were made. The first batch is empty and signals that the stream is
+ * open.
+ */
 export interface Changes {
   /** The revision after which to resume if the stream breaks. */
   readonly revision: number;

@@ -1,4 +1,7 @@
-/** Sends requests for the logged-in user. Each has the `X-Etcd-Dashboard` header, which prevents CSRF: other sites cannot send it. */
+/**
+ * Sends requests for the logged-in user. Each has the `X-Etcd-Dashboard` header, which prevents CSRF: other sites
+ * cannot send it.
+ */
 import type { HttpReply, HttpRequest } from "../adapters/index.ts";
 import { errorOfReply, RequestError } from "./request-error.ts";
 

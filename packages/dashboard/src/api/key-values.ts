@@ -1,6 +1,6 @@
 /**
- * Reads and writes v3 keys through the JSON gateway. It converts bytes to byte strings, revisions to numbers, and lease IDs to
- * hexadecimal.
+ * Reads and writes v3 keys through the JSON gateway. It converts bytes to byte strings, revisions to numbers, and lease
+ * IDs to hexadecimal.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Call, Connection } from "./connection.ts";
@@ -79,7 +79,10 @@ interface RawTxn {
   readonly responses?: readonly { readonly response_range?: RawRange }[];
 }
 
-/** The result of a guarded write. If the write failed, `present` is the key's current state, or undefined if the key was deleted. */
+/**
+ * The result of a guarded write. If the write failed, `present` is the key's current state, or undefined if the key was
+ * deleted.
+ */
 export type GuardedResult =
   | { readonly isDone: true; readonly revision: number }
   | { readonly isDone: false; readonly present: KeyValue | undefined };
@@ -122,7 +125,9 @@ export class KeyValues {
     return this.#change(guard, { request_delete_range: { key: btoa(guard.key) } });
   }
 
-  /** Deletes a range of keys unless one of them was written after `seenRevision`. Returns whether the range was deleted. */
+  /**
+   * Deletes a range of keys unless one of them was written after `seenRevision`. Returns whether the range was deleted.
+   */
   async deleteRange({ key, rangeEnd, seenRevision }: GuardedRange): Promise<boolean> {
     const range = { key: btoa(key), range_end: btoa(rangeEnd) };
     const body = {
@@ -133,7 +138,10 @@ export class KeyValues {
     return succeeded;
   }
 
-  /** Writes all keys in one transaction, unless another client has changed one of them. Returns whether they were written. */
+  /**
+   * Writes all keys in one transaction, unless another client has changed one of them. Returns whether they were
+   * written.
+   */
   async writeAll(writes: readonly GuardedWrite[]): Promise<boolean> {
     const success = writes.map(({ key, value }) =>
       value === undefined

@@ -38,7 +38,9 @@ export class Leases {
     return leases.map(({ ID }) => hexId(ID));
   }
 
-  /** Returns the TTL that a lease was granted with, or 0 if it has expired. It needs no permission for the lease's keys. */
+  /**
+   * Returns the TTL that a lease was granted with, or 0 if it has expired. It needs no permission for the lease's keys.
+   */
   async grantedSeconds(id: bigint): Promise<number> {
     const body = { ID: String(id) };
     const { grantedTTL = "0" } = await this.#connection.ask<{ grantedTTL?: string }>("api/v3/lease/timetolive", {

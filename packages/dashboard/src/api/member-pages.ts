@@ -1,4 +1,6 @@
-/** Fetches the reports that a member serves only for the dashboard: cluster status, the last hour's metrics, and locks. */
+/**
+ * Fetches the reports that a member serves only for the dashboard: cluster status, the last hour's metrics, and locks.
+ */
 import type { ClusterReport, HistoryReport, LockReport } from "@etcd-ts/server";
 import type { Connection } from "./connection.ts";
 

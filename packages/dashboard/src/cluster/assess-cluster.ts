@@ -1,6 +1,6 @@
 /**
- * Summarizes cluster health in one sentence: the most severe current problem, and its effect on clients. The rules are ordered
- * by severity; the first match wins.
+ * Summarizes cluster health in one sentence: the most severe current problem, and its effect on clients. The rules are
+ * ordered by severity; the first match wins.
  */
 import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { counted, formatBytes, formatCount, formatShare, formatSpan, listed } from "../lib/format.ts";
@@ -18,7 +18,10 @@ const fullShare = 0.8;
 /** Maximum number of Raft entries by which a member may lag before the page warns. */
 const lagMax = 5_000;
 
-/** Returns the first problem found in a member's report of the cluster, or else an assessment that the cluster is healthy. */
+/**
+ * Returns the first problem found in a member's report of the cluster, or else an assessment that the cluster is
+ * healthy.
+ */
 export function assessCluster(cluster: ClusterReport): Assessment {
   for (const rule of rules) for (const assessment of rule(cluster)) return assessment;
   const leader = cluster.members.find(({ id }) => id === cluster.leader);
@@ -58,7 +61,9 @@ function restartAdvice(members: readonly MemberSummary[]): string {
   return `Restart or reconnect ${listed(described)}.`;
 }
 
-/** A check for one kind of problem. It yields an assessment for each problem found, and nothing for a healthy cluster. */
+/**
+ * A check for one kind of problem. It yields an assessment for each problem found, and nothing for a healthy cluster.
+ */
 type Rule = (cluster: ClusterReport) => Iterable<Assessment>;
 
 const rules: readonly Rule[] = [

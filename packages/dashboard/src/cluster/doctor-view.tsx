@@ -56,7 +56,10 @@ export function DoctorView() {
   );
 }
 
-/** Shows the first finding with a link to all of them. Renders nothing if there are no findings, or if the request fails. */
+/**
+ * Shows the first finding with a link to all of them. Renders nothing if there are no findings, or if the request
+ * fails.
+ */
 export function DoctorNotice() {
   const { value, error } = useDiagnosis();
   const [first] = value?.findings ?? [];

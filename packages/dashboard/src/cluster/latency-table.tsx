@@ -1,4 +1,6 @@
-/** A matrix of the round-trip times between members. A slow machine shows as high values in both its row and its column. */
+/**
+ * A matrix of the round-trip times between members. A slow machine shows as high values in both its row and its column.
+ */
 import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatMs } from "../lib/format.ts";
 import { type Column, Table } from "../ui/index.ts";

@@ -1,4 +1,7 @@
-/** Graphs of the cluster's load in the last hour. Each of the first five members has its own line, so that an outlier stands out. */
+/**
+ * Graphs of the cluster's load in the last hour. Each of the first five members has its own line, so that an outlier
+ * stands out.
+ */
 import type { ClusterReport } from "@etcd-ts/server";
 import { Graph, type GraphLine, timesOfAll, useHistories } from "../graphs/index.ts";
 import { formatMs, threeDigits } from "../lib/format.ts";

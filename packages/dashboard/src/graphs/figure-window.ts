@@ -1,6 +1,7 @@
 /**
- * One member's metrics over the last two minutes or the last hour, merged from many responses. Each response has the samples since
- * the previous one. Responses may overlap, and may use a longer sampling interval (step) than the window does.
+ * One member's metrics over the last two minutes or the last hour, merged from many responses. Each response has the
+ * samples since the previous one. Responses may overlap, and may use a longer sampling interval (step) than the window
+ * does.
  */
 import type { FigureName, HistoryReport } from "@etcd-ts/server";
 
@@ -25,7 +26,10 @@ export function timesOfAll(windows: readonly FigureWindow[], span: SpanName): nu
   return Array.from({ length: Math.round((endMs - startMs) / stepMs) + 1 }, (_, step) => startMs + step * stepMs);
 }
 
-/** A sliding window of one member's metric samples, one for each time step. `add` appends new steps and drops the oldest. */
+/**
+ * A sliding window of one member's metric samples, one for each time step. `add` appends new steps and drops the
+ * oldest.
+ */
 export class FigureWindow {
   readonly #span: (typeof spans)[SpanName];
   /** The start time of each sampling interval in the window, in order and without gaps. */
@@ -41,7 +45,10 @@ export class FigureWindow {
     return this.#timesMs;
   }
 
-  /** Returns the `sinceMs` for the next history request, or undefined for the whole history. `now` is the member's current time. */
+  /**
+   * Returns the `sinceMs` for the next history request, or undefined for the whole history. `now` is the member's
+   * current time.
+   */
   nextMs(now: number): number | undefined {
     const { stepMs, steps } = this.#span;
     const endMs = (this.#timesMs.at(-1) ?? now - stepMs * steps) + stepMs;
@@ -81,7 +88,10 @@ export class FigureWindow {
     });
   }
 
-  /** Replaces all samples with those of `response`. This is needed after the member's clock was adjusted or the page was suspended. */
+  /**
+   * Replaces all samples with those of `response`. This is needed after the member's clock was adjusted or the page was
+   * suspended.
+   */
   #beginAnew(response: HistoryReport): void {
     this.#timesMs = [];
     this.#series.clear();

@@ -1,7 +1,7 @@
 /**
- * The names below one prefix. Only the names that have been shown are loaded, in slices. An unloaded range is a gap, which records
- * its number of keys. A gap's number of rows is exact if each key is a row. Otherwise it is an estimate, which is corrected
- * whenever a slice is loaded.
+ * The names below one prefix. Only the names that have been shown are loaded, in slices. An unloaded range is a gap,
+ * which records its number of keys. A gap's number of rows is exact if each key is a row. Otherwise it is an estimate,
+ * which is corrected whenever a slice is loaded.
  *
  * Invariants: slices are sorted by name and disjoint; no two gaps are adjacent.
  */
@@ -27,12 +27,17 @@ export interface Gap {
   readonly rows: number;
 }
 
-/** A request for the page of names that contains a row of `gap`. The page starts after a given name, or at a key offset. */
+/**
+ * A request for the page of names that contains a row of `gap`. The page starts after a given name, or at a key offset.
+ */
 export interface WantedPage {
   readonly gap: Gap;
   /** The name to continue after; undefined at the start of the list. */
   readonly after: ByteString | undefined;
-  /** The number of keys that the request skips; undefined if the wanted page directly follows names that are already loaded. */
+  /**
+   * The number of keys that the request skips; undefined if the wanted page directly follows names that are already
+   * loaded.
+   */
   readonly offset: number | undefined;
   /** The number of the gap's rows that remain above the loaded page. */
   readonly rowsBefore: number;
@@ -55,7 +60,10 @@ const leadRows = 60;
 export class ChildList {
   #parts: readonly (Slice | Gap)[];
 
-  /** Creates a list with nothing loaded. `keys` is the number of keys below the prefix; if it is undefined, 1 is assumed. */
+  /**
+   * Creates a list with nothing loaded. `keys` is the number of keys below the prefix; if it is undefined, 1 is
+   * assumed.
+   */
   constructor(keys: number | undefined) {
     this.#parts = keys === 0 ? [] : [{ keys: keys ?? 1, rows: 1 }];
   }
@@ -77,7 +85,8 @@ export class ChildList {
     if (row < sliceLength) return { gap, after, offset: undefined, rowsBefore: 0 };
     const before = this.#parts.slice(0, at).reduce((sum, part) => sum + keysIn(part), 0);
     const isAtEnd = this.#parts[at + 1] !== undefined && gap.rows - row <= sliceLength - leadRows;
-    // Near the end of a gap, the page extends one name into the next slice, so that `add` can tell that no gap remains between the two.
+    // Near the end of a gap, the page extends one name into the next slice, so that `add` can tell that no gap remains
+    // between the two.
     const rowsBefore = isAtEnd ? gap.rows - sliceLength + 1 : row - leadRows;
     const offset = before + Math.floor(rowsBefore * (gap.keys / gap.rows));
     return { gap, after, offset, rowsBefore };
@@ -92,7 +101,9 @@ export class ChildList {
     return part !== undefined && "keys" in part ? part : undefined;
   }
 
-  /** Returns the page to request in order to load the name of a gap that has `rank` keys of the whole list before it. */
+  /**
+   * Returns the page to request in order to load the name of a gap that has `rank` keys of the whole list before it.
+   */
   wantedPageAround(gap: Gap, rank: number): WantedPage {
     const at = this.#parts.indexOf(gap);
     const before = this.#parts.slice(0, at).reduce((sum, part) => sum + keysIn(part), 0);
@@ -188,8 +199,8 @@ export class ChildList {
   }
 
   /**
-   * Updates the key count of a child (a key or folder) after a key was created (1) or deleted (-1). Adds the child if it is new,
-   * and removes it if its count reaches 0.
+   * Updates the key count of a child (a key or folder) after a key was created (1) or deleted (-1). Adds the child if
+   * it is new, and removes it if its count reaches 0.
    */
   count({ name, isFolder }: Pick<Child, "name" | "isFolder">, change: 1 | -1): void {
     const at = this.#parts.findIndex((part) => (nameAtEnd(part) ?? "") >= name);
@@ -202,8 +213,8 @@ export class ChildList {
   }
 
   /**
-   * Inserts a name into the part at index `at`, which is the first slice that ends after the name, or into the preceding part. If
-   * the name belongs in a gap, the gap only grows by one row.
+   * Inserts a name into the part at index `at`, which is the first slice that ends after the name, or into the
+   * preceding part. If the name belongs in a gap, the gap only grows by one row.
    */
   #insert(child: Child, at: number): void {
     const part = this.#parts[at];

@@ -2,7 +2,10 @@
 import { formatCount } from "../lib/format.ts";
 import type { Entry } from "./key-space.ts";
 
-/** A concurrent change by another client. `present` is the key's current state; undefined if it was deleted, or for several keys. */
+/**
+ * A concurrent change by another client. `present` is the key's current state; undefined if it was deleted, or for
+ * several keys.
+ */
 export class ConflictError extends Error {
   override readonly name = "ConflictError";
   readonly present: Entry | undefined;

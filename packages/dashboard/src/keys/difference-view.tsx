@@ -49,7 +49,10 @@ export function DifferenceView({ name, before, after }: DifferenceOptions) {
   );
 }
 
-/** Returns the diff of two values, in the most preferred `ValueForm` that both support and in which they differ; by default in hex. */
+/**
+ * Returns the diff of two values, in the most preferred `ValueForm` that both support and in which they differ; by
+ * default in hex.
+ */
 function diffOf(before: ReadableValue | undefined, after: ReadableValue) {
   const formsBefore = formsOf(before ?? after);
   const differs = (form: ValueForm) => before === undefined || valueLines(before, form) !== valueLines(after, form);

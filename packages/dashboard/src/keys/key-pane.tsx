@@ -1,4 +1,7 @@
-/** The pane that shows one key: its value, revisions, TTL and edit actions. It updates when other clients change the key. */
+/**
+ * The pane that shows one key: its value, revisions, TTL and edit actions. It updates when other clients change the
+ * key.
+ */
 import { useEffect, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -117,8 +120,8 @@ interface HistoryOptions {
 }
 
 /**
- * Shows a key's history, which reloads when the key changes. An open restore dialog keeps the revision that the user saw when
- * opening it.
+ * Shows a key's history, which reloads when the key changes. An open restore dialog keeps the revision that the user
+ * saw when opening it.
  */
 function History({ space, entry, isDeleted, onRestored }: HistoryOptions) {
   const [restoration, setRestoration] = useState<Restoration>();

@@ -94,7 +94,10 @@ function entryOf(key: ByteString, { value = "", ttl, modifiedIndex = 0, createdI
   };
 }
 
-/** Returns the `ttl` of a write. To keep a key's TTL, the remaining time is sent, because a v2 write without `ttl` clears the TTL. */
+/**
+ * Returns the `ttl` of a write. To keep a key's TTL, the remaining time is sent, because a v2 write without `ttl`
+ * clears the TTL.
+ */
 function lifeOf(lifetime: Lifetime, seen: Entry | undefined): { readonly ttl?: number } {
   if (typeof lifetime === "number") return { ttl: lifetime };
   if (lifetime === "always" || seen?.expiresMs === undefined) return {};

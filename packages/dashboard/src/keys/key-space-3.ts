@@ -1,4 +1,7 @@
-/** Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the JSON gateway. */
+/**
+ * Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the
+ * JSON gateway.
+ */
 import { nowMs } from "../adapters/index.ts";
 import { type Connection, type KeyValue, KeyValues, Leases, RequestError } from "../api/index.ts";
 import { type ByteString, prefixRange } from "../lib/byte-string.ts";
@@ -75,7 +78,10 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
   };
 }
 
-/** Reads earlier versions of a key. The member finds a deletion in its key index, so the cost does not depend on other keys. */
+/**
+ * Reads earlier versions of a key. The member finds a deletion in its key index, so the cost does not depend on other
+ * keys.
+ */
 function historyFrom(connection: Connection): Required<Pick<KeySpace, "before" | "lastDeletion">> {
   const keyValues = new KeyValues(connection);
 

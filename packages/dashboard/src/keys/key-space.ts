@@ -28,7 +28,10 @@ export interface Writing {
   readonly lifetime: Lifetime;
 }
 
-/** The result of a write or delete: `done`, or after a conflict the key's current state, which is undefined if it was deleted. */
+/**
+ * The result of a write or delete: `done`, or after a conflict the key's current state, which is undefined if it was
+ * deleted.
+ */
 export type Outcome = "done" | { readonly present: Entry | undefined };
 
 /** The number of keys below a prefix, and the revision at which they were counted. */
@@ -59,7 +62,10 @@ export interface KeySpace {
   read(key: ByteString): Promise<Entry | undefined>;
   /** Returns the revision of a key's last change, or 0 if the key does not exist. */
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
-  /** Returns the version of the key that precedes `entry`, also across a deletion. v2 has no history, and omits this method. */
+  /**
+   * Returns the version of the key that precedes `entry`, also across a deletion. v2 has no history, and omits this
+   * method.
+   */
   readonly before?: (entry: Entry) => Promise<Entry | undefined>;
   /** Returns the key's last deletion, or undefined if the history has none. v2 omits this method. */
   readonly lastDeletion?: (key: ByteString) => Promise<Deletion | undefined>;
@@ -70,8 +76,8 @@ export interface KeySpace {
   /** Deletes a key, unless it has changed since it was read as `seen`. */
   remove(seen: Entry): Promise<Outcome>;
   /**
-   * Deletes all keys with a prefix, in batches. In v3, it stops with a `ConflictError` if it reaches a key that was created or
-   * changed since `seen`. v2 cannot detect such keys.
+   * Deletes all keys with a prefix, in batches. In v3, it stops with a `ConflictError` if it reaches a key that was
+   * created or changed since `seen`. v2 cannot detect such keys.
    */
   removeAll(prefix: ByteString, seen: Extent): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * Keys as a tree of folders, rendered row by row. A row is located without traversing the rows before it, so a folder with a
- * million keys costs no more than a folder with ten. A folder loads its names when its rows become visible.
+ * Keys as a tree of folders, rendered row by row. A row is located without traversing the rows before it, so a folder
+ * with a million keys costs no more than a folder with ten. A folder loads its names when its rows become visible.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 import { type Child, ChildList, type Gap, type Slice, sliceLength, type WantedPage } from "./child-list.ts";
@@ -9,7 +9,9 @@ import { type Child, ChildList, type Gap, type Slice, sliceLength, type WantedPa
 const parentStep = 1_000;
 /** The maximum number of names that a member returns per request. */
 const limitMax = 1_000;
-/** Maximum number of pages loaded to find one name. Two suffice, unless scrolling loads the same gap at the same time. */
+/**
+ * Maximum number of pages loaded to find one name. Two suffice, unless scrolling loads the same gap at the same time.
+ */
 const searchPagesMax = 6;
 
 /** A query for one page of the child names below a prefix. */
@@ -51,13 +53,19 @@ interface Folder {
   error: unknown;
 }
 
-/** The position of a row whose name is not loaded yet: the gap (run of unloaded rows) that contains it, and its index within that gap. */
+/**
+ * The position of a row whose name is not loaded yet: the gap (run of unloaded rows) that contains it, and its index
+ * within that gap.
+ */
 interface GapRow {
   readonly gap: Gap;
   readonly row: number;
 }
 
-/** Callbacks that are called while rows are collected: `onGap` for rows that are not loaded yet, and `onName` for loaded ones. */
+/**
+ * Callbacks that are called while rows are collected: `onGap` for rows that are not loaded yet, and `onName` for loaded
+ * ones.
+ */
 interface RowHandlers {
   readonly onGap?: (folder: Folder, place: GapRow) => void;
   readonly onName?: (folder: Folder, child: Child) => void;
@@ -96,7 +104,10 @@ export class KeyTree {
   readonly #onChange: () => void;
   readonly #root: Folder;
   readonly #separator: string;
-  /** The prefixes of folders that were open in the previous tree and are not loaded yet. Each is reopened when its name is loaded. */
+  /**
+   * The prefixes of folders that were open in the previous tree and are not loaded yet. Each is reopened when its name
+   * is loaded.
+   */
   readonly #wanted: Set<ByteString>;
   /** The range of rows that was most recently visible. */
   #visible = { from: 0, to: 0 };
@@ -142,7 +153,10 @@ export class KeyTree {
     this.#onChange();
   }
 
-  /** Returns the row index of a row's parent folder; undefined at the top level. It scans backwards, `parentStep` rows at a time. */
+  /**
+   * Returns the row index of a row's parent folder; undefined at the top level. It scans backwards, `parentStep` rows
+   * at a time.
+   */
   parentRow({ row, depth }: TreeRow): number | undefined {
     for (let end = row; depth > 0 && end > 0; end -= parentStep) {
       const parent = this.#rowsBetween({ from: Math.max(0, end - parentStep), to: end }).findLast(

@@ -1,4 +1,7 @@
-/** The keys view: a tree on the left, and the selected key on the right. Both are in the URL, so they can be shared as a link. */
+/**
+ * The keys view: a tree on the left, and the selected key on the right. Both are in the URL, so they can be shared as a
+ * link.
+ */
 import { useMemo, useRef, useState } from "preact/hooks";
 import { moveTo, oncePerFrame } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -88,14 +91,19 @@ export function KeysView({ place }: { readonly place: Place }) {
 /** How often to poll for changed keys. */
 const lookMs = 2_000;
 
-/** A `KeyTree`, together with the key space and prefix that it shows, and the key count and revision at the last refresh. */
+/**
+ * A `KeyTree`, together with the key space and prefix that it shows, and the key count and revision at the last
+ * refresh.
+ */
 interface MeasuredTree extends Extent {
   readonly tree: KeyTree;
   readonly space: KeySpace;
   readonly prefix: ByteString;
 }
 
-/** Creates a `KeyTree` once the number of keys is known, keeps the tree up to date, and re-renders when its rows change. */
+/**
+ * Creates a `KeyTree` once the number of keys is known, keeps the tree up to date, and re-renders when its rows change.
+ */
 function useTree(space: KeySpace, prefix: ByteString) {
   const [, redraw] = useState(0);
   // The previous tree stays visible until the one for the newly typed prefix is ready.

@@ -39,12 +39,17 @@ export interface SecretGuardOptions {
   /** The key that has these values. */
   readonly name: ByteString;
   readonly values: readonly ByteString[];
-  /** The handler of an optional Cancel button. Set it if the hidden content, such as the editor, has a Cancel button of its own. */
+  /**
+   * The handler of an optional Cancel button. Set it if the hidden content, such as the editor, has a Cancel button of
+   * its own.
+   */
   readonly onCancel?: (() => void) | undefined;
   readonly children: ComponentChildren;
 }
 
-/** Shows its children. If one of the values may be a Kubernetes Secret, they stay hidden until the user clicks a button. */
+/**
+ * Shows its children. If one of the values may be a Kubernetes Secret, they stay hidden until the user clicks a button.
+ */
 export function SecretGuard({ name, values, onCancel, children }: SecretGuardOptions) {
   const [isRevealed, setRevealed] = useState(false);
   const contents = useUnframed(values);

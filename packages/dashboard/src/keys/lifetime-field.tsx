@@ -2,8 +2,8 @@
 import type { Lifetime } from "./key-space.ts";
 
 /**
- * The props of `LifetimeField`: the selected TTL and its change handler. `hasOne` means that the key already has a TTL, which the
- * user may keep.
+ * The props of `LifetimeField`: the selected TTL and its change handler. `hasOne` means that the key already has a TTL,
+ * which the user may keep.
  */
 export interface LifetimeFieldOptions {
   readonly hasOne: boolean;

@@ -5,7 +5,10 @@ import { ConflictError } from "./conflict-error.ts";
 import { DifferenceView } from "./difference-view.tsx";
 import type { Entry, KeySpace } from "./key-space.ts";
 
-/** The version to restore, and `seen`, the key's latest state as the user saw it. `seen` is undefined if the key was deleted. */
+/**
+ * The version to restore, and `seen`, the key's latest state as the user saw it. `seen` is undefined if the key was
+ * deleted.
+ */
 export interface Restoration {
   readonly version: Entry;
   readonly seen: Entry | undefined;
@@ -17,7 +20,10 @@ interface RestoreVersionOptions extends Restoration {
   readonly onClose: () => void;
 }
 
-/** Shows the diff, and restores the value on confirmation. The key keeps its current lease, and a concurrent change is not overwritten. */
+/**
+ * Shows the diff, and restores the value on confirmation. The key keeps its current lease, and a concurrent change is
+ * not overwritten.
+ */
 export function RestoreVersion({ space, version, seen, onRestored, onClose }: RestoreVersionOptions) {
   const restore = async () => {
     const outcome = await space.write({ key: version.key, value: version.value, seen, lifetime: "keep" });

@@ -38,7 +38,10 @@ export function SearchResults({ prefix, text, onChoose }: SearchResultsOptions) 
   );
 }
 
-/** Returns the keys that contain `text`. It requests pages until the search is complete or has more than `shownMax` matches. */
+/**
+ * Returns the keys that contain `text`. It requests pages until the search is complete or has more than `shownMax`
+ * matches.
+ */
 async function search(connection: Connection, { prefix, text }: Search, signal: AbortSignal): Promise<ByteString[]> {
   const query = new URLSearchParams({ prefix: btoa(prefix), text: btoa(text) });
   const found: ByteString[] = [];

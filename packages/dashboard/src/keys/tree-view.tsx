@@ -85,8 +85,8 @@ export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
 }
 
 /**
- * Opens the tree at a newly selected key, and calls `show` with its row. It does so again whenever loading moves that row, until the
- * returned function is called because the user has taken over.
+ * Opens the tree at a newly selected key, and calls `show` with its row. It does so again whenever loading moves that
+ * row, until the returned function is called because the user has taken over.
  */
 function useRowOf(tree: KeyTree, key: ByteString | undefined, show: (row: number) => void): () => void {
   const releasedKey = useRef<ByteString>(undefined);
@@ -144,13 +144,17 @@ function Row({ row, isActive, isChosen }: RowOptions) {
 }
 
 function Name({ row: { child, depth, prefix } }: { readonly row: TreeRow }) {
-  // The typed prefix can end in the middle of a name. Prepend its last segment, so that top-level rows show whole names.
+  // The typed prefix can end in the middle of a name. Prepend its last segment, so that top-level rows show whole
+  // names.
   const begun = depth === 0 ? prefix.slice(prefix.lastIndexOf("/", prefix.length - 1) + 1) : "";
   const name = begun + child!.name;
   return name === "" ? <span class="hint">(the folder's own key)</span> : <KeyText bytes={name} />;
 }
 
-/** Returns the row that a key press moves to, "act" to toggle or select the current row, or undefined for an unhandled key. */
+/**
+ * Returns the row that a key press moves to, "act" to toggle or select the current row, or undefined for an unhandled
+ * key.
+ */
 function rowAfterKey(
   key: string,
   { row, rows, tree }: { row: TreeRow; rows: number; tree: KeyTree },

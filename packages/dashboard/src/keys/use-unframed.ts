@@ -4,7 +4,10 @@ import { inflate } from "../adapters/index.ts";
 import { type ByteString, fromArray, toArray } from "../lib/byte-string.ts";
 import { useRequest } from "../ui/index.ts";
 
-/** Returns the content of each framed value, and any other value or a damaged frame as it is. Returns undefined while it works. */
+/**
+ * Returns the content of each framed value, and any other value or a damaged frame as it is. Returns undefined while it
+ * works.
+ */
 export function useUnframed(values: readonly ByteString[]): readonly ByteString[] | undefined {
   const hasFrame = values.some((value) => value.startsWith(frameMagic));
   const { value: done } = useRequest(

@@ -1,6 +1,6 @@
 /**
- * The editor for a key's value. If someone else has changed the value in the meantime, the editor shows that change before
- * overwriting it.
+ * The editor for a key's value. If someone else has changed the value in the meantime, the editor shows that change
+ * before overwriting it.
  */
 
 import { jsonLines } from "@etcd-ts/data";

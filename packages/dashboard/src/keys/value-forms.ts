@@ -20,7 +20,10 @@ export interface ReadableValue {
 
 let loadedDecoder: KubernetesDecoder | undefined;
 
-/** Returns the Kubernetes decoder, or undefined until it has loaded. The decoder is fetched only if one of the values needs it. */
+/**
+ * Returns the Kubernetes decoder, or undefined until it has loaded. The decoder is fetched only if one of the values
+ * needs it.
+ */
 function useDecoder(values: readonly ByteString[]): KubernetesDecoder | undefined {
   const isNeeded = values.some(needsDecoder);
   const load = async () => {
@@ -35,7 +38,10 @@ function needsDecoder(value: ByteString): boolean {
   return value.startsWith(protobufMagic) || value.startsWith(frameMagic);
 }
 
-/** Returns each value together with its decoded form. Secrets are not masked, so show the result only inside a `SecretGuard`. */
+/**
+ * Returns each value together with its decoded form. Secrets are not masked, so show the result only inside a
+ * `SecretGuard`.
+ */
 export function useReadable(values: readonly ByteString[]): readonly ReadableValue[] {
   const decode = useDecoder(values);
   const contents = useUnframed(values) ?? values;
@@ -65,7 +71,10 @@ export function valueLines({ bytes, decoded }: ReadableValue, form: ValueForm): 
   return shownLines(json === undefined ? bytes : utf8Bytes(json));
 }
 
-/** Returns the language for syntax highlighting. For the text form, it is guessed from the first line that is not a comment. */
+/**
+ * Returns the language for syntax highlighting. For the text form, it is guessed from the first line that is not a
+ * comment.
+ */
 export function languageOf(lines: string, form: ValueForm): Language | undefined {
   if (form !== "text") return form === "hex" ? undefined : "json";
 

@@ -8,7 +8,10 @@ import { Choice, CopyButton } from "../ui/index.ts";
 import { ColouredText } from "./coloured-text.tsx";
 import { formsOf, languageOf, useReadable, type ValueForm, valueLines } from "./value-forms.ts";
 
-/** The number of bytes shown at first, which browsers lay out quickly. Each click on "Show more" adds four times as many. */
+/**
+ * The number of bytes shown at first, which browsers lay out quickly. Each click on "Show more" adds four times as
+ * many.
+ */
 const stepBytes = 64 * 1024;
 
 /** Shows a value, with a choice of display formats and a way to save it to a file. */
@@ -27,7 +30,8 @@ export function ValueView({ name, value }: { readonly name: ByteString; readonly
       return { lines: valueLines(start, form), isCut: value.length > bytesMax };
     }
 
-    // Format the whole value before truncating it, because JSON can be indented only as a whole. The result is longer than the value.
+    // Format the whole value before truncating it, because JSON can be indented only as a whole. The result is longer
+    // than the value.
     const whole = valueLines(readable, form);
     return { lines: whole.slice(0, bytesMax), isCut: whole.length > bytesMax };
   }, [readable, form, bytesMax]);

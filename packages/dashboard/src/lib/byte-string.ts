@@ -1,6 +1,6 @@
 /**
- * Keys and values as byte strings: one character, U+0000 to U+00FF, for each byte. Such strings sort as etcd's keys do, can be
- * joined with `+` and used as `Map` keys, and convert to and from base64 with `btoa` and `atob`.
+ * Keys and values as byte strings: one character, U+0000 to U+00FF, for each byte. Such strings sort as etcd's keys do,
+ * can be joined with `+` and used as `Map` keys, and convert to and from base64 with `btoa` and `atob`.
  */
 import { strictText } from "@etcd-ts/data";
 
@@ -36,7 +36,10 @@ export function toArray(bytes: ByteString): Uint8Array<ArrayBuffer> {
   return array;
 }
 
-/** Returns the range end of a prefix: the first key after all keys with it, or a single zero byte if there is no such key. */
+/**
+ * Returns the range end of a prefix: the first key after all keys with it, or a single zero byte if there is no such
+ * key.
+ */
 export function endOfPrefix(prefix: ByteString): ByteString {
   for (let at = prefix.length - 1; at >= 0; at--) {
     const code = prefix.charCodeAt(at);

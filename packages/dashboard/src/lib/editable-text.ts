@@ -1,6 +1,7 @@
 /**
- * Converts values to text that can be edited in a browser and converted back unchanged. Text fields normalize line endings, so a
- * value's own line ending is restored afterwards. A value with mixed line endings or binary data is edited as hexadecimal digits.
+ * Converts values to text that can be edited in a browser and converted back unchanged. Text fields normalize line
+ * endings, so a value's own line ending is restored afterwards. A value with mixed line endings or binary data is
+ * edited as hexadecimal digits.
  */
 import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 import { bytesOfHex, hexText } from "./hex-lines.ts";
@@ -14,7 +15,10 @@ export interface EditableText {
 /** Control characters that cannot be seen or typed. */
 const unseen = /(?![\t\n])\p{Cc}/u;
 
-/** Returns a value as editable text without losing a byte: as lines with LF or CRLF endings if possible, and otherwise as hex. */
+/**
+ * Returns a value as editable text without losing a byte: as lines with LF or CRLF endings if possible, and otherwise
+ * as hex.
+ */
 export function editableText(value: ByteString): EditableText {
   const text = utf8Text(value);
   if (text !== undefined && !unseen.test(text)) return { text, form: "lines" };

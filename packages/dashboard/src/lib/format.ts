@@ -32,7 +32,10 @@ export function formatMs(ms: number | null | undefined): string {
   return ms < secondMs ? `${threeDigits(ms)} ms` : formatSpan(ms, "short");
 }
 
-/** Formats a number with no decimals from 100 on, one from 10 on, and otherwise two, without trailing zeros: `0.42`, `12.5`, `1,250`. */
+/**
+ * Formats a number with no decimals from 100 on, one from 10 on, and otherwise two, without trailing zeros: `0.42`,
+ * `12.5`, `1,250`.
+ */
 export function threeDigits(value: number): string {
   if (value === 0) return "0";
   const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2;
@@ -40,7 +43,9 @@ export function threeDigits(value: number): string {
   return digits === 0 ? formatCount(value) : text.replace(/\.?0+$/, "");
 }
 
-/** Formats a duration in at most two units: `12 s`, `3 min`, `2 h 5 min`. The `short` form keeps fractions of a second. */
+/**
+ * Formats a duration in at most two units: `12 s`, `3 min`, `2 h 5 min`. The `short` form keeps fractions of a second.
+ */
 export function formatSpan(ms: number, form: "long" | "short" = "long"): string {
   if (ms < minuteMs) return `${form === "short" ? threeDigits(ms / secondMs) : Math.floor(ms / secondMs)} s`;
   if (ms < hourMs) return `${Math.floor(ms / minuteMs)} min`;

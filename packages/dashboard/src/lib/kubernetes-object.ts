@@ -15,7 +15,10 @@ export interface KubernetesObject {
 export const protobufMagic = "k8s\0";
 const varintBytesMax = 10;
 
-/** Returns the object in a value; undefined if there is none. For a truncated protobuf, returns the fields that are present. */
+/**
+ * Returns the object in a value; undefined if there is none. For a truncated protobuf, returns the fields that are
+ * present.
+ */
 export function decodeKubernetesObject(value: ByteString): KubernetesObject | undefined {
   const object = value.startsWith(protobufMagic) ? fromProtobuf(value.slice(protobufMagic.length)) : fromJson(value);
   return object?.kind && object.apiVersion ? object : undefined;
@@ -33,7 +36,10 @@ export function mayBeSecret(value: ByteString): boolean {
   return /"kind"\s*:\s*"Secret"/.test(value) || (hasData && !/"kind"\s*:\s*"ConfigMap"/.test(value));
 }
 
-/** Reads a `runtime.Unknown`, whose field 1 is the type and field 2 the object. Every object's field 1 is its `ObjectMeta`. */
+/**
+ * Reads a `runtime.Unknown`, whose field 1 is the type and field 2 the object. Every object's field 1 is its
+ * `ObjectMeta`.
+ */
 function fromProtobuf(envelope: ByteString): KubernetesObject {
   const field = (message: ByteString, number: number) => fieldsOf(message, number)[0] ?? "";
   const text = (message: ByteString, number: number) => utf8Text(field(message, number)) ?? "";

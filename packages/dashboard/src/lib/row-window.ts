@@ -47,7 +47,9 @@ export function scrollTo(row: number, options: RowWindowOptions): number {
   return topPx + rowPx > placePx + viewPx ? (topPx + rowPx - viewPx) / stretch : scrollPx;
 }
 
-/** Returns the scale factor from scroll position to row position, which is 1 unless the list exceeds the height limit. */
+/**
+ * Returns the scale factor from scroll position to row position, which is 1 unless the list exceeds the height limit.
+ */
 function stretchOf({ rows, rowPx, viewPx }: RowWindowOptions): number {
   const allPx = rows * rowPx;
   return allPx <= heightMaxPx ? 1 : (allPx - viewPx) / (heightMaxPx - viewPx);

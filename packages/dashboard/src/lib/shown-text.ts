@@ -1,6 +1,7 @@
 /**
- * Converts bytes to text that is readable, typeable and unambiguous. Invisible and bidirectional control characters, invalid UTF-8 and
- * the backslash are escaped as in source code: `\n`, `\x00`, `\u{202e}`. Different keys therefore have different texts.
+ * Converts bytes to text that is readable, typeable and unambiguous. Invisible and bidirectional control characters,
+ * invalid UTF-8 and the backslash are escaped as in source code: `\n`, `\x00`, `\u{202e}`. Different keys therefore
+ * have different texts.
  */
 import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 
@@ -20,7 +21,10 @@ export function shownText(bytes: ByteString): string {
   return plain.test(bytes) ? bytes : written(bytes, hidden);
 }
 
-/** Returns bytes as lines of text, escaping only invalid UTF-8, control and bidirectional characters. It cannot be parsed back. */
+/**
+ * Returns bytes as lines of text, escaping only invalid UTF-8, control and bidirectional characters. It cannot be
+ * parsed back.
+ */
 export function shownLines(bytes: ByteString): string {
   return written(bytes, hiddenInLines);
 }

@@ -1,4 +1,7 @@
-/** Syntax colouring with highlight.js. Its HTML is read back into plain tokens, so that users' data reaches the page only as text. */
+/**
+ * Syntax colouring with highlight.js. Its HTML is read back into plain tokens, so that users' data reaches the page
+ * only as text.
+ */
 import hljs from "highlight.js/lib/core";
 import ini from "highlight.js/lib/languages/ini";
 import json from "highlight.js/lib/languages/json";
@@ -24,11 +27,16 @@ const entities: Readonly<Record<string, string>> = {
   "&#x27;": "'",
 };
 
-/** Maximum length of a line that is coloured, because highlight.js's regular expressions can take more than linear time. */
+/**
+ * Maximum length of a line that is coloured, because highlight.js's regular expressions can take more than linear time.
+ */
 const lineLengthMax = 400;
 const linesMax = 4_000;
 
-/** Splits a text into tokens for colouring. Lines longer than `lineLengthMax`, and those after the first `linesMax`, stay plain. */
+/**
+ * Splits a text into tokens for colouring. Lines longer than `lineLengthMax`, and those after the first `linesMax`,
+ * stay plain.
+ */
 export function syntaxTokens(text: string, language: Language): Token[] {
   const lines = text.split(/(?<=\n)/);
   const coloured = lines.slice(0, linesMax).flatMap((line) => lineTokens(line, language));

@@ -1,6 +1,6 @@
 /**
- * The view that watches a key prefix and shows its changes. An interrupted watch is reopened only while the page is visible, and
- * then catches up.
+ * The view that watches a key prefix and shows its changes. An interrupted watch is reopened only while the page is
+ * visible, and then catches up.
  */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { moveTo, nowMs, repeatWhileVisible } from "../adapters/index.ts";
@@ -100,7 +100,10 @@ export function FollowView({ place }: { readonly place: Place }) {
   );
 }
 
-/** Returns a live log of the changes below a prefix. If the page is visible, a broken watch resumes after the last change received. */
+/**
+ * Returns a live log of the changes below a prefix. If the page is visible, a broken watch resumes after the last
+ * change received.
+ */
 function useChanges(prefix: ByteString): {
   readonly log: ChangeLog;
   readonly error: unknown;

@@ -6,7 +6,10 @@ import { counted, formatCount, formatSpan } from "../lib/format.ts";
 import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
 const everyMs = 5_000;
-/** The number of leases shown at first, and added by each "Show more". It is small, because each lease needs its own request. */
+/**
+ * The number of leases shown at first, and added by each "Show more". It is small, because each lease needs its own
+ * request.
+ */
 const leasesShown = 50;
 const keysShown = 8;
 

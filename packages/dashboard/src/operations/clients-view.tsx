@@ -58,7 +58,10 @@ function busiest(reports: readonly Reported<Traffic>[]) {
   );
 }
 
-/** Returns a client's load in requests, counting each 4 KiB of data as one more request, as the server's own ranking does. */
+/**
+ * Returns a client's load in requests, counting each 4 KiB of data as one more request, as the server's own ranking
+ * does.
+ */
 function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: Activity): number {
   return writes + reads + rejected + watches + (writeBytes + readBytes) / 4096;
 }

@@ -1,4 +1,6 @@
-/** The Operations view, with tabs for storage, clients, limits, backup and doctor. Only the visible tab sends requests. */
+/**
+ * The Operations view, with tabs for storage, clients, limits, backup and doctor. Only the visible tab sends requests.
+ */
 import type { ClusterReport } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { DoctorView } from "../cluster/index.ts";

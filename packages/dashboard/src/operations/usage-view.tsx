@@ -1,4 +1,7 @@
-/** A bar chart of the key prefixes that use the most space. The scan reads every key below the prefix, so it is not polled. */
+/**
+ * A bar chart of the key prefixes that use the most space. The scan reads every key below the prefix, so it is not
+ * polled.
+ */
 import { useState } from "preact/hooks";
 import { moveTo } from "../adapters/index.ts";
 import { explain } from "../api/index.ts";

@@ -1,4 +1,7 @@
-/** The root component. It polls the cluster once a second while the page is visible, and shows the view that the URL selects. */
+/**
+ * The root component. It polls the cluster once a second while the page is visible, and shows the view that the URL
+ * selects.
+ */
 import type { ClusterReport } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";
@@ -69,7 +72,9 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
   );
 }
 
-/** Returns the title of the browser tab. The cluster's name comes first, because a narrow tab shows only a few letters. */
+/**
+ * Returns the title of the browser tab. The cluster's name comes first, because a narrow tab shows only a few letters.
+ */
 function tabTitle(clusterName: string | undefined, health: Pick<Assessment, "state" | "title"> | undefined): string {
   const parts = [clusterName, health?.title, "etcd"].filter((part) => part !== undefined);
   return signs[health?.state ?? "good"] + parts.join(" · ");

@@ -5,10 +5,14 @@ import { nameOf } from "../cluster/index.ts";
 import { formatSpan, formatTime } from "../lib/format.ts";
 import { Notice, type RequestState, useNow } from "../ui/index.ts";
 
-/** Maximum wait for a response before the member is shown as unreachable. It allows for distant members and slow links. */
+/**
+ * Maximum wait for a response before the member is shown as unreachable. It allows for distant members and slow links.
+ */
 const responseTimeoutMs = 1_500;
 
-/** Returns the request's last error, or an "unreachable" error if its response is overdue. Otherwise returns undefined. */
+/**
+ * Returns the request's last error, or an "unreachable" error if its response is overdue. Otherwise returns undefined.
+ */
 export function useTrouble({ error, sentMs }: RequestState<unknown>): unknown {
   const waitedMs = useNow() - (sentMs() ?? Number.POSITIVE_INFINITY);
   return error ?? (waitedMs > responseTimeoutMs ? new RequestError("unreachable", "no response yet") : undefined);

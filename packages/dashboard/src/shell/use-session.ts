@@ -41,8 +41,8 @@ export function useSession(connection: Connection): Session {
   useEffect(() => {
     setPermissions(userName === undefined ? allPermissions : noPermissions);
     if (userName === undefined) return;
-    // If the permissions cannot be loaded, assume all of them. The member authorizes every request anyway, so the page merely offers
-    // too many actions.
+    // If the permissions cannot be loaded, assume all of them. The member authorizes every request anyway, so the page
+    // merely offers too many actions.
     permissionsOf(new Users(connection), userName).then(setPermissions, () => setPermissions(allPermissions));
   }, [connection, userName]);
   const logIn = useCallback(

@@ -45,7 +45,10 @@ export function Dialog({ title, action, isDangerous, isDisabled, children, onSub
   );
 }
 
-/** Returns a `submit` handler that runs a form's action unless it is already running, with the action's busy state and last error. */
+/**
+ * Returns a `submit` handler that runs a form's action unless it is already running, with the action's busy state and
+ * last error.
+ */
 export function useSubmit(run: () => Promise<void>, onDone: () => void = () => {}) {
   const [error, setError] = useState<unknown>();
   const [isBusy, setBusy] = useState(false);

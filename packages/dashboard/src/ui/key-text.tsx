@@ -1,4 +1,7 @@
-/** Renders keys so that bidirectional text cannot reorder them: each name is isolated, and escapes are styled differently from letters. */
+/**
+ * Renders keys so that bidirectional text cannot reorder them: each name is isolated, and escapes are styled
+ * differently from letters.
+ */
 import type { ByteString } from "../lib/byte-string.ts";
 import { shownText } from "../lib/shown-text.ts";
 

@@ -16,7 +16,10 @@ export interface RequestState<T> {
   readonly again: () => void;
 }
 
-/** The options of a request. `about` is a dependency list: a change in it discards the response and starts a new request. */
+/**
+ * The options of a request. `about` is a dependency list: a change in it discards the response and starts a new
+ * request.
+ */
 export interface RequestOptions {
   /** The polling interval. Without it, the request is sent once. */
   readonly everyMs?: number;

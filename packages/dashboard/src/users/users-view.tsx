@@ -7,7 +7,10 @@ import { PermissionList } from "./permission-list.tsx";
 import { RolesTable } from "./roles-table.tsx";
 import { UsersTable } from "./users-table.tsx";
 
-/** Shows the logged-in user's own permissions. With the role root, or without authentication, it also shows all users and roles. */
+/**
+ * Shows the logged-in user's own permissions. With the role root, or without authentication, it also shows all users
+ * and roles.
+ */
 export function UsersView() {
   const { connection, permissions, userName, isReadOnly } = useApp();
   const users = new Users(connection);

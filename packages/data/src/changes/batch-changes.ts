@@ -7,8 +7,8 @@ const batchKeysMax = 128;
 const batchBytesMax = 1024 * 1024;
 
 /**
- * The changes that go into one transaction. The transaction must compare each key's modification revision with the result of
- * `guardRevision`.
+ * The changes that go into one transaction. The transaction must compare each key's modification revision with the
+ * result of `guardRevision`.
  */
 export interface ChangeBatch {
   readonly changes: readonly KeyChange[];
@@ -37,7 +37,10 @@ export async function* batchChanges(all: AsyncIterable<KeyChange> | Iterable<Key
   if (changes.length > 0) yield { changes, isOnly };
 }
 
-/** Returns the modification revision that a transaction must expect for the key: the one that was read, or 0 if the key did not exist. */
+/**
+ * Returns the modification revision that a transaction must expect for the key: the one that was read, or 0 if the key
+ * did not exist.
+ */
 export function guardRevision({ current }: KeyChange): number {
   return current?.modRevision ?? 0;
 }

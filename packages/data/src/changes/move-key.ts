@@ -15,7 +15,9 @@ export function moveKey(key: Uint8Array, { from, to }: PrefixMove): Uint8Array {
   return moved;
 }
 
-/** Returns what is wrong with the new name of a key, if it is empty, or has lost or doubled the slash after the prefix. */
+/**
+ * Returns what is wrong with the new name of a key, if it is empty, or has lost or doubled the slash after the prefix.
+ */
 export function moveProblem(key: Uint8Array, move: PrefixMove): string | undefined {
   const from = binaryText(move.from);
   const to = binaryText(move.to);

@@ -1,7 +1,10 @@
 /** Pairs up the records of two sorted streams by key, so that they can be compared in constant memory. */
 import { compareBytes, type KeyRecord, type SortedRecords } from "../keys/index.ts";
 
-/** A key's current record and the record that it should have. Either is undefined if the key does not exist on that side. */
+/**
+ * A key's current record and the record that it should have. Either is undefined if the key does not exist on that
+ * side.
+ */
 export interface KeyChange {
   readonly key: Uint8Array;
   readonly current: KeyRecord | undefined;
@@ -31,8 +34,8 @@ export async function* pairKeys(currentSide: SortedRecords, targetSide: SortedRe
 }
 
 /**
- * Returns whether a key differs in its existence, its value or in having a lease. Lease IDs and revisions do not count. Neither
- * does the lease if one side, such as a YAML map, has only keys and values.
+ * Returns whether a key differs in its existence, its value or in having a lease. Lease IDs and revisions do not count.
+ * Neither does the lease if one side, such as a YAML map, has only keys and values.
  */
 export function differs({ current, target }: KeyChange): boolean {
   if (current === undefined || target === undefined) return current !== target;

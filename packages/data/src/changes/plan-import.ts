@@ -4,9 +4,9 @@ import { hasPrefix } from "../keys/index.ts";
 import { differs, type KeyChange } from "./pair-keys.ts";
 
 /**
- * The ways in which an import can treat a key that has a lease in the file or in the cluster. `skip` leaves the key alone. `ttl`
- * writes it with the lease that it has in the cluster, or else with a new lease of the file's TTL. `permanent` writes it without a
- * lease.
+ * The ways in which an import can treat a key that has a lease in the file or in the cluster. `skip` leaves the key
+ * alone. `ttl` writes it with the lease that it has in the cluster, or else with a new lease of the file's TTL.
+ * `permanent` writes it without a lease.
  */
 export const leasePolicies = ["skip", "ttl", "permanent"] as const;
 
@@ -17,18 +17,27 @@ export interface ImportPolicy {
   readonly leased: (typeof leasePolicies)[number];
 }
 
-/** The action that an import takes for one key. `ignore` is for a key that only the cluster has, unless the import prunes. */
+/**
+ * The action that an import takes for one key. `ignore` is for a key that only the cluster has, unless the import
+ * prunes.
+ */
 export type ImportStep =
   | { readonly kind: "unchanged" | "ignore" }
   | { readonly kind: "skip"; readonly reason: string }
   | {
       readonly kind: "write";
       readonly change: KeyChange;
-      /** If set, the TTL of a new lease that the caller must grant, and use in place of the file's lease ID in `change.target`. */
+      /**
+       * If set, the TTL of a new lease that the caller must grant, and use in place of the file's lease ID in
+       * `change.target`.
+       */
       readonly grantTtl?: number;
     };
 
-/** Returns what an import does with one key. `pair.current` is the key in the cluster, and `pair.target` is the key in the file. */
+/**
+ * Returns what an import does with one key. `pair.current` is the key in the cluster, and `pair.target` is the key in
+ * the file.
+ */
 export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): ImportStep {
   const { current, target } = pair;
   const liveLease = current?.lease ?? 0n;
@@ -48,7 +57,10 @@ export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): I
   return { kind: "write", change: pair, grantTtl: target.ttl };
 }
 
-/** Returns the reason why pruning `prefix` is unsafe, if the file may lack keys that its source had. Otherwise returns undefined. */
+/**
+ * Returns the reason why pruning `prefix` is unsafe, if the file may lack keys that its source had. Otherwise returns
+ * undefined.
+ */
 export function pruneProblem(file: KeyFile, prefix: Uint8Array): string | undefined {
   if (file.partialReason !== undefined) return file.partialReason;
 

@@ -1,4 +1,7 @@
-/** Finds given keys in a store with few requests. It reads few of the keys between them, and needs no permission for those. */
+/**
+ * Finds given keys in a store with few requests. It reads few of the keys between them, and needs no permission for
+ * those.
+ */
 import type { KeyRecord } from "../keys/index.ts";
 
 /** The keys from `first` to `last`, both included. */
@@ -19,8 +22,8 @@ export interface SpanReader {
 const readRatioMax = 4;
 
 /**
- * Yields, in key order, the store's records for the sorted keys of `wanted`, and possibly some between them. If their span has too
- * many other keys, or may not be read, each half of `wanted` is read separately.
+ * Yields, in key order, the store's records for the sorted keys of `wanted`, and possibly some between them. If their
+ * span has too many other keys, or may not be read, each half of `wanted` is read separately.
  */
 export async function* readAround(reader: SpanReader, wanted: readonly KeyRecord[]): AsyncGenerator<KeyRecord> {
   if (wanted.length === 0) return;

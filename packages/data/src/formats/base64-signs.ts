@@ -1,6 +1,6 @@
 /**
- * Detects Base64 in a file whose format would make it text. Filtering the output of `get -w json` or `consul kv export` with jq
- * drops the fields that identify those formats, and leaves their Base64.
+ * Detects Base64 in a file whose format would make it text. Filtering the output of `get -w json` or `consul kv export`
+ * with jq drops the fields that identify those formats, and leaves their Base64.
  */
 import { decodeBase64, readableText } from "../keys/index.ts";
 import { KeyFileError } from "./key-file-error.ts";
@@ -31,7 +31,8 @@ export class Base64Signs {
     this.#firstLine ??= line;
     if (!this.#areKeysEncoded && !this.#areValuesEncoded) return;
 
-    // `get` writes the value after the revisions, and `export` before them. In the order of `get`, binary content counts too.
+    // `get` writes the value after the revisions, and `export` before them. In the order of `get`, binary content
+    // counts too.
     const names = Object.keys(fields);
     const revisionAt = names.indexOf("mod_revision");
     const isGetOrder = revisionAt >= 0 && !names.slice(0, revisionAt).some((name) => name.startsWith("value"));

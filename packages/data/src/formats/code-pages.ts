@@ -1,6 +1,6 @@
 /**
- * Detects UTF-8 that was misread in a legacy code page. Windows PowerShell does that to the output of a program, and to a file
- * without a byte order mark: `ü` becomes `├╝` or `Ã¼`.
+ * Detects UTF-8 that was misread in a legacy code page. Windows PowerShell does that to the output of a program, and to
+ * a file without a byte order mark: `ü` becomes `├╝` or `Ã¼`.
  */
 import { strictText } from "../lines/index.ts";
 
@@ -38,7 +38,9 @@ export class MisreadDetector {
     }
   }
 
-  /** Returns the code page and the first garbled line, if every character outside ASCII is explained by one code page. */
+  /**
+   * Returns the code page and the first garbled line, if every character outside ASCII is explained by one code page.
+   */
   finding(): { readonly codePage: string; readonly line: number } | undefined {
     const codePage = this.#candidates[0]?.[0];
     return codePage === undefined || this.#firstLine === undefined ? undefined : { codePage, line: this.#firstLine };

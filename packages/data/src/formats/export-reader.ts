@@ -1,6 +1,6 @@
 /**
- * Validates the objects of an export, one at a time. A file with a header must end with a trailer. A file with neither is a
- * selection of keys, such as the output of jq.
+ * Validates the objects of an export, one at a time. A file with a header must end with a trailer. A file with neither
+ * is a selection of keys, such as the output of jq.
  */
 import { Base64Signs } from "./base64-signs.ts";
 import { type ExportHeader, exportVersion } from "./export-writer.ts";
@@ -36,7 +36,9 @@ export class ExportReader {
     this.#signs = isFormatGiven ? undefined : new Base64Signs();
   }
 
-  /** Validates the next JSON value and returns it as a `FileEntry`. Returns undefined for the header and the trailer. */
+  /**
+   * Validates the next JSON value and returns it as a `FileEntry`. Returns undefined for the header and the trailer.
+   */
   read(value: unknown, line: number): FileEntry | undefined {
     this.#line = line;
     if (typeof value !== "object" || value === null || Array.isArray(value))
@@ -54,13 +56,17 @@ export class ExportReader {
     try {
       return entryOf(fields, line);
     } catch (error) {
-      // A record of `get` may lack its value, or have a decimal lease ID. The wrong format is then the better explanation.
+      // A record of `get` may lack its value, or have a decimal lease ID. The wrong format is then the better
+      // explanation.
       this.#signs?.check();
       throw error;
     }
   }
 
-  /** Throws if the export has a header but no trailer. Otherwise returns the header, if any, and whether the file is partial or edited. */
+  /**
+   * Throws if the export has a header but no trailer. Otherwise returns the header, if any, and whether the file is
+   * partial or edited.
+   */
   finish(): FileFacts {
     this.#signs?.check();
     if (this.#header === undefined)

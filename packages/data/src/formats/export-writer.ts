@@ -1,7 +1,7 @@
 /**
- * Writes the export format: JSON Lines with a header, one line for each key in key order, and a trailer that proves that the
- * file is complete. It has no timestamps, so the line of a key changes only when the key does. It is ASCII, so that
- * it survives a shell that converts the output of a program, as Windows PowerShell does.
+ * Writes the export format: JSON Lines with a header, one line for each key in key order, and a trailer that proves
+ * that the file is complete. It has no timestamps, so the line of a key changes only when the key does. It is ASCII, so
+ * that it survives a shell that converts the output of a program, as Windows PowerShell does.
  */
 import { encodeBase64, type KeyRecord, readableText, type SortedRecords } from "../keys/index.ts";
 import { escapeJsonControls } from "../lines/index.ts";
@@ -47,7 +47,8 @@ export function recordJson({ key, value, createRevision, modRevision, version, l
     members += `,"create_revision":${createRevision},"mod_revision":${modRevision},"version":${version}`;
   }
 
-  // Write the lease ID as a hexadecimal string, which is the form that `etcdctl lease` expects. jq would round it if it were a number.
+  // Write the lease ID as a hexadecimal string, which is the form that `etcdctl lease` expects. jq would round it if it
+  // were a number.
   if (lease !== 0n) members += `,"lease":"${lease.toString(16)}"`;
   if (lease !== 0n && ttl !== undefined) members += `,"ttl":${ttl}`;
   return `{${members}}`;

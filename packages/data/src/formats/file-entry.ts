@@ -1,4 +1,7 @@
-/** The types that every format's reader returns, and the field validators that the readers share, which throw `KeyFileError`. */
+/**
+ * The types that every format's reader returns, and the field validators that the readers share, which throw
+ * `KeyFileError`.
+ */
 import { decodeBase64, encodeText, type KeyRecord } from "../keys/index.ts";
 import type { ExportHeader } from "./export-writer.ts";
 import { KeyFileError } from "./key-file-error.ts";

@@ -1,6 +1,6 @@
 /**
- * Detects and reads the key file formats that are JSON documents. If a file fits two formats that would yield different keys, it
- * is rejected instead of guessing the format.
+ * Detects and reads the key file formats that are JSON documents. If a file fits two formats that would yield different
+ * keys, it is rejected instead of guessing the format.
  */
 import { ExportReader, recordFields } from "./export-reader.ts";
 import { base64Field, countField, type FileContent, type FileEntry, plainEntry, textField } from "./file-entry.ts";
@@ -153,7 +153,8 @@ function keyValueOf(node: JsonNode): FileEntry {
   const fields = fieldsOf(node);
   const count = (name: string) => countField(fields[name], { name, line });
 
-  // Reject unknown fields, because a record with a misspelled "value" field would otherwise be read as having an empty value.
+  // Reject unknown fields, because a record with a misspelled "value" field would otherwise be read as having an empty
+  // value.
   const unknown = Object.keys(fields).find((name) => !recordFields.has(name) || name.endsWith("_base64"));
   if (unknown !== undefined) throw new KeyFileError(line, `unknown field ${quoted(unknown)}`);
 

@@ -1,4 +1,7 @@
-/** Tests that a file in each import format yields its keys and values as written, or an error with the line number and cause. */
+/**
+ * Tests that a file in each import format yields its keys and values as written, or an error with the line number and
+ * cause.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type KeyFileOptions, openKeyFile } from "./key-file.ts";

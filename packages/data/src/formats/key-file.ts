@@ -1,6 +1,6 @@
 /**
- * Opens a file of keys in any of the import formats, and validates all of it. A sorted export is streamed each time its keys
- * are read, so its size is unlimited. Every other file is sorted in memory.
+ * Opens a file of keys in any of the import formats, and validates all of it. A sorted export is streamed each time its
+ * keys are read, so its size is unlimited. Every other file is sorted in memory.
  */
 import { compareBytes, hasPrefix, type KeyRecord } from "../keys/index.ts";
 import { ExportReader } from "./export-reader.ts";
@@ -132,7 +132,10 @@ function sortedInMemory({ entries, ...facts }: FileContent): KeyFile {
 
 const sizeOf = ({ key, value }: KeyRecord): number => key.length + value.length;
 
-/** Collects statistics on the entries of a file, such as count, size and order. Rejects empty keys and adjacent duplicates. */
+/**
+ * Collects statistics on the entries of a file, such as count, size and order. Rejects empty keys and adjacent
+ * duplicates.
+ */
 class Survey {
   firstUnsorted: FileEntry | undefined;
   totalBytes = 0;

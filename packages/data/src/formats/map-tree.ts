@@ -1,4 +1,7 @@
-/** Turns a JSON or YAML map into keys. A YAML alias shares its node with the anchor, so the expansion of the tree is bounded here. */
+/**
+ * Turns a JSON or YAML map into keys. A YAML alias shares its node with the anchor, so the expansion of the tree is
+ * bounded here.
+ */
 import { encodeText } from "../keys/index.ts";
 import { isEncodedText, paddedBytes } from "./base64-signs.ts";
 import { type FileContent, type FileEntry, plainEntry } from "./file-entry.ts";

@@ -1,6 +1,6 @@
 /**
- * Parses JSON into a tree that keeps what `JSON.parse` loses: the line of each value, and the spelling of numbers (`1.10`, or a
- * 64-bit lease ID). It rejects a name that occurs twice in an object.
+ * Parses JSON into a tree that keeps what `JSON.parse` loses: the line of each value, and the spelling of numbers
+ * (`1.10`, or a 64-bit lease ID). It rejects a name that occurs twice in an object.
  */
 import { KeyFileError, quoted } from "./key-file-error.ts";
 

@@ -20,7 +20,10 @@ const packers = [
   { magic: "\0ustar", offset: 256, tool: "tar" },
 ];
 
-/** Yields batches of lines, without line endings. The final line is the text after the last line ending, and may be empty. */
+/**
+ * Yields batches of lines, without line endings. The final line is the text after the last line ending, and may be
+ * empty.
+ */
 export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let detector: MisreadDetector | undefined;
@@ -75,7 +78,9 @@ function refuseMisread(detector: MisreadDetector | undefined): void {
   throw new KeyFileError(finding.line, `${problem}; ${advice}`);
 }
 
-/** Detects a file's encoding from its first two bytes. The first byte of a UTF-16 byte order mark never occurs in UTF-8. */
+/**
+ * Detects a file's encoding from its first two bytes. The first byte of a UTF-16 byte order mark never occurs in UTF-8.
+ */
 function encodingOf(start: Uint8Array): string {
   const head = String.fromCharCode(...start.subarray(0, 512));
   const tool = packers.find(({ magic, offset }) => head.startsWith(magic, offset))?.tool;

@@ -143,7 +143,8 @@ class TreeBuilder {
 function scalarBytes({ source, tag, anchor, type }: Scalar.Parsed, place: FieldPlace): Uint8Array {
   if (tag === `${standardTag}binary`) return base64Field(source, place);
 
-  // Reject custom tags and bare anchors, because YAML would read an unquoted password such as !secret or &secret as an empty value.
+  // Reject custom tags and bare anchors, because YAML would read an unquoted password such as !secret or &secret as an
+  // empty value.
   const isBareAnchor = anchor !== undefined && type === "PLAIN" && source === "";
   if (isBareAnchor || (tag !== undefined && !tag.startsWith(standardTag))) {
     throw new KeyFileError(place.line, `${place.name} is a YAML tag or anchor; quote text that begins with "!" or "&"`);

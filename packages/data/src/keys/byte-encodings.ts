@@ -8,9 +8,13 @@ const slabBytes = 64 * 1024;
 
 let slab = new Uint8Array(0);
 
-/** Returns the bytes as text, or undefined if they are not UTF-8 or have control characters other than tabs and line ends. */
+/**
+ * Returns the bytes as text, or undefined if they are not UTF-8 or have control characters other than tabs and line
+ * ends.
+ */
 export function readableText(bytes: Uint8Array): string | undefined {
-  // Most binary values contain a zero byte. This check rejects them without the cost of the exception that UTF-8 decoding would throw.
+  // Most binary values contain a zero byte. This check rejects them without the cost of the exception that UTF-8
+  // decoding would throw.
   if (bytes.includes(0)) return undefined;
 
   const text = strictText(bytes);

@@ -9,7 +9,10 @@ export interface KeyRecord {
   readonly version: number;
   /** The ID of the key's lease, or 0 if the key has none. */
   readonly lease: bigint;
-  /** The TTL in seconds with which the key's lease was granted. It is 0 if the lease has expired, and undefined if the TTL is unknown. */
+  /**
+   * The TTL in seconds with which the key's lease was granted. It is 0 if the lease has expired, and undefined if the
+   * TTL is unknown.
+   */
   readonly ttl?: number | undefined;
 }
 

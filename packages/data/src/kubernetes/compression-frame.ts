@@ -1,6 +1,7 @@
 /**
- * Reads the frame in which kube-apiserver stores an object with `--storage-compression-config` (KEP-6264): a magic number, one byte
- * for the algorithm, a CRC-32C of the rest, and the body. A DEFLATE body begins with the object's length, as a varint.
+ * Reads the frame in which kube-apiserver stores an object with `--storage-compression-config` (KEP-6264): a magic
+ * number, one byte for the algorithm, a CRC-32C of the rest, and the body. A DEFLATE body begins with the object's
+ * length, as a varint.
  */
 import { hasPrefix } from "../keys/index.ts";
 
@@ -49,7 +50,10 @@ function deflateFrame(body: Uint8Array): Frame {
   return { kind: "deflate", body: body.subarray(lengthBytes), plainBytes };
 }
 
-/** Computes the checksum bit by bit, because the server's native library does not run in a browser, and objects are small. */
+/**
+ * Computes the checksum bit by bit, because the server's native library does not run in a browser, and objects are
+ * small.
+ */
 function crc32c(parts: readonly Uint8Array[]): number {
   let crc = ~0;
   for (const part of parts) {

@@ -135,7 +135,10 @@ test("any well-formed protobuf message decodes to valid JSON with no control cha
   );
 });
 
-/** Returns a compression frame. Its CRC-32C is computed here with a table, and checked against the standard's test value. */
+/**
+ * Returns a compression frame. Its CRC-32C is computed here with a table, and checked against the standard's test
+ * value.
+ */
 function framed(algorithm: number, body: Iterable<number>): Buffer {
   const step = (crc: number) => (crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1);
   const table = Array.from({ length: 256 }, (_, byte) => Array.from({ length: 8 }).reduce<number>(step, byte));

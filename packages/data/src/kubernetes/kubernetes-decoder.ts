@@ -1,6 +1,6 @@
 /**
- * Decodes the values that kube-apiserver stores into readable text. It handles built-in kinds in protobuf, custom resources in
- * JSON, either of them in a compression frame, and encrypted values.
+ * Decodes the values that kube-apiserver stores into readable text. It handles built-in kinds in protobuf, custom
+ * resources in JSON, either of them in a compression frame, and encrypted values.
  */
 import { escapeJsonControls, jsonLines, strictText } from "../lines/index.ts";
 import { type DeflateFrame, readFrame } from "./compression-frame.ts";
@@ -29,7 +29,9 @@ const protobufMagic = "k8s\0";
 const encryptedPrefix = /^k8s:enc:(?:([\w-]+):v\d+:([ -9;-~]*):)?/;
 const prefixBytesMax = 256;
 
-/** Loads the table of built-in kinds and returns a decoder. Without `inflate`, a compressed object counts as damaged. */
+/**
+ * Loads the table of built-in kinds and returns a decoder. Without `inflate`, a compressed object counts as damaged.
+ */
 export async function loadKubernetesDecoder(inflate?: Inflate): Promise<KubernetesDecoder> {
   const schema = await loadSchema();
 
@@ -68,8 +70,8 @@ function decodeObject(schema: Schema, value: Uint8Array, showSecrets: boolean): 
 }
 
 /**
- * Converts a `runtime.Unknown` envelope to JSON. Its field 1 has the API version and the kind, field 2 the object, and field 4 the
- * object's content type.
+ * Converts a `runtime.Unknown` envelope to JSON. Its field 1 has the API version and the kind, field 2 the object, and
+ * field 4 the object's content type.
  */
 function envelopeJson(schema: Schema, bytes: Uint8Array): string | undefined {
   const envelope = wireFields(bytes);

@@ -1,4 +1,7 @@
-/** Converts protobuf values to JSON: scalars, and the messages that Kubernetes prints as one value, such as times and quantities. */
+/**
+ * Converts protobuf values to JSON: scalars, and the messages that Kubernetes prints as one value, such as times and
+ * quantities.
+ */
 import { isJson, strictText } from "../lines/index.ts";
 import type { LeafType } from "./schema.ts";
 import { type WireFields, type WireValue, wireFields } from "./wire-fields.ts";

@@ -1,10 +1,16 @@
 /** Hides the data of a Secret. Only what is known to be harmless stays visible. */
 
-/** The text that replaces a hidden value. It is not Base64, so Kubernetes refuses a masked Secret instead of storing the mask. */
+/**
+ * The text that replaces a hidden value. It is not Base64, so Kubernetes refuses a masked Secret instead of storing the
+ * mask.
+ */
 const mask = "<masked>";
 const visibleFields = new Set(["apiVersion", "kind", "metadata", "type", "immutable"]);
 
-/** The annotations that stay visible. Others are masked, because `kubectl apply` and other tools keep a copy of the data in them. */
+/**
+ * The annotations that stay visible. Others are masked, because `kubectl apply` and other tools keep a copy of the data
+ * in them.
+ */
 const visibleAnnotation = /^kubernetes\.io\/service-account\.(name|uid)$/;
 
 /** Returns whether kube-apiserver stores Secrets at this key, under its default prefix or under OpenShift's. */
@@ -12,7 +18,10 @@ export function isSecretKey(key: string): boolean {
   return /^\/(registry|kubernetes\.io)\/secrets\//.test(key);
 }
 
-/** Returns a copy of a Secret in which the values of its entries and of most annotations are masked. Their names stay visible. */
+/**
+ * Returns a copy of a Secret in which the values of its entries and of most annotations are masked. Their names stay
+ * visible.
+ */
 export function maskSecret(secret: Readonly<Record<string, unknown>>): unknown {
   return mapValues(secret, (name, value) => {
     if (name === "metadata") return mapValues(value, maskMetadata);

@@ -1,6 +1,7 @@
 /**
- * Turns a protobuf message into the JSON that Kubernetes prints for it. Values stay JSON text throughout, so no integer is rounded.
- * Nothing is dropped: a field that the schema lacks, or that does not have the schema's type, appears as `"#NUMBER"`.
+ * Turns a protobuf message into the JSON that Kubernetes prints for it. Values stay JSON text throughout, so no integer
+ * is rounded. Nothing is dropped: a field that the schema lacks, or that does not have the schema's type, appears as
+ * `"#NUMBER"`.
  */
 import { strictText } from "../lines/index.ts";
 import { arrayJson, leafJson } from "./leaf-json.ts";
@@ -50,8 +51,8 @@ function valueJson(type: Field["type"], value: WireValue): string | undefined {
 }
 
 /**
- * Returns the JSON members of an inlined message, joined by commas. An unknown field is named `#OUTER.INNER`, because the
- * parent may have a field with the same number.
+ * Returns the JSON members of an inlined message, joined by commas. An unknown field is named `#OUTER.INNER`, because
+ * the parent may have a field with the same number.
  */
 function inlineMembers({ type, number }: Field, value: WireValue): string | undefined {
   const fields = fieldsOf(value);
@@ -77,7 +78,10 @@ function unknownMembers(fields: WireFields, depth: number): string[] {
   });
 }
 
-/** Returns the JSON of an unknown field's value, by guessing its type: a number, a line of text, a message, other text, or bytes. */
+/**
+ * Returns the JSON of an unknown field's value, by guessing its type: a number, a line of text, a message, other text,
+ * or bytes.
+ */
 function unknownJson(value: WireValue, depth: number): string {
   if (typeof value === "bigint") return String(value);
 

@@ -1,7 +1,10 @@
 /** Rewrites the indented JSON of a decoded object. Both functions keep integers of any size exact. */
 import { controlCharacters, escapeJsonControls } from "../lines/index.ts";
 
-/** Returns the indented JSON of an object without `metadata.managedFields`, which changes with most writes and fills a diff. */
+/**
+ * Returns the indented JSON of an object without `metadata.managedFields`, which changes with most writes and fills a
+ * diff.
+ */
 export function withoutManagedFields(json: string): string {
   const lines = json.split("\n");
   const metadata = lines.indexOf('  "metadata": {');
@@ -15,7 +18,10 @@ export function withoutManagedFields(json: string): string {
   return lines.toSpliced(start, end + 1 - start).join("\n");
 }
 
-/** Loads the YAML library, and returns a function that converts JSON to YAML without control characters or a final line feed. */
+/**
+ * Loads the YAML library, and returns a function that converts JSON to YAML without control characters or a final line
+ * feed.
+ */
 export async function loadYamlWriter(): Promise<(json: string) => string> {
   const { isCollection, isScalar, parseDocument, visit } = await import("yaml");
 
@@ -26,7 +32,8 @@ export async function loadYamlWriter(): Promise<(json: string) => string> {
       if (isCollection(node)) node.flow = node.items.length === 0;
       if (!isScalar(node) || typeof node.value !== "string") return;
 
-      // Only double quotes have escape sequences. For other strings, the library chooses the plainest form that is safe.
+      // Only double quotes have escape sequences. For other strings, the library chooses the plainest form that is
+      // safe.
       const needsQuotes = node.value === "<<" || node.value === "=" || node.value.search(controlCharacters) >= 0;
       if (!needsQuotes) delete node.type;
     });

@@ -1,7 +1,7 @@
 /**
- * The schema of Kubernetes' built-in kinds, read from the generated table. In the table, `messages` has one row per message, with
- * comma-separated fields of the form `NUMBER NAME TYPE [FORM]`. TYPE is a leaf type, the index of another row, or `self`. `kinds`
- * has one line per API version: the version, followed by `KIND ROW` for each of its kinds.
+ * The schema of Kubernetes' built-in kinds, read from the generated table. In the table, `messages` has one row per
+ * message, with comma-separated fields of the form `NUMBER NAME TYPE [FORM]`. TYPE is a leaf type, the index of another
+ * row, or `self`. `kinds` has one line per API version: the version, followed by `KIND ROW` for each of its kinds.
  */
 
 /** The field types that are printed as a single value, instead of being decoded field by field. */
@@ -23,8 +23,8 @@ export interface Field {
   readonly name: string;
   readonly type: LeafType | Message;
   /**
-   * How the field appears in JSON: as a `list`, as a `map`, `inline` (its fields are merged into the parent), or `omitZero` (it is
-   * left out if it has its zero value).
+   * How the field appears in JSON: as a `list`, as a `map`, `inline` (its fields are merged into the parent), or
+   * `omitZero` (it is left out if it has its zero value).
    */
   readonly form?: "list" | "map" | "inline" | "omitZero" | undefined;
 }
@@ -33,12 +33,14 @@ export interface Field {
 export type Message = readonly Field[];
 
 /**
- * A function that returns the fields of a Kubernetes kind. For an unknown kind it returns only `metadata`, which is field 1 of
- * every object.
+ * A function that returns the fields of a Kubernetes kind. For an unknown kind it returns only `metadata`, which is
+ * field 1 of every object.
  */
 export type Schema = (apiVersion: string, kind: string) => Message;
 
-/** Maximum depth to which a recursive message type is expanded, which bounds decoding. Deeper fields count as unknown. */
+/**
+ * Maximum depth to which a recursive message type is expanded, which bounds decoding. Deeper fields count as unknown.
+ */
 const selfDepthMax = 16;
 
 /** Imports the generated table on demand, and parses it into a `Schema`. */

@@ -1,6 +1,9 @@
 /** Splits a protobuf message into its fields, without a schema. */
 
-/** The raw value of a protobuf field: a number of any width as a signed 64-bit integer, or the bytes of a length-delimited field. */
+/**
+ * The raw value of a protobuf field: a number of any width as a signed 64-bit integer, or the bytes of a
+ * length-delimited field.
+ */
 export type WireValue = bigint | Uint8Array;
 
 /** Map from a field number to that field's values, in the order in which they occur in the message. */

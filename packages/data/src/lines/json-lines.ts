@@ -1,17 +1,20 @@
 /**
- * Pretty-prints JSON, and keeps every name, number and string as written. Parsing and re-serializing would round large numbers
- * and drop duplicate names.
+ * Pretty-prints JSON, and keeps every name, number and string as written. Parsing and re-serializing would round large
+ * numbers and drop duplicate names.
  */
 
 const spaces = /\s/;
 const indent = "  ";
 /**
- * Maximum nesting depth of JSON that is pretty-printed. A limit is needed because indentation makes the output grow with the
- * square of the depth.
+ * Maximum nesting depth of JSON that is pretty-printed. A limit is needed because indentation makes the output grow
+ * with the square of the depth.
  */
 const depthMax = 200;
 
-/** Returns the JSON with one member or element per line; undefined if it is not a JSON object or array, or is nested too deeply. */
+/**
+ * Returns the JSON with one member or element per line; undefined if it is not a JSON object or array, or is nested too
+ * deeply.
+ */
 export function jsonLines(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined;
   let lines = "";

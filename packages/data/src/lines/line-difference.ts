@@ -7,7 +7,10 @@ export interface ComparedLine {
   readonly text: string;
 }
 
-/** Maximum number of line pairs to compare. Beyond it, everything between the first and the last change counts as replaced. */
+/**
+ * Maximum number of line pairs to compare. Beyond it, everything between the first and the last change counts as
+ * replaced.
+ */
 const pairsMax = 4_000_000;
 
 /** Returns the lines of both texts, with removed lines before the lines that replace them. */
@@ -49,7 +52,10 @@ function compareMiddle(old: readonly string[], fresh: readonly string[]): Compar
   return lines;
 }
 
-/** Returns a table that holds, for each pair of positions, the length of the longest common subsequence of the two suffixes. */
+/**
+ * Returns a table that holds, for each pair of positions, the length of the longest common subsequence of the two
+ * suffixes.
+ */
 function commonLengths(old: readonly string[], fresh: readonly string[]): Uint32Array {
   const width = fresh.length + 1;
   const lengths = new Uint32Array((old.length + 1) * width);

@@ -28,7 +28,8 @@ function assertRefused<T>(type: MessageType<T>, bytes: Uint8Array, message: stri
   assert.throws(() => type.decode(bytes), new DecodeError(message));
 }
 
-// Malformed RangeRequests in hex, each with the error from etcd 3.4.23, without the prefix `grpc: error unmarshalling request: `.
+// Malformed RangeRequests in hex, each with the error from etcd 3.4.23, without the prefix
+// `grpc: error unmarshalling request: `.
 const refusedRanges: readonly [string, string][] = [
   ["0a0561", "unexpected EOF"],
   ["ffffff", "unexpected EOF"],

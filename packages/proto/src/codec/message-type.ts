@@ -11,7 +11,9 @@ export type FieldType = "bool" | "string" | "bytes" | "int32" | "uint32" | "int6
  */
 export type Integer64 = "saturating" | "strict" | "bigint";
 
-/** When a singular field is encoded: if it is not zero (`implicit`), if it is not undefined (`optional`), or `always`. */
+/**
+ * When a singular field is encoded: if it is not zero (`implicit`), if it is not undefined (`optional`), or `always`.
+ */
 export type Presence = "implicit" | "optional" | "always";
 
 /** Describes one field of a message. */
@@ -57,8 +59,8 @@ export interface MessageType<T> {
   /** Creates a message with default values, overridden by those in `init` (which are not copied). */
   create(init?: Partial<T>): T;
   /**
-   * Encodes a message into a new array. The array may be a view of a shared 16 KiB slab, which it keeps alive, so copy it
-   * before retaining it for long. Integer fields must hold integers within their range.
+   * Encodes a message into a new array. The array may be a view of a shared 16 KiB slab, which it keeps alive, so copy
+   * it before retaining it for long. Integer fields must hold integers within their range.
    */
   encode(message: T): Uint8Array;
   /** Returns the encoded size of a message, in bytes. */

@@ -14,7 +14,10 @@ export const emptyBytes: Uint8Array = new Uint8Array(0);
 /** Maximum nesting depth of a decoded message. etcd's own limit on nested transactions is about half of this. */
 export const depthMax = 512;
 
-/** Base limit on the number of nested messages in one input. The limit grows by one for every `bytesPerMessage` bytes of input. */
+/**
+ * Base limit on the number of nested messages in one input. The limit grows by one for every `bytesPerMessage` bytes of
+ * input.
+ */
 const messagesMin = 65_536;
 const bytesPerMessage = 4;
 
@@ -71,8 +74,9 @@ function readVarint(r: Reader, end: number): void {
 }
 
 /**
- * Returns the last varint read as a signed number. Small values skip the multiplication, because its result would be a double. V8
- * would then box every field that the value reaches, such as reader positions and the indexes of all entries.
+ * Returns the last varint read as a signed number. Small values skip the multiplication, because its result would be a
+ * double. V8 would then box every field that the value reaches, such as reader positions and the indexes of all
+ * entries.
  */
 function joinHalves(r: Reader): number {
   return r.hi === 0 ? r.lo >>> 0 : r.hi * 0x1_0000_0000 + (r.lo >>> 0);
@@ -208,7 +212,9 @@ export function readStringLossy(r: Reader, end: number): string {
   return decodeUtf8Lossy(r.buf, start, stop);
 }
 
-/** Reads the length of a nested message, enters it and returns its end. The caller reads up to there and calls `leave`. */
+/**
+ * Reads the length of a nested message, enters it and returns its end. The caller reads up to there and calls `leave`.
+ */
 export function enter(r: Reader, end: number): number {
   const stop = readEnd(r, end);
   if (--r.depth < 0) throw new DecodeError("proto: exceeded maximum recursion depth");

@@ -10,8 +10,8 @@ const encoder = new TextEncoder();
 const asciiSizeMax = 32;
 
 /**
- * A buffer that caches the encoding of the last long string. A string is written right after it is measured, and encoding it once
- * natively costs less than one loop to measure it and another to write it.
+ * A buffer that caches the encoding of the last long string. A string is written right after it is measured, and
+ * encoding it once natively costs less than one loop to measure it and another to write it.
  */
 const scratch = new Uint8Array(16_384);
 let scratchText = "";

@@ -15,7 +15,9 @@ const loopSizeMax = 24;
 
 /** Size of a slab. Small arrays share a slab, because allocating a buffer costs more than filling it. */
 const slabSizeBytes = 16_384;
-/** Maximum size in bytes of a typed array whose content V8 stores on the JavaScript heap, which is cheaper than a slab. */
+/**
+ * Maximum size in bytes of a typed array whose content V8 stores on the JavaScript heap, which is cheaper than a slab.
+ */
 const heapSizeMax = 64;
 let slab = new ArrayBuffer(0);
 let slabUsed = slabSizeBytes;
@@ -37,7 +39,8 @@ export function allocateBytes(size: number): Uint8Array {
 
 /** Returns the size of an unsigned 32-bit varint. */
 export function sizeOfVarint32(value: number): number {
-  // The computation has no branches, because V8 would deoptimize the function the first time that a growing index took a new branch.
+  // The computation has no branches, because V8 would deoptimize the function the first time that a growing index took
+  // a new branch.
   return ((38 - Math.clz32(value | 1)) / 7) | 0;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Durations in Go's syntax, which etcd uses in flags, logs and responses: `1h30m`, `100ms`, `1.5s`, `-2us`, `0`. Values are
- * milliseconds, rounded to nanoseconds. Source: the documentation of Go's `time.ParseDuration` and `Duration.String`.
+ * Durations in Go's syntax, which etcd uses in flags, logs and responses: `1h30m`, `100ms`, `1.5s`, `-2us`, `0`. Values
+ * are milliseconds, rounded to nanoseconds. Source: the documentation of Go's `time.ParseDuration` and
+ * `Duration.String`.
  */
 const nsPerUnit: ReadonlyMap<string, number> = new Map([
   ["ns", 1],
@@ -13,7 +14,9 @@ const nsPerUnit: ReadonlyMap<string, number> = new Map([
   ["h", 3.6e12],
 ]);
 const termPattern = /^(\d+\.?\d*|\.\d+)([^\d.]*)/;
-/** Upper limit of a duration in milliseconds, about 292 years, because Go stores nanoseconds in a signed 64-bit integer. */
+/**
+ * Upper limit of a duration in milliseconds, about 292 years, because Go stores nanoseconds in a signed 64-bit integer.
+ */
 const msMax = 2 ** 63 / 1e6;
 
 /** A duration in milliseconds, or Go's error message. */

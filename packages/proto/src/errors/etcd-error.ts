@@ -12,7 +12,10 @@ export interface EtcdErrorOptions {
   readonly cause?: unknown;
 }
 
-/** An operational etcd error, with its code, gRPC code and HTTP status. `message` is etcd's exact message, followed by any `detail`. */
+/**
+ * An operational etcd error, with its code, gRPC code and HTTP status. `message` is etcd's exact message, followed by
+ * any `detail`.
+ */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: EtcdErrorCode;

@@ -5,7 +5,10 @@ import type { FieldInfo, MessageType } from "../codec/index.ts";
 const depthMax = 3;
 const safe = Number.MAX_SAFE_INTEGER;
 
-/** Returns a generator of random messages of a type. At most one member of each oneof is set, and nesting stops at `depthMax`. */
+/**
+ * Returns a generator of random messages of a type. At most one member of each oneof is set, and nesting stops at
+ * `depthMax`.
+ */
 export function arbitraryMessage(type: MessageType<unknown>, depth = 0): fc.Arbitrary<unknown> {
   const fields = type.fields.filter(
     (field) => depth < depthMax || field.type !== "message" || field.presence === "always",

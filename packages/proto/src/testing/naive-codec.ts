@@ -1,5 +1,5 @@
-// A reference encoder that follows the protobuf specification literally: it writes forwards, driven by field descriptions. It
-// shares no code with the generated encoders, which tests compare with it.
+// A reference encoder that follows the protobuf specification literally: it writes forwards, driven by field
+// descriptions. It shares no code with the generated encoders, which tests compare with it.
 import type { FieldInfo, MessageType } from "../codec/index.ts";
 
 type AnyMessage = Record<string, unknown>;

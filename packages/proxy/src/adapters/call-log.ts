@@ -1,4 +1,7 @@
-/** The log of `--experimental-enable-grpc-logging`. It omits requests and responses, because they hold values, passwords and tokens. */
+/**
+ * The log of `--experimental-enable-grpc-logging`. It omits requests and responses, because they hold values, passwords
+ * and tokens.
+ */
 import type { Logger } from "@etcd-ts/server/node";
 import type { WireClock, WireObserver } from "@etcd-ts/wire";
 

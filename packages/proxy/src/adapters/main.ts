@@ -1,6 +1,6 @@
 /**
- * The process `etcd grpc-proxy start`: reads its flags, serves, and shuts down gracefully on a signal. It exits with code 1 if
- * it cannot start.
+ * The process `etcd grpc-proxy start`: reads its flags, serves, and shuts down gracefully on a signal. It exits with
+ * code 1 if it cannot start.
  */
 import type { X509Certificate } from "node:crypto";
 import type { EventEmitter } from "node:events";
@@ -142,7 +142,8 @@ async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<readonly str
 
 function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0]["limits"] & object {
   const orNever = (milliseconds: number): number => (milliseconds <= 0 ? Number.POSITIVE_INFINITY : milliseconds);
-  // Apply the send limit to incoming requests too, so that a request that is too large to forward is refused before it is received.
+  // Apply the send limit to incoming requests too, so that a request that is too large to forward is refused before it
+  // is received.
   const sizeLimits = [flags["max-recv-bytes"], flags["max-send-bytes"]].filter((bytes) => bytes > 0);
 
   return {

@@ -33,8 +33,8 @@ export interface Run {
 }
 
 /**
- * Returns the end index of the longest prefix of a run that fits into `maxSizeBytes`. The first entry is always included, even if
- * it is larger.
+ * Returns the end index of the longest prefix of a run that fits into `maxSizeBytes`. The first entry is always
+ * included, even if it is larger.
  */
 export function fittingEnd({ entries, from, to }: Run, maxSizeBytes: number): number {
   if (to - from <= 1 || maxSizeBytes === Number.POSITIVE_INFINITY) return to;

@@ -19,7 +19,9 @@ export function writeVarint(out: number[], value: bigint): void {
   out.push(Number(rest));
 }
 
-/** Reads protobuf fields from a buffer. `failed` becomes true at the first malformed or truncated field, and stays true. */
+/**
+ * Reads protobuf fields from a buffer. `failed` becomes true at the first malformed or truncated field, and stays true.
+ */
 export class VarintReader {
   readonly #bytes: Uint8Array;
   offset = 0;

@@ -1,6 +1,6 @@
-// The three ways a membership changes: by at most one voter at once, by entering a joint configuration, and by leaving it.
-// These are pure functions that return the new membership, or the reason why the change is not allowed.
-// Source: Raft thesis, sections 4.1 (single-server changes) and 4.3 (arbitrary changes).
+// The three ways a membership changes: by at most one voter at once, by entering a joint configuration, and by leaving
+// it. These are pure functions that return the new membership, or the reason why the change is not allowed. Source:
+// Raft thesis, sections 4.1 (single-server changes) and 4.3 (arbitrary changes).
 
 import type { ConfState } from "../types.ts";
 import {
@@ -13,14 +13,17 @@ import {
 import { MembershipDraft } from "./membership-draft.ts";
 
 /**
- * The result of a membership change: on success the new membership and the nodes whose progress must be reset (`fresh`), and
- * otherwise the reason for the rejection.
+ * The result of a membership change: on success the new membership and the nodes whose progress must be reset
+ * (`fresh`), and otherwise the reason for the rejection.
  */
 export type ChangeResult =
   | { ok: true; confState: ConfState; fresh: ReadonlySet<bigint> }
   | { ok: false; reason: string };
 
-/** Applies a `ConfChange` or `ConfChangeV2` to a membership, and returns the new membership or the reason why the change is invalid. */
+/**
+ * Applies a `ConfChange` or `ConfChangeV2` to a membership, and returns the new membership or the reason why the change
+ * is invalid.
+ */
 export function changeMembership(from: ConfState, change: ConfChange | ConfChangeV2): ChangeResult {
   const v2 = asConfChangeV2(change);
   const kind = confChangeKind(v2);
@@ -29,7 +32,10 @@ export function changeMembership(from: ConfState, change: ConfChange | ConfChang
   return enterJoint(from, { changes: v2.changes, autoLeave: kind === "enter-joint-and-leave" });
 }
 
-/** Applies membership changes without entering a joint configuration. Together the changes may add or remove at most one voter. */
+/**
+ * Applies membership changes without entering a joint configuration. Together the changes may add or remove at most one
+ * voter.
+ */
 export function changeSimply(from: ConfState, changes: readonly ConfChangeSingle[]): ChangeResult {
   if (isJoint(from)) return refused("can't apply simple config change in joint config");
   const draft = new MembershipDraft(from);
@@ -78,8 +84,8 @@ export function restoreMembership(from: ConfState): ChangeResult {
 }
 
 /**
- * Returns why a membership is invalid, or undefined if it is valid. It is invalid if a voter is also a learner, if a node in
- * `learnersNext` is not an outgoing voter, or if `autoLeave` is set outside a joint configuration.
+ * Returns why a membership is invalid, or undefined if it is valid. It is invalid if a voter is also a learner, if a
+ * node in `learnersNext` is not an outgoing voter, or if `autoLeave` is set outside a joint configuration.
  */
 function contradiction(of: ConfState): string | undefined {
   const voters = new Set([...of.voters, ...of.votersOutgoing]);

@@ -38,7 +38,10 @@ export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   return Uint8Array.from(out);
 }
 
-/** Decodes a `ConfChange` (version 1). Returns undefined if the bytes are invalid. Its `context` is a view into the input. */
+/**
+ * Decodes a `ConfChange` (version 1). Returns undefined if the bytes are invalid. Its `context` is a view into the
+ * input.
+ */
 export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   const change: ConfChange = { id: 0n, type: 0, nodeId: 0n, context: noBytes };
   const complete = readFields(bytes, (field, reader) => {
@@ -52,8 +55,8 @@ export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
 }
 
 /**
- * Decodes a `ConfChangeV2`. Returns undefined if the bytes are invalid. Empty input decodes to the change that leaves a joint
- * configuration.
+ * Decodes a `ConfChangeV2`. Returns undefined if the bytes are invalid. Empty input decodes to the change that leaves a
+ * joint configuration.
  */
 export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 | undefined {
   const change: ConfChangeV2 = { transition: 0, changes: [], context: noBytes };
@@ -77,7 +80,9 @@ function decodeSingle(outer: VarintReader, changes: ConfChangeSingle[]): void {
   changes.push(single);
 }
 
-/** Calls `take` with the tag of each field; `take` must consume the field's value. Returns false for malformed input. */
+/**
+ * Calls `take` with the tag of each field; `take` must consume the field's value. Returns false for malformed input.
+ */
 function readFields(bytes: Uint8Array, take: (field: number, reader: VarintReader) => void): boolean {
   const reader = new VarintReader(bytes);
   while (!reader.done) take(Number(reader.varint()), reader);

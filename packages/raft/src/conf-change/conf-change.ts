@@ -1,13 +1,15 @@
-// Membership changes as they are stored in log entries. Version 1 (`ConfChange`) changes one node. Version 2 (`ConfChangeV2`) changes
-// any number of nodes at once, and says how joint consensus is used. A version 1 change is equivalent to a version 2 change of one
-// node. The fields have the same meanings and numbers as in raftpb.
+// Membership changes as they are stored in log entries. Version 1 (`ConfChange`) changes one node. Version 2
+// (`ConfChangeV2`) changes any number of nodes at once, and says how joint consensus is used. A version 1 change is
+// equivalent to a version 2 change of one node. The fields have the same meanings and numbers as in raftpb.
 
 /** Kinds of changes to one node; the numbers are raftpb's. */
 export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLearnerNode: 3 } as const;
 /** One of the values of `ConfChangeType`. */
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType];
 
-/** Whether a change uses a joint configuration, and whether Raft or the application leaves it. The values match raftpb. */
+/**
+ * Whether a change uses a joint configuration, and whether Raft or the application leaves it. The values match raftpb.
+ */
 export const ConfChangeTransition = { auto: 0, jointImplicit: 1, jointExplicit: 2 } as const;
 /** One of the values of `ConfChangeTransition`. */
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];
@@ -18,15 +20,17 @@ export interface ConfChangeSingle {
   nodeId: bigint;
 }
 
-/** A membership change in the version 1 format, which affects one node. `id` and `context` are opaque application data. */
+/**
+ * A membership change in the version 1 format, which affects one node. `id` and `context` are opaque application data.
+ */
 export interface ConfChange extends ConfChangeSingle {
   id: bigint;
   context: Uint8Array;
 }
 
 /**
- * A membership change in the version 2 format, which can affect several nodes. With no changes and the automatic transition, it
- * leaves a joint configuration.
+ * A membership change in the version 2 format, which can affect several nodes. With no changes and the automatic
+ * transition, it leaves a joint configuration.
  */
 export interface ConfChangeV2 {
   transition: ConfChangeTransition;
@@ -39,7 +43,10 @@ export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is Con
   return "changes" in change;
 }
 
-/** Returns whether a change concerns the witness. Such a change is an update of node 0, with details in the opaque `context`. */
+/**
+ * Returns whether a change concerns the witness. Such a change is an update of node 0, with details in the opaque
+ * `context`.
+ */
 export function isWitnessChange({ type, nodeId }: ConfChangeSingle): boolean {
   return type === ConfChangeType.updateNode && nodeId === 0n;
 }

@@ -1,6 +1,6 @@
-// A leader's appends to its own log. The leader counts itself like any follower: it acknowledges its entries with a message
-// to itself that is delivered once they are durable, so that it may send them to others while it still writes them
-// (Raft thesis, section 10.2.1).
+// A leader's appends to its own log. The leader counts itself like any follower: it acknowledges its entries with a
+// message to itself that is delivered once they are durable, so that it may send them to others while it still writes
+// them (Raft thesis, section 10.2.1).
 
 import { payloadsSize } from "../codec/index.ts";
 import { MessageType, newMessage } from "../message.ts";
@@ -29,7 +29,10 @@ export function appendOwnEntries(raft: Raft, entries: Entry[]): boolean {
   return true;
 }
 
-/** Adds `sizeBytes` to the uncommitted size, or returns false if the sum would exceed the limit. Always succeeds if either size is 0. */
+/**
+ * Adds `sizeBytes` to the uncommitted size, or returns false if the sum would exceed the limit. Always succeeds if
+ * either size is 0.
+ */
 function admitSize(raft: Raft, sizeBytes: number): boolean {
   const total = raft.uncommittedSize + sizeBytes;
   if (raft.uncommittedSize > 0 && sizeBytes > 0 && total > raft.config.maxUncommittedEntriesSize) return false;
@@ -37,7 +40,10 @@ function admitSize(raft: Raft, sizeBytes: number): boolean {
   return true;
 }
 
-/** Subtracts the size of applied entries from `uncommittedSize`. That counter can be an underestimate, so the result is clamped at zero. */
+/**
+ * Subtracts the size of applied entries from `uncommittedSize`. That counter can be an underestimate, so the result is
+ * clamped at zero.
+ */
 export function releaseSize(raft: Raft, sizeBytes: number): void {
   raft.uncommittedSize = Math.max(0, raft.uncommittedSize - sizeBytes);
 }

@@ -1,5 +1,6 @@
-// The leader's handling of append responses (Raft paper, 5.3): it commits what a quorum has, or backs up to where the logs
-// agree. The leader acknowledges its own entries here too, once they are durable; on a single member that is the only acknowledgement.
+// The leader's handling of append responses (Raft paper, 5.3): it commits what a quorum has, or backs up to where the
+// logs agree. The leader acknowledges its own entries here too, once they are durable; on a single member that is the
+// only acknowledgement.
 
 import { type Message, MessageType, newMessage } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
@@ -29,7 +30,8 @@ function takeRejection(raft: Raft, from: Progress, message: Message): void {
 }
 
 function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
-  // An acknowledgement that does not advance `match` matters only in the probe state, where it proves that the probe matched.
+  // An acknowledgement that does not advance `match` matters only in the probe state, where it proves that the probe
+  // matched.
   const provesProbe = from.match === index && from.state === ProgressState.probe;
   if (!from.maybeUpdate(index) && !provesProbe) return;
   resumeReplication(raft, from, index);
@@ -40,7 +42,8 @@ function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
     sendAppend(raft, from);
   }
   if (from.id === raft.id) return;
-  // The response may have made room for several messages. The loop ends, because each message advances `next` or fills the window.
+  // The response may have made room for several messages. The loop ends, because each message advances `next` or fills
+  // the window.
   while (sendNewEntries(raft, from));
   if (from.id === raft.transferee && from.match === raft.log.lastIndex()) sendTimeoutNow(raft, from.id);
 }
@@ -51,7 +54,8 @@ function resumeReplication(raft: Raft, from: Progress, index: number): void {
   } else if (from.state === ProgressState.replicate) {
     from.inflights.freeUpTo(index);
   } else if (from.match + 1 >= raft.log.firstIndex()) {
-    // The follower's log has reached the start of the leader's log, so replication can resume, whichever snapshot brought it there.
+    // The follower's log has reached the start of the leader's log, so replication can resume, whichever snapshot
+    // brought it there.
     from.becomeProbe();
     from.becomeReplicate();
   }

@@ -15,8 +15,8 @@ export function takeAppendDone(raft: Raft, answer: Message): void {
 }
 
 /**
- * Handles the snapshot in a storage response. Unlike the entries, the snapshot counts even if the response is from an earlier
- * term, because a snapshot is committed state.
+ * Handles the snapshot in a storage response. Unlike the entries, the snapshot counts even if the response is from an
+ * earlier term, because a snapshot is committed state.
  */
 export function takeSnapshotDone(raft: Raft, { snapshot }: Message): void {
   if (snapshot === undefined) return;
@@ -37,7 +37,7 @@ function appliedTo(raft: Raft, index: number, sizeBytes: number): void {
   const applied = Math.max(index, raft.log.cursor.applied);
   raft.log.appliedTo(applied, sizeBytes);
   if (raft.role !== Role.leader || !raft.tracker.confState.autoLeave || applied < raft.pendingConfIndex) return;
-  // Propose an empty change, which leaves the joint configuration and cannot exceed a size limit. During a leadership transfer the
-  // proposal is dropped. It is then retried when the next entry is applied, or by the next leader.
+  // Propose an empty change, which leaves the joint configuration and cannot exceed a size limit. During a leadership
+  // transfer the proposal is dropped. It is then retried when the next entry is applied, or by the next leader.
   proposeOnLeader(raft, [newEntry(EntryType.confChangeV2)]);
 }

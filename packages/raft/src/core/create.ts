@@ -19,8 +19,8 @@ export function createRaft(config: CheckedConfig): Raft {
 }
 
 /**
- * Restores the term, vote and commit index. The stored commit index is not always fsynced, so it may be below the snapshot's
- * index, which then takes precedence.
+ * Restores the term, vote and commit index. The stored commit index is not always fsynced, so it may be below the
+ * snapshot's index, which then takes precedence.
  */
 function loadHardState(raft: Raft, { term, vote, commit }: HardState): void {
   const last = raft.log.lastIndex();

@@ -11,13 +11,16 @@ import { becomeCandidate, becomePreCandidate } from "./roles.ts";
 /** The kind of election that a node starts. */
 export type Campaign = "pre-election" | "election" | "transfer";
 
-/** The `context` of vote requests in a leadership transfer, as in etcd. A follower may grant them even while its leader is active. */
+/**
+ * The `context` of vote requests in a leadership transfer, as in etcd. A follower may grant them even while its leader
+ * is active.
+ */
 const transferContext = new TextEncoder().encode("CampaignTransfer");
 
 /** Starts an election if this node is eligible. */
 export function hup(raft: Raft, campaign: Campaign): void {
-  // Do not campaign again while the witness's vote is pending. The vote may take longer than an election timeout, but the application
-  // applies its own timeout to it.
+  // Do not campaign again while the witness's vote is pending. The vote may take longer than an election timeout, but
+  // the application applies its own timeout to it.
   if (raft.role === Role.leader || raft.witness?.awaited?.type === "vote") return;
   if (!raft.promotable) {
     raft.config.logger?.warn(`${raft.id} is unpromotable and can not campaign`);
@@ -60,7 +63,10 @@ export function startCampaign(raft: Raft, campaign: Campaign): void {
   }
 }
 
-/** Returns the voters, plus any learner whose promotion is in the log: winning with the witness also needs a majority of `nextVoters`. */
+/**
+ * Returns the voters, plus any learner whose promotion is in the log: winning with the witness also needs a majority of
+ * `nextVoters`.
+ */
 function electorate({ tracker, witness }: Raft): Progress[] {
   const next = witness?.nextVoters;
   return typeof next === "object"
@@ -82,15 +88,18 @@ function hasUnappliedConfChange(raft: Raft): boolean {
   return false;
 }
 
-/** True when a vote request of a higher term must be ignored, because the leader was active within an election timeout. */
+/**
+ * True when a vote request of a higher term must be ignored, because the leader was active within an election timeout.
+ */
 export function isInLease(raft: Raft, request: Message): boolean {
   if (!raft.config.checkQuorum || raft.leader === noNode) return false;
   return raft.electionElapsed < raft.config.electionTick && !isTransfer(request);
 }
 
 /**
- * Handles a vote request. A learner votes too: it may have been promoted without knowing it, and its vote may be needed. The response
- * carries the requested term, because a pre-candidate requests a term that no node has entered yet.
+ * Handles a vote request. A learner votes too: it may have been promoted without knowing it, and its vote may be
+ * needed. The response carries the requested term, because a pre-candidate requests a term that no node has entered
+ * yet.
  */
 export function takeVoteRequest(raft: Raft, request: Message): void {
   const pre = request.type === MessageType.preVote;

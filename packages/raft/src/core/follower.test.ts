@@ -5,7 +5,9 @@ import { entryAt, routes, ScriptedNode, snapshotAt } from "../testing/scripted-n
 
 const data = Uint8Array.of(7);
 
-/** Returns a follower of node 2 in term 3. Its entries 2 to 5 have the terms 1, 2, 2 and 3, and entry 3 is committed. */
+/**
+ * Returns a follower of node 2 in term 3. Its entries 2 to 5 have the terms 1, 2, 2 and 3, and entry 3 is committed.
+ */
 function following(config: Partial<RaftConfig> = {}): ScriptedNode {
   const node = new ScriptedNode({ terms: [1, 2, 2, 3], commit: 3, config });
   node.receive("heartbeat");

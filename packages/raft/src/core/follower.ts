@@ -38,7 +38,8 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
       hup(raft, "transfer");
       break;
     case MessageType.forgetLeader:
-      // Ignore the request if reads are lease-based: forgetting the leader could elect a new one while the old one still serves reads.
+      // Ignore the request if reads are lease-based: forgetting the leader could elect a new one while the old one
+      // still serves reads.
       if (raft.config.readOnlyOption !== ReadOnlyOption.leaseBased) raft.leader = noNode;
       break;
     default:
@@ -48,8 +49,8 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
 }
 
 /**
- * Returns a local read request with this node's term added in `logTerm`, which reads do not otherwise use. A read from another
- * node is returned unchanged.
+ * Returns a local read request with this node's term added in `logTerm`, which reads do not otherwise use. A read from
+ * another node is returned unchanged.
  */
 function withOwnTerm(raft: Raft, message: Message): Message {
   if (!raft.config.forwardsTermWithReads || message.from !== noNode) return message;
@@ -85,14 +86,14 @@ function takeAppend(raft: Raft, message: Message): void {
 }
 
 /**
- * Throws if an append contradicts committed entries. Such an append means that a voter has lost its log, and acknowledging it
- * would hide that loss.
+ * Throws if an append contradicts committed entries. Such an append means that a voter has lost its log, and
+ * acknowledging it would hide that loss.
  */
 function requireCommittedEntries({ log }: Raft, { index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
 
-  // Logs that agree at one position also agree before it, so it is enough to check the message's last position that this node has
-  // committed.
+  // Logs that agree at one position also agree before it, so it is enough to check the message's last position that
+  // this node has committed.
   const count = Math.min(entries.length, log.committed - index);
   log.requireAgreement(entries[count - 1] ?? { index, term: logTerm });
 }
@@ -104,8 +105,9 @@ function acknowledge(raft: Raft, to: bigint, index: number): void {
 }
 
 /**
- * Rejects an append, with a hint of where the logs may still match: the last local entry whose term is at most the append's
- * `logTerm`. Local entries with a higher term are uncommitted and cannot match, so skipping them saves the leader one probe each.
+ * Rejects an append, with a hint of where the logs may still match: the last local entry whose term is at most the
+ * append's `logTerm`. Local entries with a higher term are uncommitted and cannot match, so skipping them saves the
+ * leader one probe each.
  */
 function rejectAppend(raft: Raft, message: Message): void {
   const from = Math.min(message.index, raft.log.lastIndex());
@@ -124,7 +126,10 @@ function takeSnapshot(raft: Raft, message: Message): void {
   acknowledge(raft, message.from, restored ? raft.log.lastIndex() : raft.log.committed);
 }
 
-/** Restores from a snapshot. Returns false if the log already covers the snapshot, or if its membership excludes this node. */
+/**
+ * Restores from a snapshot. Returns false if the log already covers the snapshot, or if its membership excludes this
+ * node.
+ */
 function restore(raft: Raft, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
   raft.log.requireAgreement({ index, term });

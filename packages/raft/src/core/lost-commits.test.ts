@@ -1,4 +1,5 @@
-// Tests that a node detects a leader that lacks its committed entries, which can happen only if a voter's disk was rolled back.
+// Tests that a node detects a leader that lacks its committed entries, which can happen only if a voter's disk was
+// rolled back.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "../message.ts";
@@ -8,7 +9,10 @@ import { EntryType, emptyConfState, noBytes, Role } from "../types.ts";
 const diverged = { name: "LogMismatchError", kind: "diverged" };
 const entry = (index: number, term: number) => ({ index, term, type: EntryType.normal, data: noBytes });
 
-/** Returns node 2 as the leader of term 2, with entry 2 committed, and a function that sends it a message from node 3 in term 3. */
+/**
+ * Returns node 2 as the leader of term 2, with entry 2 committed, and a function that sends it a message from node 3 in
+ * term 3.
+ */
 function electedLeader() {
   const group = new Group({ voters: 3 });
   group.elect(2);

@@ -1,5 +1,5 @@
-// Activates a membership when a change is applied, when a snapshot is restored, and at startup
-// (Raft thesis, chapter 4; unlike in the thesis, a membership takes effect when it is applied, not when it is appended).
+// Activates a membership when a change is applied, when a snapshot is restored, and at startup (Raft thesis, chapter 4;
+// unlike in the thesis, a membership takes effect when it is applied, not when it is appended).
 
 import {
   type ChangeResult,
@@ -17,8 +17,9 @@ import { broadcastAppend, broadcastNewEntries, maybeCommit } from "./replication
 import { becomeFollower } from "./roles.ts";
 
 /**
- * Applies a committed membership change. An invalid change means that the members have diverged, which is fatal. While a snapshot
- * waits to be stored, changes are ignored, because they predate the snapshot, whose membership is already in effect.
+ * Applies a committed membership change. An invalid change means that the members have diverged, which is fatal. While
+ * a snapshot waits to be stored, changes are ignored, because they predate the snapshot, whose membership is already in
+ * effect.
  */
 export function applyConfChange(raft: Raft, change: ConfChange | ConfChangeV2): ConfState {
   if (raft.log.unstable.snapshot !== undefined) return raft.tracker.confState;
@@ -34,8 +35,8 @@ export function installConfState(raft: Raft, confState: ConfState): ConfState {
 function install(raft: Raft, result: ChangeResult): ConfState {
   if (!result.ok) fail(`membership of ${raft.id}: ${result.reason}`);
   const { confState, fresh } = result;
-  // If the voters change, stop using the witness until it gets a new epoch: half of the new voters might not overlap a majority of the
-  // old voters.
+  // If the voters change, stop using the witness until it gets a new epoch: half of the new voters might not overlap a
+  // majority of the old voters.
   if (raft.witness !== undefined && !hasSameVoters(raft.tracker.confState, confState)) raft.witness = undefined;
   raft.tracker.install({ confState, fresh, lastIndex: raft.log.lastIndex() });
   const self = raft.tracker.progress(raft.id);
@@ -53,7 +54,10 @@ function hasSameVoters({ voters }: ConfState, next: ConfState): boolean {
   return !isJoint(next) && voters.length === next.voters.length && voters.every((id, i) => id === next.voters[i]);
 }
 
-/** Resumes the leader's work after a membership change: a smaller quorum may commit more entries, and new members get entries at once. */
+/**
+ * Resumes the leader's work after a membership change: a smaller quorum may commit more entries, and new members get
+ * entries at once.
+ */
 function continueLeading(raft: Raft): void {
   if (maybeCommit(raft)) {
     releasePendingReads(raft);

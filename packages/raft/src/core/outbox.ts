@@ -1,6 +1,6 @@
-// Queues outgoing messages. A message that grants a vote or acknowledges entries is a promise that must survive a crash, so it waits
-// until everything it relies on is durable (Raft thesis, section 3.8). All other messages may be sent at once, even before the local
-// disk has the entries that they carry.
+// Queues outgoing messages. A message that grants a vote or acknowledges entries is a promise that must survive a
+// crash, so it waits until everything it relies on is durable (Raft thesis, section 3.8). All other messages may be
+// sent at once, even before the local disk has the entries that they carry.
 
 import { fail } from "../invariant.ts";
 import { type Message, MessageType, readdressed } from "../message.ts";

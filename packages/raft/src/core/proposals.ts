@@ -1,6 +1,6 @@
-// Handles proposals on the leader. A membership change is accepted only if the previous one has been applied, and if it leaves a joint
-// configuration exactly when there is one. Otherwise it is replaced by an empty entry, so the proposer sees that the entry was
-// committed but the change was not applied.
+// Handles proposals on the leader. A membership change is accepted only if the previous one has been applied, and if it
+// leaves a joint configuration exactly when there is one. Otherwise it is replaced by an empty entry, so the proposer
+// sees that the entry was committed but the change was not applied.
 
 import {
   asConfChangeV2,
@@ -17,13 +17,19 @@ import type { Raft } from "./raft.ts";
 import { broadcastAppend } from "./replication.ts";
 import { wouldBlockHalf } from "./witness-policy.ts";
 
-/** Whether a proposal was accepted (appended here or forwarded to the leader), or dropped, so that the proposer must retry. */
+/**
+ * Whether a proposal was accepted (appended here or forwarded to the leader), or dropped, so that the proposer must
+ * retry.
+ */
 export type ProposeResult = "accepted" | "dropped";
 
-/** Appends all proposals or none, after dropping those for which `wouldBlockHalf` is true. The log takes ownership of the entries. */
+/**
+ * Appends all proposals or none, after dropping those for which `wouldBlockHalf` is true. The log takes ownership of
+ * the entries.
+ */
 export function proposeOnLeader(raft: Raft, proposed: Entry[]): ProposeResult {
-  // Drop the proposals if this leader has been removed, because it knows no quorum for new entries, or if it is transferring
-  // leadership, during which its log must not grow.
+  // Drop the proposals if this leader has been removed, because it knows no quorum for new entries, or if it is
+  // transferring leadership, during which its log must not grow.
   if (raft.tracker.progress(raft.id) === undefined || raft.transferee !== noNode) return "dropped";
   const entries = raft.witness === undefined ? proposed : proposed.filter((entry) => !wouldBlockHalf(raft, entry));
   if (entries.length === 0) return "dropped";

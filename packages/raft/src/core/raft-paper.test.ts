@@ -1,4 +1,5 @@
-// Tests statements of the Raft paper (extended version) and Ongaro's thesis, by section number, and `forwardsTermWithReads`.
+// Tests statements of the Raft paper (extended version) and Ongaro's thesis, by section number, and
+// `forwardsTermWithReads`.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfChangeType } from "../conf-change/index.ts";
@@ -131,7 +132,10 @@ test("paper 5.3: a follower without the preceding entry rejects the append, with
   assert.deepEqual([response?.reject, response?.index, response?.rejectHint, response?.logTerm], [true, 7, 3, 1]);
 });
 
-/** Figure 7 of the Raft paper: the logs that followers may have when a new leader is elected. Each number is the term of one entry. */
+/**
+ * Figure 7 of the Raft paper: the logs that followers may have when a new leader is elected. Each number is the term of
+ * one entry.
+ */
 const figure7 = [
   [1, 1, 4, 4, 5, 5, 6, 6],
   [1, 1, 4],
@@ -145,7 +149,8 @@ for (const follower of figure7) {
   test(`paper 5.3, figure 7: a leader makes the log ${follower.join(" ")} the same as its own`, () => {
     const leader = [1, 1, 4, 4, 5, 5, 6, 6, 6];
     const group = new Group({ voters: 3, logs: [leader, follower] });
-    // Move node 1 to term 7, so that it campaigns in a term above every term in the logs. Node 3 supplies the second vote.
+    // Move node 1 to term 7, so that it campaigns in a term above every term in the logs. Node 3 supplies the second
+    // vote.
     group.node(1).step(message(MessageType.heartbeat, { term: 7, from: 3n }));
     group.settle();
     group.elect(1);
@@ -333,7 +338,8 @@ test("a read request does not confirm leadership if it carries another term, or 
     group.sent.filter(({ type }) => type === MessageType.readIndexResp),
     [],
   );
-  // A follower that forwards the request leaves the requester's term in `logTerm`, and does not replace it with its own term.
+  // A follower that forwards the request leaves the requester's term in `logTerm`, and does not replace it with its own
+  // term.
   group.node(3).step(message(MessageType.readIndex, { to: 3n, term: 0, entries }));
   group.settle();
   assert.equal(group.sent.findLast(({ type }) => type === MessageType.readIndex)?.logTerm, 0);

@@ -26,15 +26,24 @@ export class Raft {
 
   /** Messages that may be sent immediately. */
   messages: Message[] = [];
-  /** Messages that acknowledge stored state, such as append and vote responses. They must wait until all earlier writes are durable. */
+  /**
+   * Messages that acknowledge stored state, such as append and vote responses. They must wait until all earlier writes
+   * are durable.
+   */
   messagesAfterAppend: Message[] = [];
   readStates: ReadState[] = [];
 
   /** The target of the leadership transfer in progress, if any. */
   transferee = noNode;
-  /** The highest index that may hold an unapplied membership change. No further change may be proposed until it is applied. */
+  /**
+   * The highest index that may hold an unapplied membership change. No further change may be proposed until it is
+   * applied.
+   */
   pendingConfIndex = 0;
-  /** Estimated size in bytes of this leader's proposals that are not applied yet. The estimate may be too low, but is never too high. */
+  /**
+   * Estimated size in bytes of this leader's proposals that are not applied yet. The estimate may be too low, but is
+   * never too high.
+   */
   uncommittedSize = 0;
   readonly readOnly = new ReadOnlyQueue();
   /** Reads that wait until this leader has committed an entry of its own term. */

@@ -1,6 +1,6 @@
-// Linearizable reads (Raft thesis, section 6.4). A leader responds with its commit index once it is sure that it is still the leader.
-// With the "safe" option, a round of heartbeats confirms that. With "lease-based", it relies on `checkQuorum`, which keeps other nodes
-// from being elected in the meantime.
+// Linearizable reads (Raft thesis, section 6.4). A leader responds with its commit index once it is sure that it is
+// still the leader. With the "safe" option, a round of heartbeats confirms that. With "lease-based", it relies on
+// `checkQuorum`, which keeps other nodes from being elected in the meantime.
 
 import { ReadOnlyOption } from "../config.ts";
 import { type Message, MessageType, newMessage } from "../message.ts";
@@ -12,9 +12,9 @@ import type { Raft } from "./raft.ts";
 import { broadcastHeartbeat } from "./replication.ts";
 
 /**
- * Handles a read on the leader. The read is queued until the leader has committed an entry of its term, because until then the
- * leader may not know the latest commit index. This applies even to a single voter, whose commit index on disk may be older than
- * what it applied before a restart.
+ * Handles a read on the leader. The read is queued until the leader has committed an entry of its term, because until
+ * then the leader may not know the latest commit index. This applies even to a single voter, whose commit index on disk
+ * may be older than what it applied before a restart.
  */
 export function takeRead(raft: Raft, request: Message): void {
   if (request.entries.length !== 1) return;
@@ -69,24 +69,27 @@ function respondToRead(raft: Raft, request: Message, index: number): void {
 }
 
 /**
- * Returns whether the follower that requested a read and this leader form a quorum, which confirms the read without heartbeats.
- * The follower was in this leader's term when it sent the read, so neither node had voted in a later term, and no other leader can
- * have been elected without them. Every entry committed by then is therefore committed here. This holds only for this read, not
- * for later ones.
+ * Returns whether the follower that requested a read and this leader form a quorum, which confirms the read without
+ * heartbeats. The follower was in this leader's term when it sent the read, so neither node had voted in a later term,
+ * and no other leader can have been elected without them. Every entry committed by then is therefore committed here.
+ * This holds only for this read, not for later ones.
  */
 function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   if (logTerm !== raft.term) return false;
   return quorumAgreedOn(raft, new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
 }
 
-/** Whether this node is the only voter. `isSingleton` alone does not show that: on a removed leader, the one voter is another node. */
+/**
+ * Whether this node is the only voter. `isSingleton` alone does not show that: on a removed leader, the one voter is
+ * another node.
+ */
 function isOnlyVoter({ tracker, id }: Raft): boolean {
   return tracker.isSingleton && tracker.isVoter(id);
 }
 
 /**
- * Returns whether this node alone is a quorum, which is the case when it is one of two voters and holds the witness. The other
- * voter then cannot win an election without this node's vote.
+ * Returns whether this node alone is a quorum, which is the case when it is one of two voters and holds the witness.
+ * The other voter then cannot win an election without this node's vote.
  */
 function isHalfAlone(raft: Raft): boolean {
   return raft.witness?.role === "holding" && halfAgreedOn(raft, ({ id }) => Number(id === raft.id)) === 1;

@@ -10,7 +10,10 @@ import { halfAgreedOn } from "./half-quorum.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 
-/** Sends a follower its missing entries and the commit index. Returns false if nothing was sent, for example while it is paused. */
+/**
+ * Sends a follower its missing entries and the commit index. Returns false if nothing was sent, for example while it is
+ * paused.
+ */
 export function sendAppend(raft: Raft, to: Progress): boolean {
   return sendAppendIf(raft, to, true);
 }
@@ -40,8 +43,9 @@ function sendAppendIf(raft: Raft, to: Progress, evenEmpty: boolean): boolean {
 }
 
 /**
- * Returns the entries to send next: none while the inflight window is full, undefined when they are compacted. An append without
- * entries is sent even if the window is full, so that replication resumes if every message in flight was lost.
+ * Returns the entries to send next: none while the inflight window is full, undefined when they are compacted. An
+ * append without entries is sent even if the window is full, so that replication resumes if every message in flight was
+ * lost.
  */
 function nextEntries(raft: Raft, to: Progress): Entry[] | undefined {
   if (to.state === ProgressState.replicate && to.inflights.full) return [];
@@ -80,7 +84,9 @@ export function broadcastHeartbeat(raft: Raft): void {
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) sendHeartbeat(raft, progress, context);
 }
 
-/** Sends a heartbeat. Its commit index is capped at the follower's match index, because the logs may differ beyond it. */
+/**
+ * Sends a heartbeat. Its commit index is capped at the follower's match index, because the logs may differ beyond it.
+ */
 function sendHeartbeat(raft: Raft, to: Progress, context: Uint8Array): void {
   const commit = Math.min(to.match, raft.log.released);
   const message = newMessage(MessageType.heartbeat, to.id);
@@ -90,14 +96,20 @@ function sendHeartbeat(raft: Raft, to: Progress, context: Uint8Array): void {
   to.sentCommit = commit;
 }
 
-/** Implements `RawNode.limitCommit`. If the new limit releases committed entries, a leader broadcasts the new commit index. */
+/**
+ * Implements `RawNode.limitCommit`. If the new limit releases committed entries, a leader broadcasts the new commit
+ * index.
+ */
 export function limitCommit(raft: Raft, limit: number | undefined): void {
   const before = raft.log.released;
   raft.log.commitLimit = limit;
   if (raft.role === Role.leader && raft.log.released > before) broadcastAppend(raft);
 }
 
-/** Advances the commit index to the highest index that a quorum has stored. Returns true if it moved and should be broadcast. */
+/**
+ * Advances the commit index to the highest index that a quorum has stored. Returns true if it moved and should be
+ * broadcast.
+ */
 export function maybeCommit(raft: Raft): boolean {
   const half = raft.witness?.role === "holding" ? halfAgreedOn(raft, matchOf) : 0;
   return raft.log.maybeCommit(Math.max(raft.tracker.committedIndex(), half), raft.term);

@@ -7,8 +7,8 @@ import { appendOwnEntries, newEntry } from "./append-own-entries.ts";
 import type { Raft } from "./raft.ts";
 
 /**
- * Number of ticks for which a candidate waits for a majority before it asks the witness. A pre-candidate waits for half an
- * election timeout instead.
+ * Number of ticks for which a candidate waits for a majority before it asks the witness. A pre-candidate waits for half
+ * an election timeout instead.
  */
 const majorityWaitTicks = 2;
 
@@ -34,7 +34,8 @@ export function becomeCandidate(raft: Raft): void {
 export function becomePreCandidate(raft: Raft): void {
   if (raft.role === Role.leader) fail(`leader ${raft.id} cannot become pre-candidate at term ${raft.term}`);
   raft.tracker.resetVotes();
-  // Reset the witness state only in the first pre-election. A repeated one keeps the remaining wait and the pending witness request.
+  // Reset the witness state only in the first pre-election. A repeated one keeps the remaining wait and the pending
+  // witness request.
   if (raft.witness !== undefined && raft.role !== Role.preCandidate) {
     raft.witness.reset();
     raft.witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
@@ -44,7 +45,10 @@ export function becomePreCandidate(raft: Raft): void {
   raft.config.logger?.info(`${raft.id} became pre-candidate at term ${raft.term}`);
 }
 
-/** Becomes the leader and appends an empty entry, which is needed to commit the entries of earlier terms (Raft paper, 5.4.2). */
+/**
+ * Becomes the leader and appends an empty entry, which is needed to commit the entries of earlier terms (Raft paper,
+ * 5.4.2).
+ */
 export function becomeLeader(raft: Raft): void {
   const self = raft.tracker.progress(raft.id);
   if (raft.role === Role.follower || self === undefined) fail(`follower ${raft.id} cannot lead term ${raft.term}`);
@@ -54,7 +58,8 @@ export function becomeLeader(raft: Raft): void {
   if (raft.witness !== undefined) raft.witness.role = "recovering";
   self.becomeReplicate();
   self.recentActive = true;
-  // The log may hold an unapplied membership change. It is safe to assume that it does, and cheaper than searching the log.
+  // The log may hold an unapplied membership change. It is safe to assume that it does, and cheaper than searching the
+  // log.
   raft.pendingConfIndex = raft.log.lastIndex();
   if (!appendOwnEntries(raft, [newEntry()])) fail(`leader ${raft.id} could not append its first entry`);
   raft.config.logger?.info(`${raft.id} became leader at term ${raft.term}`);

@@ -68,8 +68,9 @@ function isFromSecondLeader({ leader, term }: Raft, message: Message): boolean {
 }
 
 /**
- * Handles a message from a second leader in the same term, which exists only if a voter forgot its vote or the witness was copied.
- * The two leaders' entries cannot be distinguished by term and index, so the leader with the higher ID and its followers throw.
+ * Handles a message from a second leader in the same term, which exists only if a voter forgot its vote or the witness
+ * was copied. The two leaders' entries cannot be distinguished by term and index, so the leader with the higher ID and
+ * its followers throw.
  */
 function takeSecondLeader({ leader, term }: Raft, { from }: Message): void {
   if (from > leader) return;
@@ -81,8 +82,8 @@ function takeSecondLeader({ leader, term }: Raft, { from }: Message): void {
 }
 
 /**
- * Steps down to follower in the message's higher term. Pre-vote requests and granted pre-votes are exempt, because they carry a
- * future term that no node has entered yet.
+ * Steps down to follower in the message's higher term. Pre-vote requests and granted pre-votes are exempt, because they
+ * carry a future term that no node has entered yet.
  */
 function takeHigherTerm(raft: Raft, message: Message): void {
   switch (message.type) {
@@ -106,8 +107,8 @@ function takeLowerTerm(raft: Raft, message: Message): void {
   const { type, from } = message;
   const { checkQuorum, preVote } = raft.config;
   if ((checkQuorum || preVote) && (type === MessageType.heartbeat || type === MessageType.app)) {
-    // This node raised its term while it was cut off, and its vote requests are being ignored. Its only way to rejoin is to send its
-    // term to the leader, which then steps down.
+    // This node raised its term while it was cut off, and its vote requests are being ignored. Its only way to rejoin
+    // is to send its term to the leader, which then steps down.
     send(raft, newMessage(MessageType.appResp, from));
   } else if (type === MessageType.preVote) {
     // Ignoring the pre-vote could deadlock the election if a candidate has a higher term but a shorter log.
@@ -116,8 +117,8 @@ function takeLowerTerm(raft: Raft, message: Message): void {
     refusal.reject = true;
     send(raft, refusal);
   } else if (type === MessageType.storageAppendResp) {
-    // Ignore the entries of a response from an earlier term, because they may have been replaced while the write was in flight. A
-    // later response covers them.
+    // Ignore the entries of a response from an earlier term, because they may have been replaced while the write was in
+    // flight. A later response covers them.
     takeSnapshotDone(raft, message);
   }
 }

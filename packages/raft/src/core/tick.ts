@@ -1,5 +1,5 @@
-// Time, measured in ticks: followers and candidates wait for an election timeout; leaders send heartbeats and periodically check for an active
-// quorum.
+// Time, measured in ticks: followers and candidates wait for an election timeout; leaders send heartbeats and
+// periodically check for an active quorum.
 
 import { MessageType, newMessage } from "../message.ts";
 import { noNode, Role } from "../types.ts";

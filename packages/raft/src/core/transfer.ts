@@ -1,5 +1,5 @@
-// Leadership transfer (Raft thesis, section 3.10): brings the transferee's log up to date, then makes it campaign. Proposals are dropped
-// meanwhile. The leader aborts a transfer that takes longer than an election timeout.
+// Leadership transfer (Raft thesis, section 3.10): brings the transferee's log up to date, then makes it campaign.
+// Proposals are dropped meanwhile. The leader aborts a transfer that takes longer than an election timeout.
 
 import type { Progress } from "../tracker/index.ts";
 import { noNode } from "../types.ts";

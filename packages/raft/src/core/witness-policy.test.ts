@@ -1,4 +1,5 @@
-// Tests the exact tick at which a node turns to the witness, and how it takes each outcome. An election timeout is ten ticks.
+// Tests the exact tick at which a node turns to the witness, and how it takes each outcome. An election timeout is ten
+// ticks.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeConfChange } from "../conf-change/index.ts";
@@ -9,7 +10,10 @@ import { stepWitness, type WitnessRequest } from "../witness-record.ts";
 const pair = { voters: [1n, 2n] };
 const heartbeatOnly = (node: ScriptedNode) => node.receive("heartbeatResp");
 
-/** Ticks until the node sends a witness request, and returns its type and the number of ticks. `peers` runs after every tick. */
+/**
+ * Ticks until the node sends a witness request, and returns its type and the number of ticks. `peers` runs after every
+ * tick.
+ */
 function nextRequest(node: ScriptedNode, peers: (node: ScriptedNode) => unknown = () => {}): string {
   const before = node.witnessRequests.length;
   for (let ticks = 1; ticks <= 40; ticks++) {

@@ -1,5 +1,5 @@
-// Decides from the followers' responses when a leader needs the witness. These rules are based on ticks, and affect only liveness, not
-// safety.
+// Decides from the followers' responses when a leader needs the witness. These rules are based on ticks, and affect
+// only liveness, not safety.
 
 import { committedIndex } from "../quorum/index.ts";
 import { type Entry, EntryType, Role } from "../types.ts";
@@ -25,8 +25,8 @@ export function observeFollowers(raft: Raft, witness: WitnessState): void {
     witness.lagTicks = 0;
   }
   witness.healthyTicks = isMajorityHealthy(raft, witness) ? witness.healthyTicks + 1 : 0;
-  // A follower whose disk hangs still responds to heartbeats, so a majority that lags counts as stalled, just like a majority that is
-  // silent.
+  // A follower whose disk hangs still responds to heartbeats, so a majority that lags counts as stalled, just like a
+  // majority that is silent.
   const isStalled = witness.lagTicks >= config.electionTick || !isMajority(raft, heardWithin(config.electionTick));
   witness.stalledTicks = isStalled && witness.role !== "holding" ? witness.stalledTicks + 1 : 0;
 }
@@ -41,14 +41,17 @@ export function announceDeparture(raft: Raft, id: bigint): boolean {
   return !needsHoldForDeparture(raft, witness);
 }
 
-/** Returns whether the leader must hold the witness, because commits would otherwise pause once the departing voters have stopped. */
+/**
+ * Returns whether the leader must hold the witness, because commits would otherwise pause once the departing voters
+ * have stopped.
+ */
 export function needsHoldForDeparture(raft: Raft, witness: WitnessState): boolean {
   return witness.departing.size > 0 && witness.role !== "holding" && !isMajority(raft, heardRecently(raft));
 }
 
 /**
- * Returns whether half of the voters could commit now with the witness. If they could not, holding the witness would only block
- * the other half.
+ * Returns whether half of the voters could commit now with the witness. If they could not, holding the witness would
+ * only block the other half.
  */
 export function isHalfHealthy(raft: Raft, { lagIndex }: WitnessState): boolean {
   const isHeard = heardRecently(raft);
@@ -56,8 +59,8 @@ export function isHalfHealthy(raft: Raft, { lagIndex }: WitnessState): boolean {
 }
 
 /**
- * Returns whether a leader may keep leading without a majority: half of the voters are active, and the leader holds the witness or
- * may still acquire it.
+ * Returns whether a leader may keep leading without a majority: half of the voters are active, and the leader holds the
+ * witness or may still acquire it.
  */
 export function leadsWithHalf(raft: Raft): boolean {
   const { witness, config } = raft;
@@ -66,8 +69,8 @@ export function leadsWithHalf(raft: Raft): boolean {
 }
 
 /**
- * Returns whether an entry is a membership change that the nodes which still respond could not commit. Such an entry would block
- * the log.
+ * Returns whether an entry is a membership change that the nodes which still respond could not commit. Such an entry
+ * would block the log.
  */
 export function wouldBlockHalf(raft: Raft, entry: Entry): boolean {
   if (entry.type === EntryType.normal || raft.witness === undefined || isMajorityHealthy(raft, raft.witness))
@@ -83,7 +86,9 @@ function isMajority({ tracker }: Raft, says: Acknowledged): boolean {
   return committedIndex(tracker.voters().map(says)) === 1;
 }
 
-/** Returns a test of whether a voter has responded within half an election timeout. A departing voter counts as silent. */
+/**
+ * Returns a test of whether a voter has responded within half an election timeout. A departing voter counts as silent.
+ */
 function heardRecently({ config, witness }: Raft): Acknowledged {
   const isHeard = heardWithin(Math.ceil(config.electionTick / 2));
   return (progress) => (witness?.departing.has(progress.id) ? 0 : isHeard(progress));

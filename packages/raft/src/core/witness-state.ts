@@ -1,5 +1,5 @@
-// A node's state concerning the witness. This file has no logic. The state is not durable, so a restarted node must query the witness
-// again.
+// A node's state concerning the witness. This file has no logic. The state is not durable, so a restarted node must
+// query the witness again.
 
 import type { WitnessRequest } from "../witness-record.ts";
 
@@ -17,7 +17,10 @@ export type WitnessRole = "none" | "holding" | "recovering" | "released";
 export class WitnessState {
   readonly epoch: number;
   role: WitnessRole = "none";
-  /** Sequence number of the last witness request. It is never reset, because a candidate keeps its term when it becomes the leader. */
+  /**
+   * Sequence number of the last witness request. It is never reset, because a candidate keeps its term when it becomes
+   * the leader.
+   */
   sequence = 0;
   /** The witness request whose response this node waits for. Responses to earlier requests are ignored. */
   awaited: WitnessRequest | undefined;
@@ -27,8 +30,9 @@ export class WitnessState {
   waitTicks = 0;
   isPreVoteGranted = false;
   /**
-   * The voters that the group will have after its unapplied membership change. A quorum that uses the witness must also include a
-   * majority of them. `unchanged`: there is no such requirement. `blocked`: the witness cannot be used in any quorum.
+   * The voters that the group will have after its unapplied membership change. A quorum that uses the witness must also
+   * include a majority of them. `unchanged`: there is no such requirement. `blocked`: the witness cannot be used in any
+   * quorum.
    */
   nextVoters: readonly bigint[] | "unchanged" | "blocked" = "blocked";
 

@@ -1,4 +1,5 @@
-// Tests the witness under specific failures. Safety under all interleavings is checked elsewhere, by the model and the simulations.
+// Tests the witness under specific failures. Safety under all interleavings is checked elsewhere, by the model and the
+// simulations.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConfChange, ConfChangeType, decodeConfChange } from "../conf-change/index.ts";
@@ -220,8 +221,8 @@ test("a leader steps down if it cannot release the witness because another node 
   tickOnly(group, 1);
   const { term } = group.node(1).basicStatus();
 
-  // Simulate node 2 winning the witness in the same term. That can happen only if a voter's disk was rolled back, so that it votes
-  // twice in one term.
+  // Simulate node 2 winning the witness in the same term. That can happen only if a voter's disk was rolled back, so
+  // that it votes twice in one term.
   const rival = { type: "hold", from: 2n, epoch: 1, term, sequence: 1, supporters: [] } as const;
   group.witness = stepWitness(noBytes, rival)!;
   group.cut();

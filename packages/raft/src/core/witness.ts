@@ -1,10 +1,10 @@
-// Sends requests to the witness, and handles its responses (ADR 0030). A candidate with exactly half of the votes asks the witness for
-// the tie-breaking vote. A leader that has lost its majority holds the witness, commits with half of the voters, and releases the
-// witness when a majority has caught up.
+// Sends requests to the witness, and handles its responses (ADR 0030). A candidate with exactly half of the votes asks
+// the witness for the tie-breaking vote. A leader that has lost its majority holds the witness, commits with half of
+// the voters, and releases the witness when a majority has caught up.
 //
-// Invariants: a node writes the witness record only when its term and log are durable. A leader treats half of the voters as a quorum
-// only between the grant of its vote or hold request and its decision to release. It releases only when a majority has every committed
-// entry.
+// Invariants: a node writes the witness record only when its term and log are durable. A leader treats half of the
+// voters as a quorum only between the grant of its vote or hold request and its decision to release. It releases only
+// when a majority has every committed entry.
 
 import { fail } from "../invariant.ts";
 import { noNode, Role } from "../types.ts";
@@ -19,8 +19,8 @@ import { isHalfHealthy, needsHoldForDeparture, observeFollowers } from "./witnes
 import { WitnessState } from "./witness-state.ts";
 
 /**
- * Number of ticks for which a majority must be healthy before the leader releases the witness. The heartbeats sent meanwhile
- * carry the commit index, from which a follower learns that the witness epoch has begun.
+ * Number of ticks for which a majority must be healthy before the leader releases the witness. The heartbeats sent
+ * meanwhile carry the commit index, from which a follower learns that the witness epoch has begun.
  */
 const releaseTicks = 2;
 
@@ -55,7 +55,10 @@ export function seekCastingVote(raft: Raft): void {
   }
 }
 
-/** Handles the outcome of a witness request. `record` is what the witness stores afterwards, or undefined if that is unknown. */
+/**
+ * Handles the outcome of a witness request. `record` is what the witness stores afterwards, or undefined if that is
+ * unknown.
+ */
 export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: WitnessRecord | undefined): void {
   const { witness } = raft;
   if (witness === undefined || witness.awaited !== sent) return;
@@ -65,15 +68,15 @@ export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: Wi
     raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the witness is at term ${record.term}`);
     becomeFollower(raft, raft.term, noNode);
   } else if (sent.type === "vote") {
-    // A candidate asks the witness only once per term. It cannot campaign while it waits for the witness, so endless retries could
-    // keep it from ever asking the voters again.
+    // A candidate asks the witness only once per term. It cannot campaign while it waits for the witness, so endless
+    // retries could keep it from ever asking the voters again.
     witness.waitTicks = Number.POSITIVE_INFINITY;
   } else witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
 }
 
 /**
- * Returns whether a `release` request can never succeed, because another node has written the witness record in the request's term
- * or later. Only a leader of a new term can then release the witness.
+ * Returns whether a `release` request can never succeed, because another node has written the witness record in the
+ * request's term or later. Only a leader of a new term can then release the witness.
  */
 function blocksRelease(record: WitnessRecord, { type, from, epoch, term }: WitnessRequest): boolean {
   return type === "release" && record.epoch === epoch && record.term >= term && record.writer !== from;
@@ -86,7 +89,10 @@ export function takeAppliedChange(raft: Raft): void {
   useHalf(raft);
 }
 
-/** Commits the entries and confirms the reads that were waiting for more acknowledgements. Call it when the required quorum has shrunk. */
+/**
+ * Commits the entries and confirms the reads that were waiting for more acknowledgements. Call it when the required
+ * quorum has shrunk.
+ */
 function useHalf(raft: Raft): void {
   if (maybeCommit(raft)) broadcastAppend(raft);
   releasePendingReads(raft);
@@ -102,7 +108,8 @@ function takeGrant(raft: Raft, witness: WitnessState, { type, supporters }: Witn
     case "vote":
       if (raft.role !== Role.candidate) fail(`${raft.role} ${raft.id} awaited the witness's vote`);
       becomeLeader(raft);
-      // Mark the other voters as silent. Otherwise the new leader would accept a membership change that needs a healthy majority.
+      // Mark the other voters as silent. Otherwise the new leader would accept a membership change that needs a healthy
+      // majority.
       for (const voter of raft.tracker.voters())
         if (!supporters.includes(voter.id)) voter.silentTicks = raft.config.electionTick;
       witness.role = "holding";

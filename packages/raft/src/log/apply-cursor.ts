@@ -1,6 +1,6 @@
-// Tracks which entries were given to the application, and which it has applied. The total size of the entries that are given out but
-// not yet applied is limited across all Readys, so that a slow application is not flooded. Invariant: applied <= applying <= the log's
-// commit index.
+// Tracks which entries were given to the application, and which it has applied. The total size of the entries that are
+// given out but not yet applied is limited across all Readys, so that a slow application is not flooded. Invariant:
+// applied <= applying <= the log's commit index.
 
 /** Tracks applied entries, and limits how many are handed to the application at once. */
 export class ApplyCursor {
@@ -31,7 +31,10 @@ export class ApplyCursor {
     return this.#limitBytes - this.#outstandingBytes;
   }
 
-  /** Records that the entries up to `index` were given to the application. `more` means that further committed entries did not fit. */
+  /**
+   * Records that the entries up to `index` were given to the application. `more` means that further committed entries
+   * did not fit.
+   */
   accept(index: number, { sizeBytes, more }: { sizeBytes: number; more: boolean }): void {
     this.applying = index;
     this.#outstandingBytes += sizeBytes;

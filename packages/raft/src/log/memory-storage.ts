@@ -1,6 +1,6 @@
 // A log in memory: for tests, and for applications that keep the log in memory in addition to a write-ahead log.
-// `#entries[0]` is a stand-in that carries the index and term of the last compacted entry, so that the entry after it can
-// be matched. Invariant: entry i has index `#entries[0].index + i`.
+// `#entries[0]` is a stand-in that carries the index and term of the last compacted entry, so that the entry after it
+// can be matched. Invariant: entry i has index `#entries[0].index + i`.
 
 import { fittingEnd } from "../codec/index.ts";
 import { fail } from "../invariant.ts";
@@ -57,8 +57,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Appends entries, replacing any stored entries from the index of the first new entry on. Entries that are already compacted are
-   * skipped.
+   * Appends entries, replacing any stored entries from the index of the first new entry on. Entries that are already
+   * compacted are skipped.
    */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
@@ -84,7 +84,10 @@ export class MemoryStorage implements Storage {
     return "ok";
   }
 
-  /** Stores a snapshot of the application's state at an applied index. If `confState` is omitted, the previous snapshot's is kept. */
+  /**
+   * Stores a snapshot of the application's state at an applied index. If `confState` is omitted, the previous
+   * snapshot's is kept.
+   */
   createSnapshot(
     index: number,
     { confState, data }: { confState?: ConfState | undefined; data: Uint8Array },

@@ -20,7 +20,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.constant<Step>({ compact: true }),
 );
 
-/** Appends `count` entries of a new `term` to the log and the model, replacing up to `back` uncommitted entries at the end. */
+/**
+ * Appends `count` entries of a new `term` to the log and the model, replacing up to `back` uncommitted entries at the
+ * end.
+ */
 function append(
   log: RaftLog,
   model: Entry[],

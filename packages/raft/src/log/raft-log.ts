@@ -1,6 +1,6 @@
-// The log as Raft sees it: the durable part in the storage, followed (and, after a change of leader, overwritten) by the
-// unstable part. `RaftLog` tracks the commit index, and its `ApplyCursor` tracks the applied index.
-// Invariants: applied <= committed <= last index; the log has no gap; committed entries never change (Raft paper, 5.3, 5.4).
+// The log as Raft sees it: the durable part in the storage, followed (and, after a change of leader, overwritten) by
+// the unstable part. `RaftLog` tracks the commit index, and its `ApplyCursor` tracks the applied index. Invariants:
+// applied <= committed <= last index; the log has no gap; committed entries never change (Raft paper, 5.3, 5.4).
 
 import { entriesSize, fittingEnd } from "../codec/index.ts";
 import { fail, LogMismatchError } from "../invariant.ts";
@@ -29,7 +29,10 @@ export class RaftLog {
   readonly unstable: UnstableLog;
   readonly cursor: ApplyCursor;
   committed: number;
-  /** The highest index that may be applied or announced as committed, or undefined for no limit; see `RawNode.limitCommit`. */
+  /**
+   * The highest index that may be applied or announced as committed, or undefined for no limit; see
+   * `RawNode.limitCommit`.
+   */
   commitLimit: number | undefined;
 
   constructor(storage: Storage, maxApplyingBytes: number) {
@@ -41,8 +44,8 @@ export class RaftLog {
   }
 
   /**
-   * The commit index, capped at `commitLimit`. Entries may be applied up to this index, and a leader sends it to its followers as
-   * its commit index.
+   * The commit index, capped at `commitLimit`. Entries may be applied up to this index, and a leader sends it to its
+   * followers as its commit index.
    */
   get released(): number {
     return this.commitLimit === undefined ? this.committed : Math.min(this.committed, this.commitLimit);
@@ -57,7 +60,9 @@ export class RaftLog {
     return this.unstable.lastIndex() || this.storage.lastIndex();
   }
 
-  /** Returns the term of the entry at `index`, which may be the last compacted entry, or the reason why it is unknown. */
+  /**
+   * Returns the term of the entry at `index`, which may be the last compacted entry, or the reason why it is unknown.
+   */
   term(index: number): number | StorageError {
     const unstable = this.unstable.term(index);
     if (unstable !== undefined) return unstable;
@@ -82,8 +87,8 @@ export class RaftLog {
   }
 
   /**
-   * Appends a leader's entries if the preceding entry matches this log. Returns the last index that the request covers, or
-   * undefined on a mismatch.
+   * Appends a leader's entries if the preceding entry matches this log. Returns the last index that the request covers,
+   * or undefined on a mismatch.
    */
   maybeAppend(request: AppendRequest): number | undefined {
     const { prevIndex, prevTerm, entries } = request;
@@ -104,12 +109,15 @@ export class RaftLog {
     return last;
   }
 
-  /** Throws `LogMismatchError` if the given position in the current leader's log contradicts an entry that this node has committed. */
+  /**
+   * Throws `LogMismatchError` if the given position in the current leader's log contradicts an entry that this node has
+   * committed.
+   */
   requireAgreement({ index, term }: LogPosition): void {
     if (index > this.committed) return;
 
-    // Terms never decrease along a log, so the term of the last compacted entry is an upper bound for the terms of all earlier
-    // entries.
+    // Terms never decrease along a log, so the term of the last compacted entry is an upper bound for the terms of all
+    // earlier entries.
     const knownIndex = Math.max(index, this.firstIndex() - 1);
     const known = this.term(knownIndex);
     if (typeof known !== "number" || (knownIndex === index ? term === known : term <= known)) return;
@@ -128,7 +136,10 @@ export class RaftLog {
     this.unstable.append(entries, 0);
   }
 
-  /** Returns the highest position at or below `index` whose term is at most `term`: the last at which two logs may match. */
+  /**
+   * Returns the highest position at or below `index` whose term is at most `term`: the last at which two logs may
+   * match.
+   */
   findConflict(index: number, term: number): LogPosition {
     for (let at = index; at > 0; at--) {
       const ours = this.term(at);
@@ -150,8 +161,8 @@ export class RaftLog {
   }
 
   /**
-   * Commits `index` if its entry has the given term, and returns whether it did. A leader commits by counting replicas only for
-   * entries of its current term (Raft paper, 5.4.2).
+   * Commits `index` if its entry has the given term, and returns whether it did. A leader commits by counting replicas
+   * only for entries of its current term (Raft paper, 5.4.2).
    */
   maybeCommit(index: number, term: number): boolean {
     if (term === 0 || index <= this.committed || !this.matchesTerm(index, term)) return false;
@@ -183,7 +194,10 @@ export class RaftLog {
     this.cursor.accept(last, { sizeBytes, more: last < this.#lastAppliable(allowUnstable) });
   }
 
-  /** Returns whether there are committed entries to give to the application. Returns false while a snapshot must be applied first. */
+  /**
+   * Returns whether there are committed entries to give to the application. Returns false while a snapshot must be
+   * applied first.
+   */
   hasNextCommitted(allowUnstable: boolean): boolean {
     if (this.cursor.paused || this.unstable.snapshot !== undefined) return false;
     return this.cursor.applying < this.#lastAppliable(allowUnstable);
@@ -197,7 +211,10 @@ export class RaftLog {
     return typeof entries === "string" ? fail(`committed entries from ${lo} on are ${entries}`) : entries;
   }
 
-  /** Returns the entries from `index` on: as many as fit `maxSizeBytes`, but at least one. Returns none past the end of the log. */
+  /**
+   * Returns the entries from `index` on: as many as fit `maxSizeBytes`, but at least one. Returns none past the end of
+   * the log.
+   */
   entriesFrom(index: number, maxSizeBytes: number): Entry[] | StorageError {
     const end = this.lastIndex() + 1;
     return index >= end ? [] : this.slice(index, end, maxSizeBytes);
@@ -226,8 +243,8 @@ export class RaftLog {
     const room = maxSizeBytes - entriesSize(stable);
     if (room <= 0) return stable;
     const more = this.#unstableSlice(offset, hi, room);
-    // `#unstableSlice` always includes its first entry, even if that entry exceeds the limit. Drop such an entry, because the result
-    // already has the stable entries.
+    // `#unstableSlice` always includes its first entry, even if that entry exceeds the limit. Drop such an entry,
+    // because the result already has the stable entries.
     if (more.length === 1 && entriesSize(more) > room) return stable;
     return stable.concat(more);
   }
@@ -242,7 +259,9 @@ export class RaftLog {
     return allowUnstable ? this.released : Math.min(this.released, this.unstable.offset - 1);
   }
 
-  /** Returns the position in `entries` of the first entry that this log lacks, or `entries.length` if it has them all. */
+  /**
+   * Returns the position in `entries` of the first entry that this log lacks, or `entries.length` if it has them all.
+   */
   #firstNew(entries: readonly Entry[]): number {
     for (let i = 0; i < entries.length; i++) {
       const { index, term } = entries[i]!;

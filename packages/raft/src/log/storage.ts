@@ -3,7 +3,10 @@
 
 import type { ConfState, Entry, HardState, Snapshot } from "../types.ts";
 
-/** The reason why a storage read failed: the index is before the log's first entry or after its last, or the snapshot is not ready yet. */
+/**
+ * The reason why a storage read failed: the index is before the log's first entry or after its last, or the snapshot is
+ * not ready yet.
+ */
 export type StorageError = "compacted" | "unavailable" | "snapshot-temporarily-unavailable";
 
 /** The stored state from which a node starts. For a new node, it holds zero values. */
@@ -16,7 +19,10 @@ export interface InitialState {
 export interface Storage {
   /** Returns the stored hard state and membership. It is called once, when the node is created. */
   initialState(): InitialState;
-  /** Returns entries `[lo, hi)`: as many as fit `maxSizeBytes`, but at least one. The caller owns the array, not the entries. */
+  /**
+   * Returns entries `[lo, hi)`: as many as fit `maxSizeBytes`, but at least one. The caller owns the array, not the
+   * entries.
+   */
   entries(lo: number, hi: number, maxSizeBytes: number): Entry[] | StorageError;
   /** The term of an entry in `[firstIndex - 1, lastIndex]`. */
   term(index: number): number | StorageError;

@@ -1,9 +1,9 @@
-// The part of the log that is not known to be durable: new entries and perhaps a snapshot. They stay here while they are being
-// written, so that the log as a whole never has a gap, and are removed when the write is confirmed.
+// The part of the log that is not known to be durable: new entries and perhaps a snapshot. They stay here while they
+// are being written, so that the log as a whole never has a gap, and are removed when the write is confirmed.
 //
-// `entries[i]` has index `offset + i`. Entries below `offsetInProgress` have been given to the application for writing. If `offset` is
-// below the end of the storage, the next write truncates the storage first. An array that was returned to a caller is never modified
-// afterwards.
+// `entries[i]` has index `offset + i`. Entries below `offsetInProgress` have been given to the application for writing.
+// If `offset` is below the end of the storage, the next write truncates the storage first. An array that was returned
+// to a caller is never modified afterwards.
 
 import { fail } from "../invariant.ts";
 import type { Entry, Snapshot } from "../types.ts";
@@ -21,7 +21,10 @@ export class UnstableLog {
     this.offsetInProgress = offset;
   }
 
-  /** Returns the last index in the unstable log, or 0 if the unstable log is empty, in which case the caller must ask the storage. */
+  /**
+   * Returns the last index in the unstable log, or 0 if the unstable log is empty, in which case the caller must ask
+   * the storage.
+   */
   lastIndex(): number {
     if (this.entries.length > 0) return this.offset + this.entries.length - 1;
     return this.snapshot === undefined ? 0 : this.snapshot.metadata.index;
@@ -56,8 +59,8 @@ export class UnstableLog {
   }
 
   /**
-   * Drops the entries up to `index` from memory, because they are durable. Does nothing if the entry at `index` has since been
-   * replaced.
+   * Drops the entries up to `index` from memory, because they are durable. Does nothing if the entry at `index` has
+   * since been replaced.
    */
   stableTo(index: number, term: number): void {
     if (index < this.offset || this.term(index) !== term) return;
@@ -82,7 +85,9 @@ export class UnstableLog {
     this.snapshotInProgress = false;
   }
 
-  /** Adds entries, replacing any existing ones from their first index on. `from` skips that many of the given entries. */
+  /**
+   * Adds entries, replacing any existing ones from their first index on. `from` skips that many of the given entries.
+   */
   append(entries: readonly Entry[], from: number): void {
     const first = entries[from]!.index;
     if (first <= this.offset) this.#restart(first);

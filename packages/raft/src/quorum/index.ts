@@ -1,4 +1,5 @@
-// Quorum arithmetic: computes the commit index and the result of a vote, for a single majority or for a joint configuration.
+// Quorum arithmetic: computes the commit index and the result of a vote, for a single majority or for a joint
+// configuration.
 export {
   committedIndex,
   jointCommittedIndex,

@@ -1,17 +1,23 @@
-// Majority arithmetic over one set of voters (Raft paper, sections 5.2 and 5.3), and over two: while membership changes from
-// one set to another, a decision needs a majority of both (Raft thesis, section 4.3). Voters appear only as the numbers they
-// acknowledged or the votes they cast, so that these functions know nothing of ids. An empty set agrees with everything,
-// which lets a joint quorum with one empty half behave like the other half.
+// Majority arithmetic over one set of voters (Raft paper, sections 5.2 and 5.3), and over two: while membership changes
+// from one set to another, a decision needs a majority of both (Raft thesis, section 4.3). Voters appear only as the
+// numbers they acknowledged or the votes they cast, so that these functions know nothing of ids. An empty set agrees
+// with everything, which lets a joint quorum with one empty half behave like the other half.
 
 /** The outcome of an election as far as it is known. */
 export const VoteResult = { pending: "pending", lost: "lost", won: "won" } as const;
 /** One of the values of `VoteResult`. */
 export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
-/** The buffer in which `committedIndex` sorts. All calls can share it, because they never overlap and memberships are small. */
+/**
+ * The buffer in which `committedIndex` sorts. All calls can share it, because they never overlap and memberships are
+ * small.
+ */
 const scratch: number[] = [];
 
-/** Returns the highest index that a majority has reached, given one acknowledged index per voter; infinity without voters. */
+/**
+ * Returns the highest index that a majority has reached, given one acknowledged index per voter; infinity without
+ * voters.
+ */
 export function committedIndex(acked: readonly number[]): number {
   const count = acked.length;
   if (count === 0) return Number.POSITIVE_INFINITY;

@@ -1,4 +1,7 @@
-/** Pinned seeds for tests that need a random schedule in which something rare happens, such as the detection of a deliberate bug. */
+/**
+ * Pinned seeds for tests that need a random schedule in which something rare happens, such as the detection of a
+ * deliberate bug.
+ */
 
 /** A random seed that is known to trigger a certain behaviour in a test, and the way to check for that behaviour. */
 export interface PinnedSeed {
@@ -10,8 +13,8 @@ export interface PinnedSeed {
 }
 
 /**
- * Runs the pinned seed. If a code change has made that seed stop showing the effect, searches for another one from seed 1 on, and
- * prints it as a test diagnostic. Rejects if no seed shows the effect.
+ * Runs the pinned seed. If a code change has made that seed stop showing the effect, searches for another one from seed
+ * 1 on, and prints it as a test diagnostic. Rejects if no seed shows the effect.
  */
 export async function checkPinnedSeed(
   test: { readonly name: string; diagnostic(message: string): void },

@@ -8,7 +8,10 @@ import { type Entry, emptyConfState, noBytes, type ReadState } from "../types.ts
 import { stepWitness, type WitnessRequest } from "../witness-record.ts";
 import { SeededRandom } from "./seeded-random.ts";
 
-/** Options of a `Group`. `logs` has, for each node, the terms of the entries after the initial snapshot (index 1, term 1). */
+/**
+ * Options of a `Group`. `logs` has, for each node, the terms of the entries after the initial snapshot (index 1, term
+ * 1).
+ */
 export interface GroupOptions {
   voters: number;
   logs?: readonly (readonly number[])[];
@@ -69,7 +72,10 @@ export class Group {
     this.#cut = new Set(ids.map(BigInt));
   }
 
-  /** Partitions the network: cuts the links between the nodes in `ids` and all other nodes, but not the links among `ids`. */
+  /**
+   * Partitions the network: cuts the links between the nodes in `ids` and all other nodes, but not the links among
+   * `ids`.
+   */
   split(...ids: number[]): void {
     this.#side = new Set(ids.map(BigInt));
   }

@@ -69,7 +69,9 @@ export class ScriptedNode {
     return sent;
   }
 
-  /** Passes in a message, by default from node 2 and in this node's term. Returns the messages that the node then sends. */
+  /**
+   * Passes in a message, by default from node 2 and in this node's term. Returns the messages that the node then sends.
+   */
   receive(type: keyof typeof MessageType, fields: Partial<Message> = {}): Message[] {
     this.raw.step({ ...newMessage(MessageType[type], 1n), from: 2n, term: this.status.term, ...fields });
     return this.drain();

@@ -1,6 +1,6 @@
-// The append messages that a leader has sent to one follower and that are not acknowledged yet: a sliding window that is limited in
-// both messages and bytes. Each message is identified by the index of its last entry, and the indexes ascend. The ring buffer grows on
-// demand up to the limit, so that a generous limit costs nothing until it is used.
+// The append messages that a leader has sent to one follower and that are not acknowledged yet: a sliding window that
+// is limited in both messages and bytes. Each message is identified by the index of its last entry, and the indexes
+// ascend. The ring buffer grows on demand up to the limit, so that a generous limit costs nothing until it is used.
 
 import { fail } from "../invariant.ts";
 

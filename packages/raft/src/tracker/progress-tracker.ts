@@ -1,6 +1,7 @@
-// Everything that a node knows about the other nodes: the current membership, one `Progress` per tracked node, and the votes of the
-// current election. The voters' `Progress` objects are also kept in a plain array per voter set, so that computing the commit index
-// needs no lookups by ID. Invariant: the tracked nodes are exactly the incoming voters, the outgoing voters and the learners.
+// Everything that a node knows about the other nodes: the current membership, one `Progress` per tracked node, and the
+// votes of the current election. The voters' `Progress` objects are also kept in a plain array per voter set, so that
+// computing the commit index needs no lookups by ID. Invariant: the tracked nodes are exactly the incoming voters, the
+// outgoing voters and the learners.
 
 import { isJoint } from "../conf-change/index.ts";
 import { jointCommittedIndex, jointVoteResult, VoteResult, voteResult } from "../quorum/index.ts";
@@ -83,14 +84,20 @@ export class ProgressTracker {
     this.#outgoing = confState.votersOutgoing.map((id) => byId.get(id)!);
   }
 
-  /** Returns the highest index that a majority has acknowledged. A joint configuration needs a majority of both voter sets. */
+  /**
+   * Returns the highest index that a majority has acknowledged. A joint configuration needs a majority of both voter
+   * sets.
+   */
   committedIndex(): number {
     const incoming = this.#incoming;
     if (incoming.length === 1 && this.#outgoing.length === 0) return incoming[0]!.match;
     return jointCommittedIndex(matches(incoming, this.#ackedIncoming), matches(this.#outgoing, this.#ackedOutgoing));
   }
 
-  /** Like `committedIndex`, but uses `acknowledged`, a map from node ID to the number it acknowledged. A missing node counts as 0. */
+  /**
+   * Like `committedIndex`, but uses `acknowledged`, a map from node ID to the number it acknowledged. A missing node
+   * counts as 0.
+   */
   agreedOn(acknowledged: ReadonlyMap<bigint, number>): number {
     const of = (progress: Progress) => acknowledged.get(progress.id) ?? 0;
     return jointCommittedIndex(this.#incoming.map(of), this.#outgoing.map(of));
@@ -125,7 +132,10 @@ export class ProgressTracker {
     return isJoint(this.#confState) ? jointVoteResult(incoming, majorityResult(this.#outgoing, vote)) : incoming;
   }
 
-  /** Creates a new node's progress. It starts as active, or the next quorum check could depose the leader before the node responds. */
+  /**
+   * Creates a new node's progress. It starts as active, or the next quorum check could depose the leader before the
+   * node responds.
+   */
   #newProgress(id: bigint, lastIndex: number): Progress {
     return new Progress({
       id,

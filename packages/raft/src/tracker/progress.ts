@@ -28,8 +28,8 @@ export class Progress {
   match = 0;
   next: number;
   /**
-   * The highest commit index sent to the follower. It is lowered when a probe or a rejection suggests that the message with that
-   * index was lost.
+   * The highest commit index sent to the follower. It is lowered when a probe or a rejection suggests that the message
+   * with that index was lost.
    */
   sentCommit = 0;
   state: ProgressState = ProgressState.probe;
@@ -40,8 +40,8 @@ export class Progress {
   /** Ticks since the follower last responded; counted only with a witness. */
   silentTicks = 0;
   /**
-   * Whether appends to this follower are paused. They resume after a heartbeat response, or an append response that changes the
-   * progress.
+   * Whether appends to this follower are paused. They resume after a heartbeat response, or an append response that
+   * changes the progress.
    */
   appendsPaused = false;
   readonly inflights: Inflights;
@@ -92,7 +92,10 @@ export class Progress {
     this.sentCommit = index;
   }
 
-  /** Records that `count` entries were sent, starting at `next`. Pauses appends if the window is now full, or after a probe. */
+  /**
+   * Records that `count` entries were sent, starting at `next`. Pauses appends if the window is now full, or after a
+   * probe.
+   */
   sentEntries(count: number, sizeBytes: number): void {
     if (this.state === ProgressState.replicate) {
       if (count > 0) {
@@ -108,8 +111,8 @@ export class Progress {
   }
 
   /**
-   * Returns whether sending the commit index `index` can advance the follower's commit index. That is the case if `sentCommit` is
-   * below both `index` and the last entry sent.
+   * Returns whether sending the commit index `index` can advance the follower's commit index. That is the case if
+   * `sentCommit` is below both `index` and the last entry sent.
    */
   canBumpCommit(index: number): boolean {
     return index > this.sentCommit && this.sentCommit < this.next - 1;
@@ -125,8 +128,8 @@ export class Progress {
   }
 
   /**
-   * Handles a rejection of the append at index `rejected` by lowering `next`. `hint` is the highest index worth probing. Returns
-   * false if the rejection is stale.
+   * Handles a rejection of the append at index `rejected` by lowering `next`. `hint` is the highest index worth
+   * probing. Returns false if the rejection is stale.
    */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === ProgressState.replicate) {

@@ -1,6 +1,6 @@
 /**
- * Entry point `@etcd-ts/server/node`: offline operations on a stopped member's data directory and on archives, and the listener,
- * logger, monitoring, signal handling and discovery that a proxy shares with the server.
+ * Entry point `@etcd-ts/server/node`: offline operations on a stopped member's data directory and on archives, and the
+ * listener, logger, monitoring, signal handling and discovery that a proxy shares with the server.
  */
 export {
   describeCertificate,

@@ -1,10 +1,16 @@
-/** Reads the autopilot flags, such as `--dead-member-timeout` and `--target-voters`, which control the leader's automatic actions. */
+/**
+ * Reads the autopilot flags, such as `--dead-member-timeout` and `--target-voters`, which control the leader's
+ * automatic actions.
+ */
 import { parseWithDays } from "../lib/go-duration.ts";
 import type { Parsed } from "../state/membership/index.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 
-/** Minimum of `--dead-member-timeout` and `--slow-disk-timeout`. Below it, a restart or a burst of writes would trigger the action. */
+/**
+ * Minimum of `--dead-member-timeout` and `--slow-disk-timeout`. Below it, a restart or a burst of writes would trigger
+ * the action.
+ */
 const timeoutMsMin = 10_000;
 
 /** Returns this member's leader priority and the autopilot settings, which must be the same on all members. */

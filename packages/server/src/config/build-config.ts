@@ -1,6 +1,6 @@
 /**
- * Turns validated settings into the typed `ServerConfig`. It applies defaults that depend on other flags, converts units, and logs
- * warnings (etcd's and this server's own) about questionable settings.
+ * Turns validated settings into the typed `ServerConfig`. It applies defaults that depend on other flags, converts
+ * units, and logs warnings (etcd's and this server's own) about questionable settings.
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
@@ -33,7 +33,10 @@ const gib = 2 ** 30;
 const quotaBytesDefault = 2 * gib;
 const quotaBytesAdvised = 8 * gib;
 const requestBytesAdvised = 10 * 2 ** 20;
-/** Upper bound of `--max-request-bytes`: half the maximum WAL record size, because a request is wrapped and may be batched. */
+/**
+ * Upper bound of `--max-request-bytes`: half the maximum WAL record size, because a request is wrapped and may be
+ * batched.
+ */
 const requestBytesMax = 128 * 2 ** 20;
 const hourMs = 3_600_000;
 const bcryptCostDefault = 10;
@@ -46,7 +49,10 @@ interface BuildOptions {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Returns the configuration, or an error for values that only this step validates, such as compaction, dialects and backup settings. */
+/**
+ * Returns the configuration, or an error for values that only this step validates, such as compaction, dialects and
+ * backup settings.
+ */
 export function buildConfig(settings: Settings, options: BuildOptions): Parsed<ServerConfig> {
   const autoCompaction = readAutoCompaction(settings, options.warn);
   if (!autoCompaction.ok) return autoCompaction;
@@ -217,8 +223,8 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
 }
 
 /**
- * Reads the settings of the corruption and downgrade checks. The gates `InitialCorruptCheck` and `CompactHashCheck` override the
- * corresponding flags of 3.4 and 3.5.
+ * Reads the settings of the corruption and downgrade checks. The gates `InitialCorruptCheck` and `CompactHashCheck`
+ * override the corresponding flags of 3.4 and 3.5.
  */
 function readChecks(settings: Settings) {
   const gates = settings.gates("feature-gates");
@@ -250,7 +256,10 @@ function readTimes(settings: Settings) {
   };
 }
 
-/** Reads the retention: a bare number means hours or revisions, depending on the mode. Periodic mode also accepts a duration. */
+/**
+ * Reads the retention: a bare number means hours or revisions, depending on the mode. Periodic mode also accepts a
+ * duration.
+ */
 function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Parsed<AutoCompaction> {
   const text = settings.text("auto-compaction-retention") || "0";
   const isRevision = settings.text("auto-compaction-mode") === "revision";
@@ -263,7 +272,8 @@ function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Par
     return refuse(`error parsing CompactionRetention: time: invalid duration ${quote(text)}`);
 
   if (isRevision) {
-    // etcd takes the duration's nanoseconds as the number of revisions to keep, so in practice it never compacts either.
+    // etcd takes the duration's nanoseconds as the number of revisions to keep, so in practice it never compacts
+    // either.
     warn(`auto compaction is off: --auto-compaction-mode revision takes a number, not ${quote(text)}`);
     return { ok: true, value: { mode: "off" } };
   }
@@ -286,7 +296,10 @@ function readDialects(settings: Settings, flag: string): Parsed<ClientListenUrl[
   return { ok: true, value: urls };
 }
 
-/** Returns an error if a peer or metrics listen URL has a query string, which would be ignored: only client URLs take `?dialect=`. */
+/**
+ * Returns an error if a peer or metrics listen URL has a query string, which would be ignored: only client URLs take
+ * `?dialect=`.
+ */
 function strayQuery(settings: Settings): string | undefined {
   for (const flag of ["listen-peer-urls", "listen-metrics-urls"]) {
     const url = settings.urls(flag).find((one) => one.query.size > 0);

@@ -1,7 +1,7 @@
 /**
- * The checks that etcd runs after reading all flags, in the same order and with the same messages, and some of our own. Each returns an
- * error message or `undefined`; the first error wins. `initial-cluster` is not checked here: a member reads it only at
- * its first start (see `state/membership/`).
+ * The checks that etcd runs after reading all flags, in the same order and with the same messages, and some of our own.
+ * Each returns an error message or `undefined`; the first error wins. `initial-cluster` is not checked here: a member
+ * reads it only at its first start (see `state/membership/`).
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
@@ -151,7 +151,10 @@ function checkKeyPair(settings: Settings, [key, cert]: readonly [string, string]
   return `KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`;
 }
 
-/** Rejects a CRL or certificate allowlists, which would have no effect, when client certificates are not required. etcd accepts that. */
+/**
+ * Rejects a CRL or certificate allowlists, which would have no effect, when client certificates are not required. etcd
+ * accepts that.
+ */
 function checkClientIdentity(
   settings: Settings,
   { prefix, side }: { prefix: "" | "peer-"; side: "client" | "peer" },

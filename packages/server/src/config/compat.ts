@@ -12,8 +12,8 @@ export function isLegacy(compat: Compat): compat is LegacyCompat {
 }
 
 /**
- * The version that is reported to clients for each emulated release. It is the version of the Go etcd whose responses were
- * recorded as the reference.
+ * The version that is reported to clients for each emulated release. It is the version of the Go etcd whose responses
+ * were recorded as the reference.
  */
 export const reportedVersions: Readonly<Record<Compat, string>> = {
   "0.2": "0.2.0-rc1",

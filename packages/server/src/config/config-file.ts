@@ -1,8 +1,8 @@
 /**
  * The `--config-file`: YAML (or JSON) with the flags' names as keys, the TLS flags in the sections
- * `client-transport-security` and `peer-transport-security`, discovery in `discovery-config`, as in etcd.
- * Durations are whole nanoseconds, as etcd requires, or text in Go's syntax. Names that began with `experimental-` are still accepted.
- * Keys are case-insensitive, as in etcd. `unknown-settings.ts` handles unknown keys.
+ * `client-transport-security` and `peer-transport-security`, discovery in `discovery-config`, as in etcd. Durations are
+ * whole nanoseconds, as etcd requires, or text in Go's syntax. Names that began with `experimental-` are still
+ * accepted. Keys are case-insensitive, as in etcd. `unknown-settings.ts` handles unknown keys.
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
@@ -30,7 +30,10 @@ interface Reading {
   readonly warn: (line: string) => void;
 }
 
-/** Parses a config file into the flags that it sets. A key with an empty value (`wal-dir:`) is skipped, even if it is unknown. */
+/**
+ * Parses a config file into the flags that it sets. A key with an empty value (`wal-dir:`) is skipped, even if it is
+ * unknown.
+ */
 export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Parsed<TypedFlag[]> {
   let document: unknown;
   try {

@@ -60,7 +60,10 @@ export function readDiscovery(settings: Settings): DiscoveryConfig | undefined {
   return joins(settings) ? { kind: "peers", urls: peersOf(settings) } : undefined;
 }
 
-/** Returns `--peers` as URLs. A bare `host:port`, as old releases took it, gets `https` if `--peer-cert-file` is set, or else `http`. */
+/**
+ * Returns `--peers` as URLs. A bare `host:port`, as old releases took it, gets `https` if `--peer-cert-file` is set, or
+ * else `http`.
+ */
 function peersOf(settings: Settings): string[] {
   const scheme = settings.text("peer-cert-file") === "" ? "http" : "https";
   return settings.list("peers").map((peer) => (peer.includes("://") ? peer : `${scheme}://${peer.trim()}`));
@@ -94,7 +97,10 @@ function readWays(settings: Settings) {
   };
 }
 
-/** Lists a release's bootstrap flags for an error message. 3.7 has no v2 discovery, so it lists "discovery" only if that is set. */
+/**
+ * Lists a release's bootstrap flags for an error message. 3.7 has no v2 discovery, so it lists "discovery" only if that
+ * is set.
+ */
 function waysOf({ compat }: Settings, url: string): string {
   if (compat !== "3.7") return '"initial-cluster", "discovery" or "discovery-srv"';
   if (url === "") return '"initial-cluster", "discovery-endpoints" or "discovery-srv"';

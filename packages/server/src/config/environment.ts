@@ -1,7 +1,8 @@
 /**
- * Reads flags from the environment: `--data-dir` is `ETCD_DATA_DIR`. As in etcd, setting both a flag and its variable is an error.
- * An unknown `ETCD_*` variable only causes a warning, because Kubernetes sets such variables for a service called etcd, container
- * images define their own, and some remain from older releases. The values are not logged, because some are passwords.
+ * Reads flags from the environment: `--data-dir` is `ETCD_DATA_DIR`. As in etcd, setting both a flag and its variable
+ * is an error. An unknown `ETCD_*` variable only causes a warning, because Kubernetes sets such variables for a service
+ * called etcd, container images define their own, and some remain from older releases. The values are not logged,
+ * because some are passwords.
  */
 import type { Parsed } from "../state/membership/index.ts";
 import type { TypedFlag } from "./command-line.ts";
@@ -47,8 +48,8 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
 }
 
 /**
- * Returns whether a release reads this flag's environment variable. Of the removed flags, 3.7 reads only the experimental ones: the
- * others have been ignored since 3.5, and their variables may belong to another program.
+ * Returns whether a release reads this flag's environment variable. Of the removed flags, 3.7 reads only the
+ * experimental ones: the others have been ignored since 3.5, and their variables may belong to another program.
  */
 function isFlagOf(compat: Compat, { name, isOld, only04 }: FlagRow): boolean {
   const isForgotten = isOld === true && compat === "3.7" && !name.startsWith("experimental-");

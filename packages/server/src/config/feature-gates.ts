@@ -4,7 +4,10 @@ import type { Settings } from "./settings.ts";
 interface Gate {
   /** Whether the gate is enabled by default. The defaults are etcd's, except for the lease checkpoint gates. */
   readonly on: boolean;
-  /** The explanation that is logged if the gate is set to its non-default value, which has no effect; absent if both values work. */
+  /**
+   * The explanation that is logged if the gate is set to its non-default value, which has no effect; absent if both
+   * values work.
+   */
   readonly missed?: string;
 }
 
@@ -37,7 +40,10 @@ export interface Feature {
   readonly isEnabled: boolean;
 }
 
-/** Returns every feature gate and whether it is enabled. A gate that has no effect in this server is reported with its default value. */
+/**
+ * Returns every feature gate and whether it is enabled. A gate that has no effect in this server is reported with its
+ * default value.
+ */
 export function readFeatures(settings: Settings): Feature[] {
   const given = settings.gates("feature-gates");
   return Object.entries(gates).map(([name, { on, missed }]) => ({

@@ -4,15 +4,16 @@
  * Source: `etcd --help` and the flag set of etcd 3.7.1, the help of 3.4.23 for the older names.
  *
  * `ready`: works. `inert`: accepted, but has no effect in this server; a value other than the default logs a warning.
- * `later`: not implemented. Any value but the default is an error, because ignoring it would affect access control or data placement.
- * When a feature lands, its row's status is the one thing to change.
+ * `later`: not implemented. Any value but the default is an error, because ignoring it would affect access control or
+ * data placement. When a feature lands, its row's status is the one thing to change.
  */
 export type FlagStatus = "ready" | "inert" | "later";
 
 /**
  * How a value is read: `text`; `switch` (Go's booleans); `unsigned`, `signed` (64 bit) and `uint32` integers;
- * `duration`; `urls`; `origins` (urls or `*`); `list` (commas, in order); `set` (commas, sorted, unique; of `choices`, if there are any);
- * `choice` of `choices`; `gates` (Name=bool); `memory` (a size, `auto` or `off`); `threads` (a count or `auto`); `ignored` (a 0.4 switch).
+ * `duration`; `urls`; `origins` (urls or `*`); `list` (commas, in order); `set` (commas, sorted, unique; of `choices`,
+ * if there are any); `choice` of `choices`; `gates` (Name=bool); `memory` (a size, `auto` or `off`); `threads` (a count
+ * or `auto`); `ignored` (a 0.4 switch).
  */
 export type FlagKind =
   | "text"
@@ -43,8 +44,8 @@ export interface FlagRow {
   readonly hasOwnWarning?: true;
   readonly choices?: readonly string[];
   /**
-   * A value of this flag that etcd 3.7 no longer accepts. It is an error only on the command line, because config files and
-   * environments often list all of 3.5's defaults.
+   * A value of this flag that etcd 3.7 no longer accepts. It is an error only on the command line, because config files
+   * and environments often list all of 3.5's defaults.
    */
   readonly pastChoice?: string;
   /** The key in the config file, if it differs from the flag's name. */
@@ -55,7 +56,10 @@ export interface FlagRow {
   readonly value23?: string;
   /** The default under `--compat` 0.2 to 0.4, where it differs from that of 2.3. */
   readonly value04?: string;
-  /** Whether the flag was removed from etcd by 3.7. It is accepted here because manifests and systemd units for older releases use it. */
+  /**
+   * Whether the flag was removed from etcd by 3.7. It is accepted here because manifests and systemd units for older
+   * releases use it.
+   */
   readonly isOld?: true;
   /** Whether the flag exists only when a release before 2.0 is emulated. */
   readonly only04?: true;
@@ -83,8 +87,8 @@ const inDiscovery = (key: string) => ({ file: `discovery-config.${key}` });
 const isOld = { isOld: true } as const;
 
 /**
- * The default client URLs of old releases. 0.2 to 0.4 used ports 4001 (clients) and 7001 (peers); 2.3 listened on both the old and
- * the new ports.
+ * The default client URLs of old releases. 0.2 to 0.4 used ports 4001 (clients) and 7001 (peers); 2.3 listened on both
+ * the old and the new ports.
  */
 const clientPorts = {
   value23: "http://localhost:2379,http://localhost:4001",
@@ -1003,7 +1007,10 @@ const ignored: FlagGroup = {
   ].map((name) => row(name, "ignored", "", "")),
 };
 
-/** Flags that exist only with `--compat` 0.2 to 0.4. `legacy-flags.ts` maps old names such as `-f` and `-cluster-active-size` to them. */
+/**
+ * Flags that exist only with `--compat` 0.2 to 0.4. `legacy-flags.ts` maps old names such as `-f` and
+ * `-cluster-active-size` to them.
+ */
 const before2: FlagGroup = {
   title: "Before 2.0 (with --compat 0.2, 0.3 or 0.4)",
   rows: [
@@ -1053,7 +1060,9 @@ export const flagGroups: readonly FlagGroup[] = [
   before2,
 ];
 
-/** All flags by name, including ignored ones. `config-file`, `version` and `help` control the parser and are not listed. */
+/**
+ * All flags by name, including ignored ones. `config-file`, `version` and `help` control the parser and are not listed.
+ */
 export const flagRows: ReadonlyMap<string, FlagRow> = new Map(
   [...flagGroups, ignored].flatMap((group) => group.rows).map((one) => [one.name, one]),
 );

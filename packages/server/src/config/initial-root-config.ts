@@ -33,7 +33,10 @@ export function readInitialRoot(
   return { ok: true, value: { passwordFile } };
 }
 
-/** Returns an error message that names the missing setting if root could not log in with a certificate; otherwise undefined. */
+/**
+ * Returns an error message that names the missing setting if root could not log in with a certificate; otherwise
+ * undefined.
+ */
 function certificateLockout(settings: Settings, hasPassword: boolean): string | undefined {
   if (!settings.switch("client-cert-auth"))
     return "needs --client-cert-auth: without it, a certificate identifies no user, and root could not log in";

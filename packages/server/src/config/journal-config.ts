@@ -1,4 +1,7 @@
-/** Reads the flags of the PostgreSQL journal. The URL is parsed by the adapter, and never quoted here: it may hold a password. */
+/**
+ * Reads the flags of the PostgreSQL journal. The URL is parsed by the adapter, and never quoted here: it may hold a
+ * password.
+ */
 import type { Parsed } from "../state/membership/index.ts";
 import { isLegacy } from "./compat.ts";
 import type { Settings } from "./settings.ts";
@@ -8,7 +11,10 @@ export interface JournalConfig {
   readonly url: string;
   /** The minimum time between two checkpoints. */
   readonly checkpointIntervalMs: number;
-  /** The compaction policy of an embedded server without compaction flags. It applies only to a journal that such a server created. */
+  /**
+   * The compaction policy of an embedded server without compaction flags. It applies only to a journal that such a
+   * server created.
+   */
   readonly defaultCompaction?: { readonly mode: "periodic"; readonly retentionMs: number };
 }
 

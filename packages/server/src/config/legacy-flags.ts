@@ -1,12 +1,16 @@
 /**
- * Translates the command lines of releases before 2.0 into current flags. Those releases had one client and one peer address, whose
- * scheme followed from the certificates, and different names for nearly every flag. 0.2 mostly used single letters.
+ * Translates the command lines of releases before 2.0 into current flags. Those releases had one client and one peer
+ * address, whose scheme followed from the certificates, and different names for nearly every flag. 0.2 mostly used
+ * single letters.
  */
 import type { TypedFlag } from "./command-line.ts";
 import type { LegacyCompat } from "./compat.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
-/** The translation of a legacy flag: ignored, renamed to a current flag, or an address from which several current flags are derived. */
+/**
+ * The translation of a legacy flag: ignored, renamed to a current flag, or an address from which several current flags
+ * are derived.
+ */
 type Meaning =
   | string
   | { readonly ignored: true; readonly isSwitch?: true }
@@ -15,7 +19,9 @@ type Meaning =
 const ignored = { ignored: true } as const;
 const ignoredSwitch = { ignored: true, isSwitch: true } as const;
 
-/** Maps the flags of 0.4 and 0.3 to their current equivalents. Flags with an unchanged name and meaning are not listed. */
+/**
+ * Maps the flags of 0.4 and 0.3 to their current equivalents. Flags with an unchanged name and meaning are not listed.
+ */
 const meanings04: Readonly<Record<string, Meaning>> = {
   addr: "addr",
   "bind-addr": "bind-addr",
@@ -71,7 +77,10 @@ export function isFlagOf02(name: string): boolean {
   return Object.hasOwn(meanings02, name) && !flagRows.has(name);
 }
 
-/** Returns a `FlagRow` for a legacy flag, or else the row of the current flag with this name; undefined if neither exists. */
+/**
+ * Returns a `FlagRow` for a legacy flag, or else the row of the current flag with this name; undefined if neither
+ * exists.
+ */
 export function legacyRow(name: string): FlagRow | undefined {
   const meaning = meanings02[name] ?? meanings04[name];
   if (meaning === undefined) return flagRows.get(name);

@@ -3,8 +3,8 @@ import { isUnix, type MemberUrl } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
 /**
- * Returns the URLs to bind. With `--socket-reuse-port`, etcd can bind both a wildcard and a specific address to one port. Node 20 cannot,
- * so a URL is left out if a wildcard serves its clients in the same way.
+ * Returns the URLs to bind. With `--socket-reuse-port`, etcd can bind both a wildcard and a specific address to one
+ * port. Node 20 cannot, so a URL is left out if a wildcard serves its clients in the same way.
  */
 export function listenUrls(settings: Settings, flag: string): readonly MemberUrl[] {
   const urls = settings.urls(flag);

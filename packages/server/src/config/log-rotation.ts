@@ -1,4 +1,6 @@
-/** Reads `--log-rotation-config-json`, which holds the settings of lumberjack, the Go library that rotates etcd's log. */
+/**
+ * Reads `--log-rotation-config-json`, which holds the settings of lumberjack, the Go library that rotates etcd's log.
+ */
 
 import type { LogRotation } from "../ports/index.ts";
 import type { Parsed } from "../state/membership/index.ts";
@@ -19,7 +21,8 @@ const fields = {
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /**
- * Returns the log rotation settings, or `undefined` if rotation is off. Rejects invalid settings, and outputs without exactly one file.
+ * Returns the log rotation settings, or `undefined` if rotation is off. Rejects invalid settings, and outputs without
+ * exactly one file.
  */
 export function readLogRotation(settings: Settings, outputs: readonly string[]): Parsed<LogRotation | undefined> {
   if (!settings.switch("enable-log-rotation")) return { ok: true, value: undefined };

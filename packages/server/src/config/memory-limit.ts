@@ -8,8 +8,8 @@ const limitBytesMin = 128 * 1024 * 1024;
 export type MemoryLimit = number | "auto" | "off";
 
 /**
- * Parses `auto`, `off` (or 0), or a size. As in Kubernetes, `512Mi` and `512MiB` are powers of 1024, and `512M` and `512MB` are
- * powers of 1000. Case does not matter.
+ * Parses `auto`, `off` (or 0), or a size. As in Kubernetes, `512Mi` and `512MiB` are powers of 1024, and `512M` and
+ * `512MB` are powers of 1000. Case does not matter.
  */
 export function parseMemoryLimit(text: string): Parsed<MemoryLimit> {
   const word = text.trim().toLowerCase();

@@ -1,4 +1,6 @@
-/** Tests that the etcd configurations of other projects, such as kubeadm and Kubespray, are accepted without changes. */
+/**
+ * Tests that the etcd configurations of other projects, such as kubeadm and Kubespray, are accepted without changes.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseYaml } from "../adapters/index.ts";

@@ -17,7 +17,10 @@ import { resolveRelativePaths } from "./relative-paths.ts";
 import type { ServerConfig } from "./server-config.ts";
 import { resolveSettings, type SettingSource, type SourcedFlag } from "./settings.ts";
 
-/** The inputs of `parseConfig`: the command line, the environment, file access, build information and this host's address. */
+/**
+ * The inputs of `parseConfig`: the command line, the environment, file access, build information and this host's
+ * address.
+ */
 export interface ConfigInput {
   /** The command-line arguments, without the program's name. */
   readonly argv: readonly string[];
@@ -145,8 +148,9 @@ function refused(reason: string): ConfigResult {
 }
 
 /**
- * Decodes UTF-8, or UTF-16 with or without a byte order mark (YAML starts with an ASCII character, so a zero byte identifies it; YAML 1.2.2, section
- * 5.2). Line endings become `\n`. Invalid bytes are rejected with their line number, because replacing them would silently change settings.
+ * Decodes UTF-8, or UTF-16 with or without a byte order mark (YAML starts with an ASCII character, so a zero byte
+ * identifies it; YAML 1.2.2, section 5.2). Line endings become `\n`. Invalid bytes are rejected with their line number,
+ * because replacing them would silently change settings.
  */
 function decodeText(bytes: Uint8Array): Parsed<string> {
   const [first, second] = bytes;

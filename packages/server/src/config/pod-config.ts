@@ -11,7 +11,10 @@ export interface PodConfig {
   podOf(host: string): string | undefined;
   /** The arguments of `etcdutl snapshot restore`, if a new cluster starts from a backup. */
   readonly restoreArgs: readonly string[] | undefined;
-  /** Returns root's password for a new cluster; undefined if none is set. It is a function to keep it out of configuration dumps. */
+  /**
+   * Returns root's password for a new cluster; undefined if none is set. It is a function to keep it out of
+   * configuration dumps.
+   */
   readonly rootPassword: (() => string) | undefined;
   /** The URL of the StatefulSet's scale subresource. */
   readonly scaleUrl: string;
@@ -35,8 +38,8 @@ const refuse = (reason: string) =>
   ({ ok: false, error: `etcd statefulset runs in the Helm chart's pods: ${reason}` }) as const;
 
 /**
- * Returns the pod's configuration from the environment. In `MEMBER_PEER_URL` and `MEMBER_CLIENT_URL`, `{ordinal}` stands for a
- * pod's ordinal.
+ * Returns the pod's configuration from the environment. In `MEMBER_PEER_URL` and `MEMBER_CLIENT_URL`, `{ordinal}`
+ * stands for a pod's ordinal.
  */
 export function readPodConfig(env: Readonly<Record<string, string | undefined>>): Parsed<PodConfig> {
   const missing = required.filter((name) => !env[name]);

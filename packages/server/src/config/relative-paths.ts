@@ -12,7 +12,10 @@ const pathLists = new Set(["backup-key-file", "log-outputs"]);
 /** Log destinations that are not relative paths. */
 const logStreams = /^(default|stdout|stderr|systemd\/journal|file:.*)$/;
 
-/** Returns `flags` with relative paths resolved against the folder of `configPath`, if `paths-relative-to-config-file` is true. */
+/**
+ * Returns `flags` with relative paths resolved against the folder of `configPath`, if `paths-relative-to-config-file`
+ * is true.
+ */
 export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: string): Parsed<readonly TypedFlag[]> {
   const optIn = parseSwitch(lastValue(flags, "paths-relative-to-config-file") ?? "false");
   if (!optIn.ok || !optIn.value) return { ok: true, value: flags };

@@ -37,13 +37,19 @@ export type AutoCompaction =
 export interface LogConfig {
   readonly level: LogLevel;
   readonly format: "json" | "console";
-  /** The log destinations: `stderr`, `stdout`, `systemd/journal` or file paths. `default` is already resolved to `stderr`. */
+  /**
+   * The log destinations: `stderr`, `stdout`, `systemd/journal` or file paths. `default` is already resolved to
+   * `stderr`.
+   */
   readonly outputs: readonly string[];
   /** Rotation of the single log file among the outputs; if absent, the file is never rotated. */
   readonly rotation?: LogRotation;
 }
 
-/** The cluster size settings of releases before 2.0: the number of active machines, and the delays with which standbys replace them. */
+/**
+ * The cluster size settings of releases before 2.0: the number of active machines, and the delays with which standbys
+ * replace them.
+ */
 export interface LegacyClusterConfig {
   readonly activeSize: number;
   readonly removeDelayMs: number;
@@ -125,9 +131,14 @@ export interface ServerConfig {
   readonly compactionSleepMs: number;
   readonly clientTls: TlsConfig;
   readonly peerTls: TlsConfig & { readonly skipClientSanVerification: boolean };
-  /** Origins whose pages may use the API. `["*"]` allows all, and an empty list allows only this server's own and local pages. */
+  /**
+   * Origins whose pages may use the API. `["*"]` allows all, and an empty list allows only this server's own and local
+   * pages.
+   */
   readonly cors: readonly string[];
-  /** Allowed `Host` headers. `["*"]` allows all; an empty list rejects only names that could be used for DNS rebinding. */
+  /**
+   * Allowed `Host` headers. `["*"]` allows all; an empty list rejects only names that could be used for DNS rebinding.
+   */
   readonly hostWhitelist: readonly string[];
   readonly authToken: AuthTokenConfig;
   readonly authTokenTtlSeconds: number;

@@ -1,6 +1,6 @@
 /**
- * The value of every flag: the one that was set, or else the emulated release's default. A flag that is known but whose feature is
- * not implemented may only have its default value.
+ * The value of every flag: the one that was set, or else the emulated release's default. A flag that is known but whose
+ * feature is not implemented may only have its default value.
  */
 import type { MemberUrl, Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
@@ -98,7 +98,8 @@ export function resolveSettings(
     const own = row.kind === "urls" && flag.text === "" ? defaultOf(row, compat) : parsed.value;
     const before = settings.get(row.name)?.value;
     const value = own instanceof Map && before instanceof Map ? new Map([...before, ...own]) : own;
-    // If a flag is set under both its current and its deprecated name, the current one wins: the other may be a leftover variable.
+    // If a flag is set under both its current and its deprecated name, the current one wins: the other may be a
+    // leftover variable.
     if (row.twinOf === undefined || !names.has(row.twinOf))
       settings.set(row.twinOf ?? row.name, { value, isSet: true });
   }

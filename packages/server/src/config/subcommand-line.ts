@@ -1,7 +1,7 @@
 /**
- * Splits the arguments of `etcd gateway` and `etcd grpc-proxy`, which use cobra's syntax: `--name value` or `--name=value`,
- * before or after the command `start`. A boolean flag takes a value only after `=`. The server's own flags use the
- * syntax of Go's `flag` package instead; see `command-line.ts`.
+ * Splits the arguments of `etcd gateway` and `etcd grpc-proxy`, which use cobra's syntax: `--name value` or
+ * `--name=value`, before or after the command `start`. A boolean flag takes a value only after `=`. The server's own
+ * flags use the syntax of Go's `flag` package instead; see `command-line.ts`.
  */
 import type { Parsed } from "../state/membership/index.ts";
 
@@ -57,7 +57,10 @@ export function splitListFlag(text: string): string[] {
   return items.filter((item) => item !== "");
 }
 
-/** Returns an error message if ignoring the stray argument at `at`, as etcd does, could silently drop a flag or a security setting. */
+/**
+ * Returns an error message if ignoring the stray argument at `at`, as etcd does, could silently drop a flag or a
+ * security setting.
+ */
 function problemOfStrayWord(words: readonly string[], at: number): string | undefined {
   const word = words[at]!;
   const previous = words[at - 1] ?? "";

@@ -15,7 +15,10 @@ export interface TracingConfig {
   readonly samplesPerMillion: number;
 }
 
-/** Returns the tracing settings, or `undefined` if tracing is off. As in etcd, the tracing flags are validated only if it is on. */
+/**
+ * Returns the tracing settings, or `undefined` if tracing is off. As in etcd, the tracing flags are validated only if
+ * it is on.
+ */
 export function readTracing(settings: Settings): Parsed<TracingConfig | undefined> {
   if (!settings.switch("enable-distributed-tracing")) return { ok: true, value: undefined };
   const samplesPerMillion = settings.number("distributed-tracing-sampling-rate");

@@ -22,18 +22,25 @@ const protecting =
 const exposing = /insecure|enable-v2|enable-grpc-gateway|dashboard$/;
 const off = /^(false|n|no|off)$/i;
 
-/** Returns the description of an unknown key for a warning or error. For a misplaced key, it names the path where the key belongs. */
+/**
+ * Returns the description of an unknown key for a warning or error. For a misplaced key, it names the path where the
+ * key belongs.
+ */
 export function describeUnknown(setting: UnknownSetting): string {
   const unknown = `unknown setting ${JSON.stringify(setting.prefix + setting.key)} in the config file`;
   const home = flagRows.get(intendedFlag(setting))?.file;
   return home === undefined ? unknown : `${unknown} (it belongs at ${home})`;
 }
 
-/** Returns true if the key looks like a misspelled or misplaced security setting that the file's valid `flags` do not already cover. */
+/**
+ * Returns true if the key looks like a misspelled or misplaced security setting that the file's valid `flags` do not
+ * already cover.
+ */
 export function asksForProtection(setting: UnknownSetting, flags: readonly TypedFlag[]): boolean {
   const { prefix, key, value } = setting;
   const meanings = [...knownKeys].filter((known) => isSimilar(key, known));
-  // A top-level key that is not a flag may belong to another program, so judge it only by the known keys that it resembles.
+  // A top-level key that is not a flag may belong to another program, so judge it only by the known keys that it
+  // resembles.
   if (prefix !== "" || flagRows.has(key)) meanings.push(key);
 
   if (typeof value === "string" && off.test(value)) return meanings.some((name) => exposing.test(name));

@@ -1,6 +1,6 @@
 /**
- * The single list of replicated extensions. All code that applies, copies or exports the replicated state takes the extensions
- * from here.
+ * The single list of replicated extensions. All code that applies, copies or exports the replicated state takes the
+ * extensions from here.
  */
 
 import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../state/apply/index.ts";

@@ -1,4 +1,6 @@
-/** A member with all optional features. This is the only place that connects features to the core, and to each other. */
+/**
+ * A member with all optional features. This is the only place that connects features to the core, and to each other.
+ */
 
 import {
   type CreateMember,
@@ -53,7 +55,10 @@ export interface Features {
   readonly traffic: ClientTraffic;
   /** Reports the status of a replica cluster, and promotes it. */
   readonly replica: Replica;
-  /** The autopilot, which runs the leader's automatic actions. Undefined on a journal server, which has no membership to manage. */
+  /**
+   * The autopilot, which runs the leader's automatic actions. Undefined on a journal server, which has no membership to
+   * manage.
+   */
   readonly autopilot: Autopilot | undefined;
   readonly doctor: Doctor;
   readonly witness: Witness;
@@ -122,7 +127,10 @@ export async function startMember(
   return await startRaftMember({ extensions, ...ports }, options, { ...callbacks, create });
 }
 
-/** Starts a member on a journal. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */
+/**
+ * Starts a member on a journal. Resolves once it is running, without waiting for it to catch up (see
+ * `Member.published`).
+ */
 export function startJournalMember(
   ports: Omit<LocalPorts, "extensions"> & FeaturePorts,
   options: MemberOptions,

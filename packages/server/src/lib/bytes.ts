@@ -1,9 +1,12 @@
 /**
- * Helpers for byte strings, which sort in etcd's order: unsigned, byte by byte, with a prefix before any longer string. For
- * typical keys, plain loops are faster than any call into native code.
+ * Helpers for byte strings, which sort in etcd's order: unsigned, byte by byte, with a prefix before any longer string.
+ * For typical keys, plain loops are faster than any call into native code.
  */
 
-/** Returns a negative number if `a` sorts before `b`, zero if they are equal, and a positive number if `a` sorts after `b`. */
+/**
+ * Returns a negative number if `a` sorts before `b`, zero if they are equal, and a positive number if `a` sorts after
+ * `b`.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = a.length < b.length ? a.length : b.length;
   for (let i = 0; i < length; i++) {

@@ -1,4 +1,6 @@
-/** Derives the values of `Random` from a source of 32-bit words. All sources share this code, which avoids modulo bias. */
+/**
+ * Derives the values of `Random` from a source of 32-bit words. All sources share this code, which avoids modulo bias.
+ */
 import { assert } from "./assert.ts";
 
 const two32 = 2 ** 32;

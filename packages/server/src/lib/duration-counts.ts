@@ -1,6 +1,6 @@
 /**
- * A histogram of durations for graphs, with four steps per doubling, from a microsecond to half an hour. The Prometheus buckets
- * begin at a millisecond, and most operations are faster than that.
+ * A histogram of durations for graphs, with four steps per doubling, from a microsecond to half an hour. The Prometheus
+ * buckets begin at a millisecond, and most operations are faster than that.
  *
  *   step        0  1  2  3  4  5  6  7  8   9   10  …
  *   from µs on  0  1  2  3  4  5  6  7  8   10  12  …

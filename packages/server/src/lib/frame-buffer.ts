@@ -1,6 +1,7 @@
 /**
- * Buffers the chunks of a stream, so that they can be read in pieces of a given size. A piece that lies inside one chunk is a view
- * of that chunk. A piece that spans chunks is copied once, when its last byte has arrived. Chunks are never modified.
+ * Buffers the chunks of a stream, so that they can be read in pieces of a given size. A piece that lies inside one
+ * chunk is a view of that chunk. A piece that spans chunks is copied once, when its last byte has arrived. Chunks are
+ * never modified.
  */
 export class FrameBuffer {
   #chunks: Uint8Array[] = [];

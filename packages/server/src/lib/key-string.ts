@@ -1,9 +1,13 @@
 /**
- * Keys as strings: one character from U+0000 to U+00FF for each byte. Such strings can be looked up in a `Map`, take one
- * byte a character in V8, and compare with `<` exactly as etcd orders the bytes. They are never shown or decoded as text.
+ * Keys as strings: one character from U+0000 to U+00FF for each byte. Such strings can be looked up in a `Map`, take
+ * one byte a character in V8, and compare with `<` exactly as etcd orders the bytes. They are never shown or decoded as
+ * text.
  */
 
-/** Maximum bytes per call of `String.fromCharCode`. Each byte is one argument, and the stack size limits the number of arguments. */
+/**
+ * Maximum bytes per call of `String.fromCharCode`. Each byte is one argument, and the stack size limits the number of
+ * arguments.
+ */
 const chunkBytes = 4096;
 
 /** Returns a string with one character per byte. It keeps no reference to the array. */

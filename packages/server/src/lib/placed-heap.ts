@@ -1,7 +1,8 @@
 /**
  * A binary heap whose items store their position, so that one can be moved or removed in O(log n) without a search.
  *
- * Invariants: an item in the heap is at index `heapPlace`, which is -1 for every other item; no item sorts before its parent.
+ * Invariants: an item in the heap is at index `heapPlace`, which is -1 for every other item; no item sorts before its
+ * parent.
  */
 import { assert } from "./assert.ts";
 

@@ -1,6 +1,7 @@
 /**
- * An unordered list for items that are added and removed thousands of times a second. A `Set` would retain removed items until the
- * next full garbage collection, as queue-map.ts explains. Here an item stores its position, so removal needs no search.
+ * An unordered list for items that are added and removed thousands of times a second. A `Set` would retain removed
+ * items until the next full garbage collection, as queue-map.ts explains. Here an item stores its position, so removal
+ * needs no search.
  *
  * Invariant: an item in the list is at index `listPlace`, which is -1 for every other item.
  */

@@ -17,7 +17,10 @@ export function prefixRange(prefix: Uint8Array): { start: Uint8Array; end: Uint8
 
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Returns a key in double quotes, for messages. If it is not UTF-8, `"`, `\` and bytes outside printable ASCII are written as `\xNN`. */
+/**
+ * Returns a key in double quotes, for messages. If it is not UTF-8, `"`, `\` and bytes outside printable ASCII are
+ * written as `\xNN`.
+ */
 export function quoteKey(key: Uint8Array): string {
   try {
     return JSON.stringify(strictDecoder.decode(key));

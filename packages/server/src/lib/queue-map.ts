@@ -1,7 +1,8 @@
 /**
- * A map from ID to entry in insertion order, for entries that are added and removed thousands of times a second. A `Map` retains
- * memory under V8's garbage collector: it replaces its table every few removals, and each old table points to its successor. Once
- * one table is promoted to the old generation, all later ones and their entries stay alive until the next full collection.
+ * A map from ID to entry in insertion order, for entries that are added and removed thousands of times a second. A
+ * `Map` retains memory under V8's garbage collector: it replaces its table every few removals, and each old table
+ * points to its successor. Once one table is promoted to the old generation, all later ones and their entries stay
+ * alive until the next full collection.
  */
 import { assert } from "./assert.ts";
 import { Chain, type Linked } from "./chain.ts";

@@ -1,8 +1,8 @@
 /** Hides database URLs in command-line arguments that are shown in errors or on debug pages. */
 
 /**
- * Hides everything after the scheme of a PostgreSQL URL in a command-line argument, because a password can be in several parts of
- * the URL.
+ * Hides everything after the scheme of a PostgreSQL URL in a command-line argument, because a password can be in
+ * several parts of the URL.
  */
 export function redactDatabaseUrl(argument: string): string {
   return argument.replace(/(postgres(?:ql)?:\/\/).*/s, "$1[redacted]");

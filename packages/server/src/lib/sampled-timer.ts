@@ -26,8 +26,8 @@ export class SampledTimer {
   }
 
   /**
-   * Marks the end of an operation. Returns its duration in seconds if it was sampled, and otherwise the duration of the last
-   * sampled operation.
+   * Marks the end of an operation. Returns its duration in seconds if it was sampled, and otherwise the duration of the
+   * last sampled operation.
    */
   end(begunMs: number): number {
     if (!Number.isNaN(begunMs)) this.#lastMs = this.#nowMs() - begunMs;

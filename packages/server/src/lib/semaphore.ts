@@ -17,7 +17,10 @@ export class Semaphore {
     this.#options = options;
   }
 
-  /** Takes a slot. Returns undefined if one was free, or else a promise that resolves once one is. Throws when the queue is full. */
+  /**
+   * Takes a slot. Returns undefined if one was free, or else a promise that resolves once one is. Throws when the queue
+   * is full.
+   */
   acquire(): Promise<void> | undefined {
     if (this.#running < this.#options.runningMax) {
       this.#running++;

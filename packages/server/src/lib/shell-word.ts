@@ -1,6 +1,9 @@
 /** Quoting for the commands that messages suggest. */
 
-/** Quotes a word for the shell if necessary. URLs and paths come from members, and must be safe in a command that is pasted. */
+/**
+ * Quotes a word for the shell if necessary. URLs and paths come from members, and must be safe in a command that is
+ * pasted.
+ */
 export function shellWord(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : singleQuoted(word);
 }

@@ -3,8 +3,8 @@
 const numberBytes = 8;
 
 /**
- * Returns `name` itself if it is shorter than `bytesMax`, or exactly that long and not taken. Otherwise returns its first
- * `bytesMax` bytes, with the last eight replaced by the lowest number for which the key is not taken.
+ * Returns `name` itself if it is shorter than `bytesMax`, or exactly that long and not taken. Otherwise returns its
+ * first `bytesMax` bytes, with the last eight replaced by the lowest number for which the key is not taken.
  */
 export function shortenedKey(
   name: Uint8Array,

@@ -35,7 +35,9 @@ export class SortedBytesMap<V> {
     return at < chunk.keys.length && compareBytes(chunk.keys[at]!, key) === 0 ? chunk.values[at] : undefined;
   }
 
-  /** Returns an independent map with the same entries. It copies only one reference per chunk of a few hundred entries. */
+  /**
+   * Returns an independent map with the same entries. It copies only one reference per chunk of a few hundred entries.
+   */
   copy(): SortedBytesMap<V> {
     const copy = new SortedBytesMap<V>();
     copy.#chunks = this.#chunks.slice();

@@ -43,7 +43,10 @@ export class SparseBytes {
     this.#sizeBytes = Math.max(this.#sizeBytes, position + bytes.byteLength);
   }
 
-  /** Copies bytes from `position` on into `into`, until it is full or the content ends, and returns the number of bytes copied. */
+  /**
+   * Copies bytes from `position` on into `into`, until it is full or the content ends, and returns the number of bytes
+   * copied.
+   */
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.byteLength, this.#sizeBytes - position));
     for (let done = 0; done < count; ) {

@@ -1,6 +1,6 @@
 /**
- * Waiting through an injected clock, so that it also works in simulated time. Each `clock` parameter lists the `Clock` methods that are
- * needed, because lib/ does not import from ports/.
+ * Waiting through an injected clock, so that it also works in simulated time. Each `clock` parameter lists the `Clock`
+ * methods that are needed, because lib/ does not import from ports/.
  */
 
 /** Resolves after `delayMs` milliseconds of the clock, or a little later. */

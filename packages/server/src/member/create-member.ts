@@ -1,6 +1,7 @@
 /**
- * Builds a member from its parts, passing each finished part to the next: local state, log, request path, cluster, lifecycle.
- * An earlier part reaches a later one only through events, `Services` or the `LogConsumer`. Nothing runs before `Member.run`.
+ * Builds a member from its parts, passing each finished part to the next: local state, log, request path, cluster,
+ * lifecycle. An earlier part reaches a later one only through events, `Services` or the `LogConsumer`. Nothing runs
+ * before `Member.run`.
  */
 
 import { CompactionRequest } from "@etcd-ts/proto";

@@ -33,8 +33,8 @@ export class Lifecycle {
   }
 
   /**
-   * Publishes this member's name and client URLs, and resolves once they are applied and the member can serve. Rejects if this
-   * member lacks the initial data that the other members were bootstrapped with.
+   * Publishes this member's name and client URLs, and resolves once they are applied and the member can serve. Rejects
+   * if this member lacks the initial data that the other members were bootstrapped with.
    */
   async publish(clientUrls: readonly string[]): Promise<void> {
     const { services } = this.#parts.core.local;

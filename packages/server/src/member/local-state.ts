@@ -1,4 +1,7 @@
-/** The part of a member that is created first: everything that needs neither a log nor peers. All other parts are built on it. */
+/**
+ * The part of a member that is created first: everything that needs neither a log nor peers. All other parts are built
+ * on it.
+ */
 
 import type { DirectoryLock } from "../ports/index.ts";
 import { UsageScanner } from "../state/quota/index.ts";

@@ -53,7 +53,10 @@ export class MemberEvents {
   readonly termChanged = new MemberEvent();
   /** Emitted when this member is the leader and has stalled, so that it should transfer leadership. */
   readonly leaderStalled = new MemberEvent();
-  /** Emitted when a follower needs entries that were compacted from the log. The value is the snapshot message to send to that follower. */
+  /**
+   * Emitted when a follower needs entries that were compacted from the log. The value is the snapshot message to send
+   * to that follower.
+   */
   readonly snapshotNeeded = new MemberEvent<Message>();
   /** Emitted when the backend has committed its staged writes. */
   readonly backendCommitted = new MemberEvent();
@@ -63,17 +66,25 @@ export class MemberEvents {
   readonly emptyEntryApplied = new MemberEvent();
   /** Emitted when applied entries or a snapshot have changed the membership. The value is the previous member list. */
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
-  /** Emitted once, when this member learns that it was removed. It can still finish requests, but should accept no new ones. */
+  /**
+   * Emitted once, when this member learns that it was removed. It can still finish requests, but should accept no new
+   * ones.
+   */
   readonly removed = new MemberEvent();
   /** Emitted when this member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
-  /** Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an operator. */
+  /**
+   * Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an
+   * operator.
+   */
   readonly superseded = new MemberEvent<Supersession>();
   /**
-   * Emitted once per heartbeat interval. Code outside the member uses this event instead of a timer, because a timer would outlive
-   * the member.
+   * Emitted once per heartbeat interval. Code outside the member uses this event instead of a timer, because a timer
+   * would outlive the member.
    */
   readonly ticked = new MemberEvent();
-  /** Emitted when a WAL write, a backend operation or applying an entry has failed. The member must then stop serving. */
+  /**
+   * Emitted when a WAL write, a backend operation or applying an entry has failed. The member must then stop serving.
+   */
   readonly failed = new MemberEvent<Error>();
 }

@@ -1,4 +1,6 @@
-/** The `etcd_server_*` and related metrics that the member updates. All but `etcd_ts_*` have etcd's names and meanings. */
+/**
+ * The `etcd_server_*` and related metrics that the member updates. All but `etcd_ts_*` have etcd's names and meanings.
+ */
 import type { Metrics } from "../ports/index.ts";
 
 /** The member state that gauges read at scrape time. */
@@ -143,8 +145,8 @@ function createDiskTimes(metrics: Metrics) {
 export type MemberCounters = ReturnType<typeof createCounters>;
 
 /**
- * Returns a function that looks up the counter of an automatic action. The counters of the leader's actions are created at 0, so
- * that Prometheus's `increase()` sees their first increment.
+ * Returns a function that looks up the counter of an automatic action. The counters of the leader's actions are created
+ * at 0, so that Prometheus's `increase()` sees their first increment.
  */
 function declareAutomaticActions(metrics: Metrics) {
   const counterOf = (action: string, result: "ok" | "failed") =>

@@ -1,6 +1,6 @@
 /**
- * The I/O interfaces (ports) and settings of a member. Both are injected, so the same code runs as a standalone server, embedded
- * in another process, or on fakes in a simulation.
+ * The I/O interfaces (ports) and settings of a member. Both are injected, so the same code runs as a standalone server,
+ * embedded in another process, or on fakes in a simulation.
  */
 
 import type {
@@ -52,7 +52,10 @@ export interface LocalPorts extends Omit<MemberPorts, "openNetwork" | "peerClien
   readonly extensions: readonly Extension[];
 }
 
-/** The cluster-wide settings of the leader's automatic actions. They are replicated, so a member's flags only propose values. */
+/**
+ * The cluster-wide settings of the leader's automatic actions. They are replicated, so a member's flags only propose
+ * values.
+ */
 export interface AutopilotSettings {
   /** Time for which a member must be unreachable before it is removed automatically; 0 disables the removal. */
   readonly deadMemberMs: number;
@@ -60,7 +63,10 @@ export interface AutopilotSettings {
   readonly minVoters: number;
   /** Maximum number of voters up to which learners are promoted. If absent, there is no limit. */
   readonly targetVoters?: number;
-  /** Time for which the leader's disk must be much slower than a follower's before leadership is transferred; 0 disables the transfer. */
+  /**
+   * Time for which the leader's disk must be much slower than a follower's before leadership is transferred; 0 disables
+   * the transfer.
+   */
   readonly slowDiskMs: number;
 }
 
@@ -76,7 +82,10 @@ export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   readonly renewedWitness?: { readonly id: bigint; readonly url: string } | undefined;
 }
 
-/** The terms on which a member goes on after its data was reverted, so that it may have lost votes and entries (ADR 0036). */
+/**
+ * The terms on which a member goes on after its data was reverted, so that it may have lost votes and entries (ADR
+ * 0036).
+ */
 export interface Resumption {
   /** The lowest term in which the member takes part. It is above every term that a voter knew. */
   readonly term: number;
@@ -99,7 +108,9 @@ export interface MemberOptions {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly preVote: boolean;
-  /** Whether a member that has connected to its peers may campaign before the first election timeout. Default: false. */
+  /**
+   * Whether a member that has connected to its peers may campaign before the first election timeout. Default: false.
+   */
   readonly initialElectionTickAdvance?: boolean;
   /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
@@ -110,15 +121,18 @@ export interface MemberOptions {
   readonly acceptsShortWal?: boolean;
   readonly strictReconfigCheck: boolean;
   /**
-   * This member's priority for leadership. The healthy voter with the highest priority leads; a voter with priority 0 leads only
-   * if no other voter can. Default: 1.
+   * This member's priority for leadership. The healthy voter with the highest priority leads; a voter with priority 0
+   * leads only if no other voter can. Default: 1.
    */
   readonly leaderPriority?: number;
   /** Whether the leader should promote this member, while it is a learner. */
   readonly wantsPromotion?: boolean;
   /** Whether an operator has just chosen this member's history, so that it replaces any other in the backup. */
   readonly isChosen?: boolean;
-  /** The cluster's initial number of voters, if known. While there are fewer, a learner is promoted without replacing a voter. */
+  /**
+   * The cluster's initial number of voters, if known. While there are fewer, a learner is promoted without replacing a
+   * voter.
+   */
   readonly expectedVoters?: number | undefined;
   readonly autopilot?: AutopilotSettings;
   readonly snapshotCount: number;

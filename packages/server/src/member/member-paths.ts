@@ -1,6 +1,7 @@
 /**
- * The one list of the files in a data directory. The layout is etcd's, except that `store` replaces `snap/db`, and that features
- * keep small files of their own. The names are a stored format. The module that writes a file describes its content.
+ * The one list of the files in a data directory. The layout is etcd's, except that `store` replaces `snap/db`, and that
+ * features keep small files of their own. The names are a stored format. The module that writes a file describes its
+ * content.
  */
 import type { MemberOptions } from "./member-options.ts";
 
@@ -25,7 +26,9 @@ export function memberPaths({ dataDir, walDir }: Pick<MemberOptions, "dataDir"> 
     /** Marks a standby machine of etcd 0.4. */
     standbyInfo: `${dataDir}/standby_info`,
 
-    /** Everything that belongs to one member. It is renamed to `removing-…`, then `removed-…`, to set that member aside. */
+    /**
+     * Everything that belongs to one member. It is renamed to `removing-…`, then `removed-…`, to set that member aside.
+     */
     member,
     wal: walDir ?? `${member}/wal`,
     ...pathsInMember(member),

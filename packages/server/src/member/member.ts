@@ -1,6 +1,7 @@
 /**
- * The facade through which features and APIs use a member: its parts, and shortcuts to their common fields. It has no state of its own.
- * `create-member.ts` builds the parts, and the components in this folder take those instead of a `Member`.
+ * The facade through which features and APIs use a member: its parts, and shortcuts to their common fields. It has no
+ * state of its own. `create-member.ts` builds the parts, and the components in this folder take those instead of a
+ * `Member`.
  */
 
 import type { EtcdError, Request, ResponseHeader } from "@etcd-ts/proto";
@@ -46,7 +47,9 @@ export interface MemberParts {
   readonly commitMonitor: CommitMonitor;
 }
 
-/** A cluster member. Methods without a comment delegate to the method of the same name in `RequestPath` or `Lifecycle`. */
+/**
+ * A cluster member. Methods without a comment delegate to the method of the same name in `RequestPath` or `Lifecycle`.
+ */
 export class Member implements MemberCore {
   readonly local: LocalState;
   readonly log: OpenedLog;
@@ -262,7 +265,10 @@ export class Member implements MemberCore {
     return this.#lifecycle.publish(clientUrls);
   }
 
-  /** Hands over leadership, if any, and the services' work. Call it before disconnecting clients, so that they find a leader elsewhere. */
+  /**
+   * Hands over leadership, if any, and the services' work. Call it before disconnecting clients, so that they find a
+   * leader elsewhere.
+   */
   handOver(): Promise<void> {
     return this.#lifecycle.handOver();
   }

@@ -1,14 +1,21 @@
-/** Computes the share of `--memory-limit` that each kind of buffer may use. The owner of a buffer enforces its budget. */
+/**
+ * Computes the share of `--memory-limit` that each kind of buffer may use. The owner of a buffer enforces its budget.
+ */
 
 const waitingBytesMax = 256 * 1024 * 1024;
 
 /** Buffer size limits derived from a memory limit, in bytes. */
 export interface MemoryBudgets {
-  /** Maximum total size of the unsent responses and watch events, and the incomplete requests, of all client connections. */
+  /**
+   * Maximum total size of the unsent responses and watch events, and the incomplete requests, of all client
+   * connections.
+   */
   readonly connectionBytes: number;
   /** Maximum total size of the responses that must be built in memory before they are sent. */
   readonly responseBytes: number;
-  /** Maximum total size of the proposals that are not applied yet. Each is copied several times before it is applied. */
+  /**
+   * Maximum total size of the proposals that are not applied yet. Each is copied several times before it is applied.
+   */
   readonly proposalBytes: number;
   /** Maximum total size of the large requests that are being received, on all client connections. */
   readonly uploadBytes: number;

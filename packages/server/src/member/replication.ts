@@ -1,6 +1,6 @@
 /**
- * The parts of a member that depend on where its log is kept. `createMember` builds everything else, and takes these from a
- * `CreateReplication`: `raft/raft-replication.ts` is the default.
+ * The parts of a member that depend on where its log is kept. `createMember` builds everything else, and takes these
+ * from a `CreateReplication`: `raft/raft-replication.ts` is the default.
  *
  * Creation has two steps, because the request path needs the log, and the cluster operations need the request path.
  */
@@ -24,12 +24,16 @@ import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
   /**
-   * Sets the handler for requests that the member does not handle itself. The handler returns undefined for unknown requests.
+   * Sets the handler for requests that the member does not handle itself. The handler returns undefined for unknown
+   * requests.
    */
   serve(handler: (request: PeerRequest) => PeerResponse | undefined): void;
 }
 
-/** The operations that involve other members, as the APIs use them. An operation that the log does not support resolves with an error. */
+/**
+ * The operations that involve other members, as the APIs use them. An operation that the log does not support resolves
+ * with an error.
+ */
 export interface ClusterOperations {
   readonly changes: Pick<MembershipChanges, "add" | "addLearner" | "remove" | "update" | "promote">;
   readonly leases: Pick<LeaseCalls, "renew" | "timeToLive">;
@@ -42,9 +46,15 @@ export interface ClusterOperations {
   readonly witness?: WitnessLink;
   /** The relay for requests between members. Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
-  /** Sets the handler that is offered peer requests first, except those for a snapshot. It returns undefined for one it does not serve. */
+  /**
+   * Sets the handler that is offered peer requests first, except those for a snapshot. It returns undefined for one it
+   * does not serve.
+   */
   serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void;
-  /** Returns the median latency of this member's last WAL fsyncs, if there are enough samples. Absent if the member has no WAL. */
+  /**
+   * Returns the median latency of this member's last WAL fsyncs, if there are enough samples. Absent if the member has
+   * no WAL.
+   */
   fsyncMs?(): number | undefined;
   /** Returns whether a WAL write is in progress. Absent if this member has no WAL. */
   isWritingLog?(): boolean;
@@ -52,18 +62,24 @@ export interface ClusterOperations {
   lead(): void;
   /** Returns the locally known state of another member, without sending a request. */
   connectionOf(id: bigint): PeerConnection;
-  /** Returns the last log index that each member is known to have. The map may be empty unless this member is the leader. */
+  /**
+   * Returns the last log index that each member is known to have. The map may be empty unless this member is the
+   * leader.
+   */
   heldIndexes(): ReadonlyMap<bigint, number>;
   /** Returns whether any member is known to run a Go etcd older than `release`. */
   hasEtcdBefore(release: string): boolean;
   /**
-   * Computes the digests that replace auth tokens in log entries. Present if the log is stored outside the members, and so must
-   * not contain usable tokens.
+   * Computes the digests that replace auth tokens in log entries. Present if the log is stored outside the members, and
+   * so must not contain usable tokens.
    */
   readonly tokenDigests?: TokenDigests;
 }
 
-/** The running replication of one member. `Lifecycle` calls the methods from `start` on in the order in which they are listed. */
+/**
+ * The running replication of one member. `Lifecycle` calls the methods from `start` on in the order in which they are
+ * listed.
+ */
 export interface Replication {
   readonly cluster: ClusterOperations;
   readonly peerHashes: PeerHashes;

@@ -13,7 +13,10 @@ export interface Service {
   ready?(): Promise<void>;
   /** Called once per heartbeat interval, until the shutdown. */
   tick?(): void;
-  /** Awaited before a graceful shutdown, after the leadership transfer and while the member still serves. May be called again. Must not reject. */
+  /**
+   * Awaited before a graceful shutdown, after the leadership transfer and while the member still serves. May be called
+   * again. Must not reject.
+   */
   handOver?(): Promise<void>;
   /** Called when the shutdown begins, after a leader has transferred its leadership. Entries may still be applied. */
   stop?(): void;
@@ -22,7 +25,10 @@ export interface Service {
 
   /** Handles a peer's request, or returns undefined if the path is not this service's. */
   servePeer?(request: PeerRequest): Promise<PeerResponse> | undefined;
-  /** Starts work that must finish before the next entry is applied; returns undefined if there is none. Called for every entry. */
+  /**
+   * Starts work that must finish before the next entry is applied; returns undefined if there is none. Called for every
+   * entry.
+   */
   beforeEntry?(): Promise<void> | undefined;
   /** Ranks a voter as this leader's successor; higher is better. At most one service has this hook. */
   rankSuccessor?(id: bigint): number;
@@ -32,8 +38,8 @@ export interface Service {
    */
   readonly isReadOnly?: boolean;
   /**
-   * The reason why the member must refuse proposals now, except those in `pause-exemptions.ts`. At most one service has this property.
-   * Emit `writePauseChanged` when it changes.
+   * The reason why the member must refuse proposals now, except those in `pause-exemptions.ts`. At most one service has
+   * this property. Emit `writePauseChanged` when it changes.
    */
   readonly writePause?: string | undefined;
 }
@@ -41,7 +47,10 @@ export interface Service {
 /** The services of one member. The list is fixed once the member runs. */
 export class Services {
   readonly #all: Service[] = [];
-  /** The services that have a `beforeEntry` hook. They are kept in a separate list because that hook is called for every entry. */
+  /**
+   * The services that have a `beforeEntry` hook. They are kept in a separate list because that hook is called for every
+   * entry.
+   */
   readonly #entryGates: Service[] = [];
   #ranker: Service | undefined;
   #pauser: Service | undefined;
@@ -94,7 +103,10 @@ export class Services {
     return undefined;
   }
 
-  /** Returns the promise of the first service that has work to finish before the next entry is applied. Call it again afterwards. */
+  /**
+   * Returns the promise of the first service that has work to finish before the next entry is applied. Call it again
+   * afterwards.
+   */
   beforeEntry(): Promise<void> | undefined {
     for (const service of this.#entryGates) {
       const work = service.beforeEntry?.();
@@ -114,8 +126,8 @@ export class Services {
   }
 
   /**
-   * Whether the cluster's data comes from another source, as on a replica, so that it must not expire, compact or back up anything
-   * itself.
+   * Whether the cluster's data comes from another source, as on a replica, so that it must not expire, compact or back
+   * up anything itself.
    */
   get isReadOnly(): boolean {
     return this.#all.some((service) => service.isReadOnly === true);

@@ -27,7 +27,10 @@ function read({ v2 }: Member, path: string): V2Result {
   return v2.read({ path: `/1${path}`, recursive: true, sorted: true, nowMs: 0 });
 }
 
-/** Returns the keys and the event history from a member's v2 snapshot, without the statistics, which differ between members. */
+/**
+ * Returns the keys and the event history from a member's v2 snapshot, without the statistics, which differ between
+ * members.
+ */
 function stateOf({ v2 }: Member): unknown {
   const { Stats: _, ...state } = JSON.parse(new TextDecoder().decode(v2.encodeSnapshot())) as Record<string, unknown>;
   return state;

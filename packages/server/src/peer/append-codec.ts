@@ -1,13 +1,13 @@
 /**
- * The stream codec for appends, which are most of what a leader sends. If an append continues the previous one, its index and term are
- * left out. Frames, all numbers 8 bytes big endian:
+ * The stream codec for appends, which are most of what a leader sends. If an append continues the previous one, its
+ * index and term are left out. Frames, all numbers 8 bytes big endian:
  *
  *   keep-alive   | 0 |
  *   entries      | 1 | count | length, raftpb.Entry | … | commit index |
  *   any append   | 2 | length | raftpb.Message |
  *
- * Both ends track the term and index at which the last frame ended; an entries frame starts there. Source: etcd's rafthttp
- * ("msgappv2"), as seen on the wire.
+ * Both ends track the term and index at which the last frame ended; an entries frame starts there. Source: etcd's
+ * rafthttp ("msgappv2"), as seen on the wire.
  */
 import { raftpb } from "@etcd-ts/proto";
 import { type Entry, type Message, MessageType, newMessage } from "@etcd-ts/raft";

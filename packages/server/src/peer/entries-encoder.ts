@@ -1,7 +1,7 @@
 /**
- * Encodes runs (consecutive log entries) for append streams, once for all followers. A leader sends the same entries to each
- * up-to-date follower in turn, so the most recent runs are cached. Entries never change, so a run is identified by its first
- * entry and its length.
+ * Encodes runs (consecutive log entries) for append streams, once for all followers. A leader sends the same entries to
+ * each up-to-date follower in turn, so the most recent runs are cached. Entries never change, so a run is identified by
+ * its first entry and its length.
  */
 import { allocateBytes, raftpb } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
@@ -9,7 +9,9 @@ import { writeUint64 } from "./stream-codec.ts";
 
 /** First byte of a frame of entries: | 1 | count | length, entry | … | */
 const entriesFrame = 1;
-/** Maximum number of cached entries frames. A few are enough, because followers are usually only a message or two apart. */
+/**
+ * Maximum number of cached entries frames. A few are enough, because followers are usually only a message or two apart.
+ */
 const cachedRunsMax = 4;
 
 interface Run {

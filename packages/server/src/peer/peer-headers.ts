@@ -62,7 +62,10 @@ function senderHeaders(self: PeerIdentity): Record<string, string> {
   return headers;
 }
 
-/** Returns the first reason for which one of `self.guards` rejects a peer. `dialedId` is the peer's ID if `headers` name no sender. */
+/**
+ * Returns the first reason for which one of `self.guards` rejects a peer. `dialedId` is the peer's ID if `headers` name
+ * no sender.
+ */
 export function guardRefusal(
   headers: LinkHeaders,
   self: PeerIdentity,

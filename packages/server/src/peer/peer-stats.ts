@@ -94,7 +94,10 @@ interface Rates {
 
 const none: Rates = { packagesPerSecond: 0, bytesPerSecond: 0 };
 
-/** Rates over the last 200 requests, as in etcd's `/v2/stats/self`. The rates are 0 if the last request is more than a second old. */
+/**
+ * Rates over the last 200 requests, as in etcd's `/v2/stats/self`. The rates are 0 if the last request is more than a
+ * second old.
+ */
 class RateWindow {
   readonly #timesMs = new Float64Array(capacity);
   readonly #sizesBytes = new Float64Array(capacity);

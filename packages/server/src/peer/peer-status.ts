@@ -1,6 +1,6 @@
 /**
- * Tracks whether a peer can be reached. A peer is active while at least one stream with it is open. Each change of status is
- * logged and counted once, and a repeated failure is not logged again.
+ * Tracks whether a peer can be reached. A peer is active while at least one stream with it is open. Each change of
+ * status is logged and counted once, and a repeated failure is not logged again.
  */
 
 import type { Clock, Logger } from "../ports/index.ts";

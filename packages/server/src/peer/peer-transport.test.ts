@@ -24,7 +24,10 @@ const nobody: PeerConnector = {
   close() {},
 };
 
-/** Returns the transport of member 1. `connect` opens a stream from peer 2, with headers that identify the peer's release. */
+/**
+ * Returns the transport of member 1. `connect` opens a stream from peer 2, with headers that identify the peer's
+ * release.
+ */
 function fixture(connector = nobody) {
   const clock = new FakeClock();
   const self = { memberId: 1n, clusterId: 0xcn, version: "3.7.1", advertisePeerUrls: ["http://m1:2380"] };
@@ -85,7 +88,10 @@ test("cluster version entries are converted to the formats of Go etcd 3.4 and 3.
   assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: true });
 });
 
-/** Returns a fixture whose peer must be identified by a probe. Each call of `respond` completes the oldest pending probe. */
+/**
+ * Returns a fixture whose peer must be identified by a probe. Each call of `respond` completes the oldest pending
+ * probe.
+ */
 function probedFixture() {
   const probes: ((isOurs: boolean) => void)[] = [];
   const request: PeerConnector["request"] = () =>

@@ -1,6 +1,7 @@
 /**
- * Implements `PeerNetwork` with etcd's peer protocol: one `Peer` for each other member, and the endpoint that serves their requests.
- * The messages of one event-loop turn are sent with one write per peer and stream, at the end of the turn or at `flush`.
+ * Implements `PeerNetwork` with etcd's peer protocol: one `Peer` for each other member, and the endpoint that serves
+ * their requests. The messages of one event-loop turn are sent with one write per peer and stream, at the end of the
+ * turn or at `flush`.
  */
 import type { Message } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
@@ -193,7 +194,10 @@ export class PeerTransport implements PeerNetwork {
     log.info("added remote peer", { "added-peer-id": formatId(id), "added-peer-peer-urls": urls });
   }
 
-  /** Sends a keep-alive on every stream three times per read timeout, so that peers do not treat an idle stream as broken. */
+  /**
+   * Sends a keep-alive on every stream three times per read timeout, so that peers do not treat an idle stream as
+   * broken.
+   */
   #keepAliveLater(): void {
     this.#keepAlive = this.#parts.clock.setTimer(streamSilenceMs / 3, () => {
       for (const peer of this.#peers.values()) peer.keepAlive();

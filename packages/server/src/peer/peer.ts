@@ -1,7 +1,7 @@
 /**
- * The transport to one other member. It uses two streams in each direction (one for a leader's appends, one for all other
- * messages), POST requests while no stream is open, separate requests for snapshots, and a probe that measures the round-trip
- * time. Each stream is opened by the member that reads it, so the reader chooses the connection.
+ * The transport to one other member. It uses two streams in each direction (one for a leader's appends, one for all
+ * other messages), POST requests while no stream is open, separate requests for snapshots, and a probe that measures
+ * the round-trip time. Each stream is opened by the member that reads it, so the reader chooses the connection.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { formatGoDuration } from "../lib/go-duration.ts";
@@ -36,8 +36,8 @@ import { StreamWriter } from "./stream-writer.ts";
 import { UrlPicker } from "./url-picker.ts";
 
 /**
- * The interval between two probes. It is short enough to keep a pooled connection open, because a new TLS handshake would cost
- * several times the CPU time of a probe, and would be counted as round-trip time.
+ * The interval between two probes. It is short enough to keep a pooled connection open, because a new TLS handshake
+ * would cost several times the CPU time of a probe, and would be counted as round-trip time.
  */
 const probeIntervalMs = pooledIdleMs - 500;
 const probeTimeoutMs = 4_000;
@@ -156,8 +156,8 @@ export class Peer {
   }
 
   /**
-   * Returns the message with its entries converted for the peer's release. Returns undefined if the peer is not known to support
-   * the entries.
+   * Returns the message with its entries converted for the peer's release. Returns undefined if the peer is not known
+   * to support the entries.
    */
   #readable(message: Message): Message | undefined {
     // Use only the release of a connected peer, because a disconnected one may come back with another release.
@@ -205,7 +205,10 @@ export class Peer {
     void sendSnapshot(parts, message, content).then((ok) => receiver.onSnapshotSent(remote, ok));
   }
 
-  /** Attaches a stream that the peer requested. The request shows that the peer is reachable, so this member's readers reconnect early. */
+  /**
+   * Attaches a stream that the peer requested. The request shows that the peer is reachable, so this member's readers
+   * reconnect early.
+   */
   attach(kind: StreamKind, sink: StreamSink): () => void {
     for (const reader of this.#readers) reader.hurry();
     return this.#writers[kind].attach(sink);
@@ -266,8 +269,8 @@ export class Peer {
         },
         onClosed: (reason) => {
           this.status.streamClosed(reason);
-          // After a read timeout, treat the peer as unreachable in both directions and close the outgoing streams too. The peer opens
-          // new streams when it is back.
+          // After a read timeout, treat the peer as unreachable in both directions and close the outgoing streams too.
+          // The peer opens new streams when it is back.
           if (reason === silenceReason) for (const one of streamKinds) this.#writers[one].close(reason);
         },
         onFailed: (reason) => this.status.failed(`open stream ${kind}`, reason),
@@ -298,8 +301,8 @@ export class Peer {
   }
 
   /**
-   * Logs a warning if the peer's clock differs too much from the local one, and does not repeat it until the drift has been
-   * corrected. Raft does not depend on wall-clock time, but certificates and operators do.
+   * Logs a warning if the peer's clock differs too much from the local one, and does not repeat it until the drift has
+   * been corrected. Raft does not depend on wall-clock time, but certificates and operators do.
    */
   #compareClocks(response: Uint8Array, roundTripMs: number): void {
     const { clock, log, remote } = this.#parts;
@@ -331,8 +334,8 @@ export class Peer {
           this.#compareClocks(body, roundTripMs);
         }
       } catch {
-        // A failed probe does not mark the peer as unreachable, because the streams decide that. The probe only measures the
-        // round-trip time.
+        // A failed probe does not mark the peer as unreachable, because the streams decide that. The probe only
+        // measures the round-trip time.
         this.#roundTripMs = undefined;
       }
       this.#probeLater();

@@ -1,7 +1,7 @@
 /**
- * Sends Raft messages to a peer while no stream is open, with one POST request per message and a few requests at a time. At most
- * one heartbeat is in flight, and only the newest further heartbeat is queued. Heartbeats to an unresponsive peer therefore use
- * one connection and do not delay other messages.
+ * Sends Raft messages to a peer while no stream is open, with one POST request per message and a few requests at a
+ * time. At most one heartbeat is in flight, and only the newest further heartbeat is queued. Heartbeats to an
+ * unresponsive peer therefore use one connection and do not delay other messages.
  *
  * Bounds: at most `queuedMax` messages are queued; further ones are rejected.
  */

@@ -1,7 +1,7 @@
 /**
- * The server side of the peer protocol: streams, posted messages, snapshots, and probes. All other requests
- * are passed to the member. A refusal that etcd also makes has etcd's status and text. The refusal of a sender or of its Raft message is
- * logged once per member and reason.
+ * The server side of the peer protocol: streams, posted messages, snapshots, and probes. All other requests are passed
+ * to the member. A refusal that etcd also makes has etcd's status and text. The refusal of a sender or of its Raft
+ * message is logged once per member and reason.
  */
 import { DecodeError } from "@etcd-ts/proto";
 import type { Message } from "@etcd-ts/raft";
@@ -25,8 +25,8 @@ import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from 
 import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
 
 /**
- * The error message for a snapshot whose Raft message does not match the format of its content. The content of such a snapshot is
- * not read.
+ * The error message for a snapshot whose Raft message does not match the format of its content. The content of such a
+ * snapshot is not read.
  */
 const unknownForm = "unsupported snapshot format";
 /** Maximum number of reasons for rejecting a peer request that are remembered, so that each is logged only once. */
@@ -41,7 +41,10 @@ export interface RaftEndpointParts {
   peer(id: bigint): Peer | undefined;
   /** Adds a peer with the URLs that it reported itself. */
   learn(id: bigint, urls: readonly string[]): void;
-  /** Returns the member's `PeerReceiver`, or undefined before the member has started. Until then, only probes are served. */
+  /**
+   * Returns the member's `PeerReceiver`, or undefined before the member has started. Until then, only probes are
+   * served.
+   */
   receiver(): PeerReceiver | undefined;
 }
 
@@ -91,8 +94,8 @@ export class RaftEndpoint implements PeerEndpoint {
       const { message, rest } = await readAnnouncement(content);
       const refusal = this.#refuseMessage(message, receiver);
       if (refusal !== undefined) return this.#refuse(request, refusal);
-      // Go etcd members send no format header. Their snapshot is a database file and, before 3.8, also a v2 tree inside the Raft
-      // message.
+      // Go etcd members send no format header. Their snapshot is a database file and, before 3.8, also a v2 tree inside
+      // the Raft message.
       const format = request.headers[snapshotFormatHeader.toLowerCase()];
       const isDatabase = format === undefined;
       if (!isDatabase && (format !== snapshotFormat || carriesTree(message)))
@@ -176,8 +179,8 @@ export class RaftEndpoint implements PeerEndpoint {
       return this.#refuse(request, { status: 400, text: "wrong raft message type" });
     const peer = this.#parts.peer(message.from);
     peer?.metrics.receivedBytes.inc(body.length);
-    // Identify the peer's release only if it is unknown, because identifying it may need a probe. A peer that restarts is identified
-    // again when it opens new streams.
+    // Identify the peer's release only if it is unknown, because identifying it may need a probe. A peer that restarts
+    // is identified again when it opens new streams.
     if (peer?.release === undefined) peer?.heard(request.headers);
     this.#parts.stats.received(message);
     receiver.onMessages([message]);
@@ -185,8 +188,8 @@ export class RaftEndpoint implements PeerEndpoint {
   }
 
   /**
-   * Adds an unknown sender as a peer. It may have joined while this member was down, and may be the leader by now. This member
-   * could not respond to it without its peer URLs.
+   * Adds an unknown sender as a peer. It may have joined while this member was down, and may be the leader by now. This
+   * member could not respond to it without its peer URLs.
    */
   #addSender({ headers }: ArrivedRequest, receiver: PeerReceiver): void {
     const id = parseId(headers["x-server-from"] ?? "");

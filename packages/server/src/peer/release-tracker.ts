@@ -1,14 +1,14 @@
 /**
- * Identifies the release that one peer runs. The headers of a connection usually name it. The first etcd-ts release (commit
- * 0d187ec) sends the same headers as Go etcd, so a peer with one of its versions is probed on every new stream. The probe tells the two
- * apart, because only the response of etcd-ts names a snapshot format.
+ * Identifies the release that one peer runs. The headers of a connection usually name it. The first etcd-ts release
+ * (commit 0d187ec) sends the same headers as Go etcd, so a peer with one of its versions is probed on every new stream.
+ * The probe tells the two apart, because only the response of etcd-ts names a snapshot format.
  */
 import type { Clock, LinkHeaders, PeerRelease, Timer } from "../ports/index.ts";
 import { releaseIn } from "./peer-headers.ts";
 
 /**
- * The versions that the first etcd-ts release reports, by default and with `--compat 3.4`. A peer that reports one of them may be
- * either that release or Go etcd.
+ * The versions that the first etcd-ts release reports, by default and with `--compat 3.4`. A peer that reports one of
+ * them may be either that release or Go etcd.
  */
 const ambiguousVersions: ReadonlySet<string> = new Set(["3.7.1", "3.4.23"]);
 const retryMs = 200;
@@ -26,7 +26,10 @@ export class ReleaseTracker {
   readonly #parts: ReleaseTrackerParts;
   #latest: PeerRelease | undefined;
   #isConfirmed = false;
-  /** A counter that is incremented whenever the peer may have restarted, so that the response to an earlier probe is ignored. */
+  /**
+   * A counter that is incremented whenever the peer may have restarted, so that the response to an earlier probe is
+   * ignored.
+   */
   #generation = 0;
   #retry: Timer | undefined;
 
@@ -39,12 +42,18 @@ export class ReleaseTracker {
     return this.#latest;
   }
 
-  /** The release of the connected peer process; undefined while no process is connected, or while it has not been identified yet. */
+  /**
+   * The release of the connected peer process; undefined while no process is connected, or while it has not been
+   * identified yet.
+   */
   get connected(): PeerRelease | undefined {
     return this.#isConfirmed && this.#parts.isConnected() ? this.#latest : undefined;
   }
 
-  /** Identifies the peer's release from the headers of its request or response. Call it before the stream is marked as open. */
+  /**
+   * Identifies the peer's release from the headers of its request or response. Call it before the stream is marked as
+   * open.
+   */
   heard(headers: LinkHeaders): void {
     const claimed = releaseIn(headers);
     if (claimed === undefined) return;

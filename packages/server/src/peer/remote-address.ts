@@ -1,8 +1,9 @@
 /**
- * Checks that a member's certificate belongs to the machine that presents it: one of its SANs must be the remote IP address or a
- * host name for that address. A stolen certificate is then useless elsewhere. The check first looks up the address's names
- * (reverse DNS), and then the addresses of the certificate's names, because many machines have no reverse DNS entry. `*.domain`
- * matches names at any depth. As in etcd, a certificate without SANs is accepted from anywhere.
+ * Checks that a member's certificate belongs to the machine that presents it: one of its SANs must be the remote IP
+ * address or a host name for that address. A stolen certificate is then useless elsewhere. The check first looks up the
+ * address's names (reverse DNS), and then the addresses of the certificate's names, because many machines have no
+ * reverse DNS entry. `*.domain` matches names at any depth. As in etcd, a certificate without SANs is accepted from
+ * anywhere.
  */
 import type { HostLookup } from "../ports/index.ts";
 
@@ -12,10 +13,16 @@ export interface CertificateNames {
   readonly hosts: readonly string[];
 }
 
-/** Maximum number of a certificate's host names that are looked up in DNS. A legitimate member's certificate has no more than this. */
+/**
+ * Maximum number of a certificate's host names that are looked up in DNS. A legitimate member's certificate has no more
+ * than this.
+ */
 const lookupsMax = 64;
 
-/** Checks a certificate's SANs against the remote IP address. Returns Go's error message on a mismatch, and otherwise undefined. */
+/**
+ * Checks a certificate's SANs against the remote IP address. Returns Go's error message on a mismatch, and otherwise
+ * undefined.
+ */
 export async function addressMismatch(
   lookup: HostLookup,
   { addresses, hosts }: CertificateNames,

@@ -1,8 +1,8 @@
 /**
- * Sends one Raft snapshot as a POST request: the framed Raft message, followed by the streamed content. If the message carries the
- * v2 tree, the content is etcd's database file. Otherwise the content is in the etcd-ts format, which a header declares. That
- * format is sent only to members that advertise it when probed: a Go etcd member would replace its store with such content, and
- * could then neither continue nor restart.
+ * Sends one Raft snapshot as a POST request: the framed Raft message, followed by the streamed content. If the message
+ * carries the v2 tree, the content is etcd's database file. Otherwise the content is in the etcd-ts format, which a
+ * header declares. That format is sent only to members that advertise it when probed: a Go etcd member would replace
+ * its store with such content, and could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, PeerConnector, PeerIdentity } from "../ports/index.ts";
@@ -12,9 +12,14 @@ import type { PeerMetrics } from "./peer-metrics.ts";
 import { encodeFrame } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** The HTTP header that names the format of a snapshot's content, which follows the Raft message in the request body. */
+/**
+ * The HTTP header that names the format of a snapshot's content, which follows the Raft message in the request body.
+ */
 export const snapshotFormatHeader = "X-Etcd-Snapshot-Format";
-/** The value of `snapshotFormatHeader` for a stream of the backend's key-value pairs: see `member/snapshot/store-content.ts`. */
+/**
+ * The value of `snapshotFormatHeader` for a stream of the backend's key-value pairs: see
+ * `member/snapshot/store-content.ts`.
+ */
 export const snapshotFormat = "store-pairs-1";
 /** Additional headers of the response to a probe. */
 export const probeHeaders = { "Content-Type": "application/json", [snapshotFormatHeader]: snapshotFormat } as const;
@@ -102,7 +107,9 @@ async function post(
   }
 }
 
-/** Returns whether a message carries a v2 tree, in which case etcd's database file follows instead of key-value pairs. */
+/**
+ * Returns whether a message carries a v2 tree, in which case etcd's database file follows instead of key-value pairs.
+ */
 export function carriesTree({ snapshot }: Message): boolean {
   return snapshot !== undefined && snapshot.data.length > 0;
 }

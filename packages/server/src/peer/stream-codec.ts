@@ -1,7 +1,7 @@
 /**
- * Defines the codec interfaces for the two kinds of streams between members, and implements the codec of the general message
- * stream. A frame of that stream is an 8-byte big-endian length followed by a raftpb.Message. A heartbeat message from ID 0 to ID
- * 0 is a keep-alive for an idle stream, and is not passed to Raft.
+ * Defines the codec interfaces for the two kinds of streams between members, and implements the codec of the general
+ * message stream. A frame of that stream is an 8-byte big-endian length followed by a raftpb.Message. A heartbeat
+ * message from ID 0 to ID 0 is a keep-alive for an idle stream, and is not passed to Raft.
  *
  * Source: etcd's rafthttp, as seen on the wire.
  */
@@ -28,8 +28,8 @@ export interface StreamEncoder {
 /** Decodes the messages of one stream. */
 export interface StreamDecoder {
   /**
-   * Decodes a chunk, and appends each message that is now complete to `into`, except keep-alives. Throws StreamFormatError or
-   * DecodeError.
+   * Decodes a chunk, and appends each message that is now complete to `into`, except keep-alives. Throws
+   * StreamFormatError or DecodeError.
    */
   push(chunk: Uint8Array, into: Message[]): void;
 }
@@ -62,7 +62,10 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
   }
 }
 
-/** Consumes a big-endian 64-bit length or index. Returns undefined until all its bytes have arrived, and throws if it exceeds `max`. */
+/**
+ * Consumes a big-endian 64-bit length or index. Returns undefined until all its bytes have arrived, and throws if it
+ * exceeds `max`.
+ */
 export function takeUint64(buffer: FrameBuffer, max: number): number | undefined {
   const value = buffer.uint64();
   if (value !== undefined && value > max)

@@ -1,6 +1,6 @@
 /**
- * Keeps one kind of stream from a peer open: requests it, reads its messages, and reconnects with backoff when it ends. `PeerStatus` logs
- * an error only if it differs from the previous one.
+ * Keeps one kind of stream from a peer open: requests it, reads its messages, and reconnects with backoff when it ends.
+ * `PeerStatus` logs an error only if it differs from the previous one.
  */
 import type { Message } from "@etcd-ts/raft";
 import type {
@@ -17,7 +17,10 @@ import { guardRefusal, requestHeaders, textOf } from "./peer-headers.ts";
 import type { StreamDecoder } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** The read timeout after which a silent stream counts as broken. The writer sends a keep-alive three times within this period. */
+/**
+ * The read timeout after which a silent stream counts as broken. The writer sends a keep-alive three times within this
+ * period.
+ */
 export const streamSilenceMs = 5_000;
 const pauseMsMin = 100;
 const pauseMsMax = 1_000;

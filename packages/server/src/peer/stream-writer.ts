@@ -1,8 +1,10 @@
 /**
- * Writes one kind of stream to a peer, once the peer has requested it. Messages of one event-loop turn leave together in
- * one write. A newer stream takes the place of an older one: the peer reconnects when it considers the old one broken.
+ * Writes one kind of stream to a peer, once the peer has requested it. Messages of one event-loop turn leave together
+ * in one write. A newer stream takes the place of an older one: the peer reconnects when it considers the old one
+ * broken.
  *
- * Bound: once more than `queuedBytesMax` bytes are queued, `push` rejects messages. `Peer` reports that, and the Raft core slows down.
+ * Bound: once more than `queuedBytesMax` bytes are queued, `push` rejects messages. `Peer` reports that, and the Raft
+ * core slows down.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { StreamSink } from "../ports/index.ts";

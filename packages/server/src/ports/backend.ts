@@ -9,7 +9,9 @@
 export const buckets = {
   /** A map from revision (17 or 18 bytes, in etcd's encoding) to mvccpb.KeyValue. */
   key: "key",
-  /** Metadata: the consistent index, term, configuration state, scheduled and finished compaction revisions, and so on. */
+  /**
+   * Metadata: the consistent index, term, configuration state, scheduled and finished compaction revisions, and so on.
+   */
   meta: "meta",
   /** A map from lease ID (8 bytes, big endian) to leasepb.Lease. */
   lease: "lease",
@@ -101,7 +103,10 @@ export interface BackendView {
   close(): void;
 }
 
-/** A handle that lets other threads read committed records from the store's file. Until `close`, the file and its pages are kept. */
+/**
+ * A handle that lets other threads read committed records from the store's file. Until `close`, the file and its pages
+ * are kept.
+ */
 export interface SharedStore {
   readonly file: string;
   close(): void;
@@ -116,18 +121,22 @@ export interface InstallHooks {
 }
 
 /**
- * Manages named stores that are written in advance and later replace the backend's content, so that a received snapshot is written
- * to disk only once. Names consist of `[0-9a-f-]`.
+ * Manages named stores that are written in advance and later replace the backend's content, so that a received snapshot
+ * is written to disk only once. Names consist of `[0-9a-f-]`.
  */
 export interface Replacements {
   /**
-   * Durably writes a replacement store under `name`, unless one with that name exists. If the promise rejects, no partial store
-   * remains.
+   * Durably writes a replacement store under `name`, unless one with that name exists. If the promise rejects, no
+   * partial store remains.
    */
   write(name: string, content: AsyncIterable<BackendPair>): Promise<void>;
-  /** Returns the names of the stores that were written, even before a restart, and have not been installed or removed. */
+  /**
+   * Returns the names of the stores that were written, even before a restart, and have not been installed or removed.
+   */
   names(): Promise<string[]>;
-  /** Replaces the backend's content with the replacement store `name`, with the same guarantees as `Backend.replace`. */
+  /**
+   * Replaces the backend's content with the replacement store `name`, with the same guarantees as `Backend.replace`.
+   */
   install(name: string, hooks: InstallHooks): Promise<void>;
   remove(name: string): Promise<void>;
 }
@@ -147,10 +156,11 @@ export interface Backend {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /**
-   * Registers a hook that runs just before each commit. The writes that it stages are part of that commit. Use it for state that
-   * changes too often to stage on every change. If `run` returns false, the commit waits one event loop turn and calls it again,
-   * so that a large amount can be staged without blocking the event loop. If `run` returns a promise, the commit waits for the
-   * promise instead of a turn. No other code runs between the last call and the commit.
+   * Registers a hook that runs just before each commit. The writes that it stages are part of that commit. Use it for
+   * state that changes too often to stage on every change. If `run` returns false, the commit waits one event loop turn
+   * and calls it again, so that a large amount can be staged without blocking the event loop. If `run` returns a
+   * promise, the commit waits for the promise instead of a turn. No other code runs between the last call and the
+   * commit.
    */
   beforeCommit(run: () => boolean | Promise<void>): void;
   /**
@@ -168,9 +178,9 @@ export interface Backend {
     open(): SharedStore;
   };
   /**
-   * Atomically replaces all content, including staged writes, with these pairs. The new content is durable when the promise
-   * resolves. The old content is intact if the promise rejects or the process crashes. `onReplaced` is called at the moment when
-   * reads begin to see the new content, and must invalidate everything derived from the old content.
+   * Atomically replaces all content, including staged writes, with these pairs. The new content is durable when the
+   * promise resolves. The old content is intact if the promise rejects or the process crashes. `onReplaced` is called
+   * at the moment when reads begin to see the new content, and must invalidate everything derived from the old content.
    */
   replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void>;
   /** Stores that are written in advance to replace this one. Absent if the store has no files. */
@@ -178,8 +188,8 @@ export interface Backend {
   /** Number of views that are open, such as those of snapshots in progress. */
   readonly openViews?: number;
   /**
-   * True while deleting from bucket "key" would delay commits or use extra memory, as during a defragmentation. Compaction waits
-   * while this is true.
+   * True while deleting from bucket "key" would delay commits or use extra memory, as during a defragmentation.
+   * Compaction waits while this is true.
    */
   readonly defersDeletes?: boolean;
   /** Number of bytes that are staged and not yet committed. The member commits to keep this number bounded. */
@@ -193,17 +203,23 @@ export interface Backend {
   /** Bytes of the file that hold live pages, as etcd's `dbSizeInUse`. */
   readonly sizeInUseBytes: number;
   /**
-   * Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile. Rejects if the backend is closed
-   * before it finishes.
+   * Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile. Rejects if the
+   * backend is closed before it finishes.
    */
   defragment(): Promise<void>;
   /**
-   * Registers a listener for corruption that is found while the store is open. Absent if the store has no file. The read that finds
-   * the corruption throws `StoreCorruptionError` after the listeners have run, and so does every later read and commit.
+   * Registers a listener for corruption that is found while the store is open. Absent if the store has no file. The
+   * read that finds the corruption throws `StoreCorruptionError` after the listeners have run, and so does every later
+   * read and commit.
    */
   onCorruption?(listener: (error: StoreCorruptionError) => void): void;
-  /** Reports corruption that the caller found, such as a missing record, to the `onCorruption` listeners. Returns the error to throw. */
+  /**
+   * Reports corruption that the caller found, such as a missing record, to the `onCorruption` listeners. Returns the
+   * error to throw.
+   */
   reportCorruption?(reason: string): StoreCorruptionError;
-  /** Waits for a running commit, then closes the store. Staged writes that are not part of that commit are discarded. */
+  /**
+   * Waits for a running commit, then closes the store. Staged writes that are not part of that commit are discarded.
+   */
   close(): Promise<void>;
 }

@@ -7,8 +7,8 @@ export interface Clock {
   /** Returns the monotonic time in fractional milliseconds. The origin is arbitrary. */
   nowMs(): number;
   /**
-   * Total milliseconds by which `nowMs` was deliberately moved forward. Such jumps must not count as a process pause. Absent for a
-   * clock that never jumps.
+   * Total milliseconds by which `nowMs` was deliberately moved forward. Such jumps must not count as a process pause.
+   * Absent for a clock that never jumps.
    */
   readonly leaptMs?: number;
   /** Whether all members of the cluster run on this clock's event loop, so that a pause of one is a pause of all. */
@@ -22,8 +22,8 @@ export interface Clock {
   /** Calls `run` once after the current event loop turn has processed all its input. Use it to flush a batch. */
   endOfTurn(run: () => void): void;
   /**
-   * Calls `run` once, after the current event loop turn's `endOfTurn` callbacks and the work that they triggered, and before new
-   * input is read. Use it to send the responses that those callbacks produced.
+   * Calls `run` once, after the current event loop turn's `endOfTurn` callbacks and the work that they triggered, and
+   * before new input is read. Use it to send the responses that those callbacks produced.
    */
   afterTurn(run: () => void): void;
 }

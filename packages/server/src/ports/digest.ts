@@ -1,4 +1,7 @@
-/** Port for incremental SHA-256. The platform provides the implementation, because that is faster than computing the hash in JavaScript. */
+/**
+ * Port for incremental SHA-256. The platform provides the implementation, because that is faster than computing the
+ * hash in JavaScript.
+ */
 
 /** A SHA-256 that is being computed. */
 export interface Digest {

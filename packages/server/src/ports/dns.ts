@@ -28,7 +28,7 @@ export interface HostLookup {
 }
 
 /**
- * A source of addresses that takes precedence over DNS. Resolves with the IP addresses of a host, with none if the host is known
- * to have none, and with undefined to leave the host to DNS. Never rejects.
+ * A source of addresses that takes precedence over DNS. Resolves with the IP addresses of a host, with none if the host
+ * is known to have none, and with undefined to leave the host to DNS. Never rejects.
  */
 export type HostDirectory = (host: string) => Promise<readonly string[] | undefined>;

@@ -1,7 +1,7 @@
 /**
- * The peer messages of numbered forwards (ADR 0035): proposals that a follower forwards to the leader with a sequence number.
- * They are `raftpb.Message`s with types that Raft does not define, so Go etcd and
- * earlier releases ignore them. A forward can therefore only be appended by a leader that checks its term and sequence number.
+ * The peer messages of numbered forwards (ADR 0035): proposals that a follower forwards to the leader with a sequence
+ * number. They are `raftpb.Message`s with types that Raft does not define, so Go etcd and earlier releases ignore them.
+ * A forward can therefore only be appended by a leader that checks its term and sequence number.
  *
  * | field        | meaning                                                                           |
  * | ------------ | --------------------------------------------------------------------------------- |
@@ -22,9 +22,14 @@ export const forwardTypes = {
   forward: 100 as MessageType,
   /** Asks the leader which of the listed forwards it has not appended to its log. */
   query: 101 as MessageType,
-  /** The response to a `query`: the forwards that the leader has not appended. Not sent if it has appended all of them. */
+  /**
+   * The response to a `query`: the forwards that the leader has not appended. Not sent if it has appended all of them.
+   */
   missing: 102 as MessageType,
-  /** A `forward` in which proposals carry the request IDs of clients. Only a leader that checks those IDs knows this type (ADR 0037). */
+  /**
+   * A `forward` in which proposals carry the request IDs of clients. Only a leader that checks those IDs knows this
+   * type (ADR 0037).
+   */
   namedForward: 103 as MessageType,
 } as const;
 

@@ -23,18 +23,21 @@ export interface HttpRequest {
    */
   readonly signal: ClientSignal;
   /**
-   * An abort signal like `signal`, except that the client's half-close does not abort it. Use it for work that terminates by
-   * itself. It is absent if it would be the same as `signal`.
+   * An abort signal like `signal`, except that the client's half-close does not abort it. Use it for work that
+   * terminates by itself. It is absent if it would be the same as `signal`.
    */
   readonly connectionSignal?: ClientSignal | undefined;
   /**
-   * The client's messages, if the request is a WebSocket handshake. To accept it, respond with status 101 and a streamed body. A chunk
-   * of that body that ends with a newline completes a text message, and the end of the body closes the WebSocket.
+   * The client's messages, if the request is a WebSocket handshake. To accept it, respond with status 101 and a
+   * streamed body. A chunk of that body that ends with a newline completes a text message, and the end of the body
+   * closes the WebSocket.
    */
   readonly webSocket?: AsyncIterable<Uint8Array> | undefined;
 }
 
-/** The subset of `AbortSignal` that handlers use. Creating a real `AbortSignal` costs more than the rest of a request. */
+/**
+ * The subset of `AbortSignal` that handlers use. Creating a real `AbortSignal` costs more than the rest of a request.
+ */
 export interface ClientSignal {
   readonly aborted: boolean;
   addEventListener(type: "abort", run: () => void, options?: { readonly once: true }): void;
@@ -53,7 +56,10 @@ export interface HttpTls {
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** Additional headers, sent after `headers`. Use the same object for many responses, because transports cache its encoding. */
+  /**
+   * Additional headers, sent after `headers`. Use the same object for many responses, because transports cache its
+   * encoding.
+   */
   readonly commonHeaders?: Readonly<Record<string, string>> | undefined;
   /**
    * The response body. An iterable is streamed, with the headers sent immediately, and is ended early if the client

@@ -34,12 +34,18 @@ export interface MetricOptions {
 export interface Metrics {
   counter(options: MetricOptions): Counter;
   gauge(options: MetricOptions): Gauge;
-  /** Declares a gauge whose value comes from calling `read` at scrape time. Use it for values that the caller already tracks. */
+  /**
+   * Declares a gauge whose value comes from calling `read` at scrape time. Use it for values that the caller already
+   * tracks.
+   */
   gaugeOf(options: MetricOptions, read: () => number): void;
   /** Declares a counter that is read at scrape time. The result of `read` must never decrease. */
   counterOf(options: MetricOptions, read: () => number): void;
   histogram(options: HistogramOptions): Histogram;
-  /** Defers `declare` until the metrics are first read. Use it for series that are never updated but must appear in a scrape. */
+  /**
+   * Defers `declare` until the metrics are first read. Use it for series that are never updated but must appear in a
+   * scrape.
+   */
   declareLater(declare: () => void): void;
 }
 

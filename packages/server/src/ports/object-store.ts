@@ -1,6 +1,7 @@
 /**
- * A flat store of immutable objects, such as an S3 bucket or a folder: the destination of continuous backups. Names are relative
- * paths of ASCII letters, digits, `-`, `.` and `/`. Every operation has a timeout, and rejects with an `ObjectStoreError`.
+ * A flat store of immutable objects, such as an S3 bucket or a folder: the destination of continuous backups. Names are
+ * relative paths of ASCII letters, digits, `-`, `.` and `/`. Every operation has a timeout, and rejects with an
+ * `ObjectStoreError`.
  */
 
 /** An object in a listing, with its stored size. */
@@ -17,8 +18,9 @@ export interface ListOptions {
 }
 
 /**
- * Why an operation failed. `unavailable`: the destination is unreachable, full or denies access. `missing`: there is no such object.
- * `damaged`: the object was truncated or altered. `wrongKey`: the object's encryption does not match the configured keys.
+ * Why an operation failed. `unavailable`: the destination is unreachable, full or denies access. `missing`: there is no
+ * such object. `damaged`: the object was truncated or altered. `wrongKey`: the object's encryption does not match the
+ * configured keys.
  */
 export type ObjectStoreFailure = "unavailable" | "missing" | "damaged" | "wrongKey";
 
@@ -39,25 +41,33 @@ export interface ObjectStore {
   readonly url: string;
   /** The URL with its options, such as an endpoint, for commands that an operator pastes. Default: `url`. */
   readonly fullUrl?: string | undefined;
-  /** Stores an object durably and atomically. A call that rejects may still have stored it. Do not modify `bytes` afterwards. */
+  /**
+   * Stores an object durably and atomically. A call that rejects may still have stored it. Do not modify `bytes`
+   * afterwards.
+   */
   put(name: string, bytes: Uint8Array): Promise<void>;
   /** Returns the content of an object. The caller owns the returned array. */
   get(name: string): Promise<Uint8Array>;
-  /** Lists the objects at any depth below `folder`, which ends in `/`, sorted by name. A page shorter than `limit` is the last. */
+  /**
+   * Lists the objects at any depth below `folder`, which ends in `/`, sorted by name. A page shorter than `limit` is
+   * the last.
+   */
   list(folder: string, options: ListOptions): Promise<ObjectInfo[]>;
-  /** Returns the sorted names of the folders directly in `folder`. The argument must be the empty string or end in `/`. */
+  /**
+   * Returns the sorted names of the folders directly in `folder`. The argument must be the empty string or end in `/`.
+   */
   folders(folder: string): Promise<string[]>;
   /** Deletes an object. A missing object is not an error. */
   delete(name: string): Promise<void>;
   /**
-   * Reloads the encryption keys, and returns their IDs. The first key encrypts new objects. If the reload fails, the promise
-   * rejects and the previous keys stay in use. A store that cannot encrypt lacks this method.
+   * Reloads the encryption keys, and returns their IDs. The first key encrypts new objects. If the reload fails, the
+   * promise rejects and the previous keys stay in use. A store that cannot encrypt lacks this method.
    */
   reloadKeys?(): Promise<readonly string[]>;
   /**
-   * Stops the store from creating or removing the top-level folder `name`, so that a `put` into the folder fails while the folder
-   * is missing. Returns the folder's path, for use in messages. Only a file system store has this method, because an unmounted
-   * file system looks like an empty store.
+   * Stops the store from creating or removing the top-level folder `name`, so that a `put` into the folder fails while
+   * the folder is missing. Returns the folder's path, for use in messages. Only a file system store has this method,
+   * because an unmounted file system looks like an empty store.
    */
   readonly pinFolder?: ((name: string) => string) | undefined;
   /** Closes the connections. Operations that are in progress or start later are rejected. */

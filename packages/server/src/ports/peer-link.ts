@@ -19,7 +19,10 @@ export interface LinkRequest {
   readonly path: string;
   readonly headers: LinkHeaders;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
-  /** The IP address to connect to, instead of the first address that the URL's host resolves to. TLS still verifies the host name. */
+  /**
+   * The IP address to connect to, instead of the first address that the URL's host resolves to. TLS still verifies the
+   * host name.
+   */
   readonly address?: string | undefined;
   /** Maximum time to wait for the response after the last byte of the request was sent. */
   readonly timeoutMs: number;
@@ -46,8 +49,8 @@ export interface StreamEvents {
 export const silenceReason = "read timeout";
 
 /**
- * The time after which an unused pooled connection is closed. It is shorter than Go etcd's idle timeout of 5 s, so that no request
- * is sent on a connection that the peer is closing.
+ * The time after which an unused pooled connection is closed. It is shorter than Go etcd's idle timeout of 5 s, so that
+ * no request is sent on a connection that the peer is closing.
  */
 export const pooledIdleMs = 4_000;
 

@@ -7,12 +7,18 @@
  */
 import type { Message } from "@etcd-ts/raft";
 
-/** A one-off request to another member, for one of the paths that etcd's peer listeners serve (`/version`, `/leases`, …). */
+/**
+ * A one-off request to another member, for one of the paths that etcd's peer listeners serve (`/version`, `/leases`,
+ * …).
+ */
 export interface PeerRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly body: Uint8Array;
-  /** The IP address to connect to, instead of the first address that the URL's host resolves to. TLS still verifies the host name. */
+  /**
+   * The IP address to connect to, instead of the first address that the URL's host resolves to. TLS still verifies the
+   * host name.
+   */
   readonly address?: string | undefined;
 }
 
@@ -43,8 +49,8 @@ export interface PeerReceiver {
   /** Reports that messages to this peer are being dropped. */
   onUnreachable(id: bigint): void;
   /**
-   * Reports that the peer's process has probably exited, because the peer refuses new connections and has no open ones. It is
-   * called repeatedly for as long as this remains true.
+   * Reports that the peer's process has probably exited, because the peer refuses new connections and has no open ones.
+   * It is called repeatedly for as long as this remains true.
    */
   onGone(id: bigint): void;
   /** Reports that entries for a peer were dropped, because it cannot apply an extension request among them. */
@@ -71,21 +77,21 @@ export interface PeerIdentity {
 }
 
 /**
- * Adds identity headers to a member's peer traffic, and checks the identity headers that peers send. Go etcd and earlier releases
- * send no such headers.
+ * Adds identity headers to a member's peer traffic, and checks the identity headers that peers send. Go etcd and
+ * earlier releases send no such headers.
  */
 export interface PeerGuard {
   /** Returns the HTTP headers to send with every peer request and response. Their names are lowercase. */
   headers(): Readonly<Record<string, string>>;
   /**
-   * Returns the reason why this member must not exchange Raft messages with a peer process of the same cluster, or undefined if it
-   * may. `headers` are the headers of an incoming request, or of any response to a stream request. If a refused peer reports that
-   * this member was removed, the report is ignored.
+   * Returns the reason why this member must not exchange Raft messages with a peer process of the same cluster, or
+   * undefined if it may. `headers` are the headers of an incoming request, or of any response to a stream request. If a
+   * refused peer reports that this member was removed, the report is ignored.
    */
   refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined;
   /**
-   * Returns true if a response with these headers, which says that this member was removed, must be ignored even though `refusal`
-   * accepts its sender.
+   * Returns true if a response with these headers, which says that this member was removed, must be ignored even though
+   * `refusal` accepts its sender.
    */
   doubtsRemoval?(headers: PeerResponse["headers"]): boolean;
 }
@@ -101,13 +107,18 @@ export interface PeerRelease {
   /** The version that the peer reports, such as `3.6.5`. */
   readonly version: string;
   /**
-   * Whether the peer runs etcd-ts instead of Go etcd. Such a peer has a v2 store and, unless `isFirstRelease` is set, can read
-   * every log entry format.
+   * Whether the peer runs etcd-ts instead of Go etcd. Such a peer has a v2 store and, unless `isFirstRelease` is set,
+   * can read every log entry format.
    */
   readonly isOurs: boolean;
-  /** True if the peer runs the first etcd-ts release (commit 0d187ec), which silently skips unknown entries, such as auth requests. */
+  /**
+   * True if the peer runs the first etcd-ts release (commit 0d187ec), which silently skips unknown entries, such as
+   * auth requests.
+   */
   readonly isFirstRelease?: true;
-  /** The kinds of extension requests that the peer can apply (`state/apply/extension.ts`); absent if it advertises none. */
+  /**
+   * The kinds of extension requests that the peer can apply (`state/apply/extension.ts`); absent if it advertises none.
+   */
   readonly extensions?: readonly string[];
   /** Set if the peer supports numbered forwards (`forward-types.ts`). */
   readonly acceptsForwards?: true;
@@ -127,13 +138,17 @@ export interface PeerClient {
 export interface PeerNetwork extends PeerClient {
   /** Starts delivering incoming messages to `receiver`. Call it only once. Peers may be added before this call. */
   start(receiver: PeerReceiver): void;
-  /** Sends a message to the peer `message.to`, no later than the end of the event loop turn. It never blocks, and may drop the message. */
+  /**
+   * Sends a message to the peer `message.to`, no later than the end of the event loop turn. It never blocks, and may
+   * drop the message.
+   */
   send(message: Message): void;
   /** Sends the queued messages now, without waiting for the end of the turn. */
   flush(): void;
   /**
-   * Checks whether a member accepts a snapshot in the form of key-value pairs, as etcd-ts members do. A Go etcd member would
-   * replace its database file with such a snapshot, and never start again. Rejects if the member does not respond.
+   * Checks whether a member accepts a snapshot in the form of key-value pairs, as etcd-ts members do. A Go etcd member
+   * would replace its database file with such a snapshot, and never start again. Rejects if the member does not
+   * respond.
    */
   takesPairs(id: bigint): Promise<boolean>;
   /**

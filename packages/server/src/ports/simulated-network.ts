@@ -190,7 +190,10 @@ class NetworkEnd implements PeerNetwork {
   readonly self: PeerIdentity;
   receiver: PeerReceiver | undefined;
   joinedMs: number | undefined;
-  /** URLs of the members that sent messages. As with the real transport, `request` can reach these members without `addPeer`. */
+  /**
+   * URLs of the members that sent messages. As with the real transport, `request` can reach these members without
+   * `addPeer`.
+   */
   readonly senders = new Map<bigint, readonly string[]>();
   /** Rejects when this member stops. */
   readonly ended: Promise<never>;

@@ -15,7 +15,10 @@ export interface TlsConfig {
   readonly clientCertAuth: boolean;
   readonly allowedHostnames: readonly string[];
   readonly allowedCommonNames: readonly string[];
-  /** The allowed URI SANs. If the list is not empty, a certificate must have exactly one URI SAN, which must be in the list. */
+  /**
+   * The allowed URI SANs. If the list is not empty, a certificate must have exactly one URI SAN, which must be in the
+   * list.
+   */
   readonly allowedUris?: readonly string[] | undefined;
   /** Whether a SPIFFE ID among the URI SANs logs in. */
   readonly usesSpiffe?: boolean | undefined;
@@ -43,7 +46,10 @@ export interface CertificateFacts {
 /** The TLS material that a port uses for new connections, which can differ from its files. It has no secrets. */
 export interface PortTls {
   readonly certificate: CertificateFacts;
-  /** The CAs of the trusted CA file. Empty without that file, in which case the port does not verify or uses the system's CAs. */
+  /**
+   * The CAs of the trusted CA file. Empty without that file, in which case the port does not verify or uses the
+   * system's CAs.
+   */
   readonly cas: readonly CertificateFacts[];
   /** Whether a list of allowed names rejects some certificates that the CAs have signed. */
   readonly hasAllowlist: boolean;

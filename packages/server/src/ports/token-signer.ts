@@ -1,8 +1,8 @@
 /** Signs and verifies JSON Web Tokens (JWT), with a key that all members share. */
 export interface TokenSigner {
   /**
-   * Returns true if the signing keys have changed, in which case earlier verification results are invalid. The check for changes
-   * is rate-limited.
+   * Returns true if the signing keys have changed, in which case earlier verification results are invalid. The check
+   * for changes is rate-limited.
    */
   refresh(): boolean;
   /** Signs a token for a user; rejects if only a public key is configured. */

@@ -19,8 +19,8 @@ export interface WebResponse {
 
 export interface WebClient {
   /**
-   * Sends a request and follows redirects. Resolves whatever the final status is; rejects with a one-line error if there is no
-   * response.
+   * Sends a request and follows redirects. Resolves whatever the final status is; rejects with a one-line error if
+   * there is no response.
    */
   ask(request: WebRequest): Promise<WebResponse>;
 }

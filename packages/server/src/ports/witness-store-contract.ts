@@ -9,7 +9,10 @@ const failureOf = (operation: Promise<unknown>) =>
     (error: ObjectStoreError) => error.failure,
   );
 
-/** One test case of the contract. Each call of `open` returns a new client of the same, initially empty store. The runner closes them. */
+/**
+ * One test case of the contract. Each call of `open` returns a new client of the same, initially empty store. The
+ * runner closes them.
+ */
 export interface WitnessStoreCase {
   readonly name: string;
   run(open: () => Promise<WitnessStore>, assert: ContractAssert): Promise<void>;

@@ -1,4 +1,6 @@
-/** The package's `/testing` entry, for simulations and tests outside this package. Nothing in this package imports it. */
+/**
+ * The package's `/testing` entry, for simulations and tests outside this package. Nothing in this package imports it.
+ */
 export { SeededRandom } from "@etcd-ts/raft/testing";
 export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork } from "../adapters/memory/index.ts";

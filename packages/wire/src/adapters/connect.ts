@@ -26,7 +26,8 @@ const highWaterMark = 256 * 1024;
 
 /**
  * Opens a connection for a `GrpcClient`. Rejects if the connection or the TLS handshake fails or times out, or if a TLS
- * server selects a protocol other than `h2` by ALPN (RFC 9113 section 3.2). Selecting none is an error only with `requiresAlpn`.
+ * server selects a protocol other than `h2` by ALPN (RFC 9113 section 3.2). Selecting none is an error only with
+ * `requiresAlpn`.
  */
 export function connect(options: ConnectOptions): Promise<ByteStream> {
   const socket = openSocket(options);

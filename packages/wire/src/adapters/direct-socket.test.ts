@@ -25,7 +25,10 @@ async function connected(t: TestContext, kind: string): Promise<{ ours: Socket; 
   return { ours, theirs };
 }
 
-/** Collects the socket's data in `chunks` with `readDirectly`. The returned `next()` resolves when another chunk arrives. */
+/**
+ * Collects the socket's data in `chunks` with `readDirectly`. The returned `next()` resolves when another chunk
+ * arrives.
+ */
 function reading(socket: Socket) {
   const chunks: Uint8Array[] = [];
   readDirectly(socket, (chunk) => {

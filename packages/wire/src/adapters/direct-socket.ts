@@ -32,7 +32,8 @@ let slabUsedBytes = 0;
 export class DirectWriter {
   readonly #socket: Socket;
   /**
-   * The file descriptor, or -1 if writes must use the stream: with TLS, or while connecting, when the descriptor may change.
+   * The file descriptor, or -1 if writes must use the stream: with TLS, or while connecting, when the descriptor may
+   * change.
    */
   readonly #descriptor: number;
 
@@ -54,8 +55,8 @@ export class DirectWriter {
   }
 
   /**
-   * Writes to the file descriptor, and returns the number of bytes that the kernel accepted. Returns 0 on an error (full buffer,
-   * broken connection), because the stream write that follows gets the same error and handles it.
+   * Writes to the file descriptor, and returns the number of bytes that the kernel accepted. Returns 0 on an error
+   * (full buffer, broken connection), because the stream write that follows gets the same error and handles it.
    */
   #offer(bytes: Uint8Array): number {
     try {
@@ -72,18 +73,18 @@ export class DirectWriter {
 export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
   if (!socket.writable) return true;
 
-  // If an earlier write is unfinished, the socket retains this chunk until the peer reads, which may take long. `retainable` keeps the
-  // chunk from holding a much larger buffer in memory for that time.
+  // If an earlier write is unfinished, the socket retains this chunk until the peer reads, which may take long.
+  // `retainable` keeps the chunk from holding a much larger buffer in memory for that time.
   const chunk = socket.writableLength > 0 ? retainable(bytes) : bytes;
 
-  // Report backpressure only if data is really buffered, because Node counts the chunk against the high-water mark even if the kernel
-  // accepted all of it synchronously.
+  // Report backpressure only if data is really buffered, because Node counts the chunk against the high-water mark even
+  // if the kernel accepted all of it synchronously.
   return socket.write(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)) || socket.writableLength === 0;
 }
 
 /**
- * Passes everything a socket reads to `onChunk`, starting with any bytes that were put back with `unshift`. `onChunk` owns each
- * chunk, and must return false if it has paused the socket. The socket must have no other `data` listener.
+ * Passes everything a socket reads to `onChunk`, starting with any bytes that were put back with `unshift`. `onChunk`
+ * owns each chunk, and must return false if it has paused the socket. The socket must have no other `data` listener.
  */
 export function readDirectly(socket: Socket, onChunk: (chunk: Uint8Array) => boolean): void {
   let hasTried = false;

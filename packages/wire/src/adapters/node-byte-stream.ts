@@ -15,8 +15,8 @@ export class NodeByteStream implements ByteStream {
   #error: Error | undefined;
 
   /**
-   * Wraps a socket. With `isDirect`, I/O bypasses Node's streams, which is faster. Set it only if nothing else depends on the
-   * socket's `data` events or byte counters.
+   * Wraps a socket. With `isDirect`, I/O bypasses Node's streams, which is faster. Set it only if nothing else depends
+   * on the socket's `data` events or byte counters.
    */
   constructor(socket: Socket, { isDirect = false }: { readonly isDirect?: boolean } = {}) {
     this.#socket = socket;

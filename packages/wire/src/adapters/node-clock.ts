@@ -43,8 +43,8 @@ export class NodeClock implements WireClock {
   }
 
   /**
-   * Same as `endOfTurn`, because this clock runs a callback queued while the event loop turn is ending in a later round of the
-   * same turn.
+   * Same as `endOfTurn`, because this clock runs a callback queued while the event loop turn is ending in a later round
+   * of the same turn.
    */
   afterTurn(run: () => void): void {
     this.endOfTurn(run);

@@ -1,6 +1,7 @@
 /**
- * Detects the protocol of an accepted socket, by ALPN if negotiated and otherwise from the first bytes. It puts those bytes back
- * with `unshift`, and passes the socket to the protocol's handler. A socket whose protocol is not detected in time is destroyed.
+ * Detects the protocol of an accepted socket, by ALPN if negotiated and otherwise from the first bytes. It puts those
+ * bytes back with `unshift`, and passes the socket to the protocol's handler. A socket whose protocol is not detected
+ * in time is destroyed.
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -49,7 +50,8 @@ function sniffSocket(socket: Socket, targets: PortMuxTargets): void {
     socket.unshift(seen);
     if (protocol === "http2") targets.onHttp2(new NodeByteStream(socket, targets));
     else targets.onHttp1(socket);
-    // Resume only after the handler has attached its listeners, so that they receive the bytes that were put back with `unshift`.
+    // Resume only after the handler has attached its listeners, so that they receive the bytes that were put back with
+    // `unshift`.
     socket.resume();
   };
   const onEnd = () => socket.destroy();

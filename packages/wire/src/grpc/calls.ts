@@ -18,7 +18,9 @@ export interface ServerCall {
   readonly deadlineMs: number | undefined;
   /** True once the call was ended by the client, its deadline, a lost connection, a limit or a bad message. */
   readonly cancelled: boolean;
-  /** Calls `run` once if the call is cancelled before its response is completely sent. Replaces any previous listener. */
+  /**
+   * Calls `run` once if the call is cancelled before its response is completely sent. Replaces any previous listener.
+   */
   onCancel(run: () => void): void;
 }
 
@@ -31,8 +33,8 @@ export interface UnaryCall extends ServerCall {
   /** Sends the response. Do not modify the message afterwards: it may be queued until flow control allows it. */
   reply(message: Uint8Array, trailers?: Metadata): void;
   /**
-   * Sends a response of `sizeBytes` bytes. `encode` is called synchronously, and must write the bytes into the output buffer at
-   * the offset that it is given.
+   * Sends a response of `sizeBytes` bytes. `encode` is called synchronously, and must write the bytes into the output
+   * buffer at the offset that it is given.
    */
   replyWith(sizeBytes: number, encode: EncodeMessage): void;
   /**
@@ -67,28 +69,35 @@ export interface StreamCall extends ServerCall {
   sendHeaders(metadata?: Metadata): void;
   /** Queues a message, which must not be modified afterwards. Returns false on backpressure: wait for `onWritable`. */
   send(message: Uint8Array): boolean;
-  /** Like `send`, but calls `encode` synchronously to write the `sizeBytes` bytes of the message into the buffer that it is given. */
+  /**
+   * Like `send`, but calls `encode` synchronously to write the `sizeBytes` bytes of the message into the buffer that it
+   * is given.
+   */
   sendWith(sizeBytes: number, encode: EncodeMessage): boolean;
   /** Like `send`, but takes `count` concatenated messages that each already have gRPC's 5-byte prefix. */
   sendFramed(frames: Uint8Array, count: number): boolean;
   /**
-   * Starts a message of `sizeBytes` bytes that is too large to buffer. Send nothing else until `sendPiece` has written all of it. If
-   * the call ends before that, the stream is reset with INTERNAL_ERROR, because no status can follow an incomplete message.
+   * Starts a message of `sizeBytes` bytes that is too large to buffer. Send nothing else until `sendPiece` has written
+   * all of it. If the call ends before that, the stream is reset with INTERNAL_ERROR, because no status can follow an
+   * incomplete message.
    */
   beginMessage(sizeBytes: number): void;
-  /** Sends the next bytes after `beginMessage`. Do not modify them afterwards. Returns false if any data had to be queued. */
+  /**
+   * Sends the next bytes after `beginMessage`. Do not modify them afterwards. Returns false if any data had to be
+   * queued.
+   */
   sendPiece(bytes: Uint8Array): boolean;
   /** Calls `run` each time the queue drains after `send` returned false. */
   onWritable(run: () => void): void;
   /**
-   * Enables extra backpressure: after sending small messages, `sendFramed` returns false if the client has more than half a
-   * flow-control window of unread data. This backpressure lasts at most 100 ms. Use it in handlers that can batch their pending
-   * messages.
+   * Enables extra backpressure: after sending small messages, `sendFramed` returns false if the client has more than
+   * half a flow-control window of unread data. This backpressure lasts at most 100 ms. Use it in handlers that can
+   * batch their pending messages.
    */
   limitUnread(): void;
   /**
-   * Enables a send deadline: the call is cancelled if the client reads too slowly for too long. Use it in handlers that hold
-   * resources on the client's behalf.
+   * Enables a send deadline: the call is cancelled if the client reads too slowly for too long. Use it in handlers that
+   * hold resources on the client's behalf.
    */
   limitStalls(): void;
   /** Ends the call after the queued messages. The default status is OK. */

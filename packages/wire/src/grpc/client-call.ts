@@ -1,6 +1,6 @@
 /**
- * The common part of a client's unary and streaming calls: response headers and trailers, deadline, cancellation, and the
- * translation of HTTP/2 failures into gRPC codes ("Errors" in gRPC over HTTP2).
+ * The common part of a client's unary and streaming calls: response headers and trailers, deadline, cancellation, and
+ * the translation of HTTP/2 failures into gRPC codes ("Errors" in gRPC over HTTP2).
  */
 import type { HeaderBlock } from "../hpack/index.ts";
 import { connectionLost, ErrorCode, type StreamConnection } from "../http2/index.ts";
@@ -51,8 +51,8 @@ export abstract class GrpcClientCall extends MessageReceiver {
   }
 
   /**
-   * Ends the call locally with the given status. By default, a call without a stream ID is reported as not processed by the
-   * server, because it was never sent.
+   * Ends the call locally with the given status. By default, a call without a stream ID is reported as not processed by
+   * the server, because it was never sent.
    */
   giveUp(code: number, message: string, isUnprocessed = this.id === 0): void {
     this.endWith({ code, message, trailers: Metadata.empty, isUnprocessed });

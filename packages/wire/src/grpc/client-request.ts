@@ -24,8 +24,8 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined;
   readonly metadata?: Metadata | undefined;
   /**
-   * One more metadata entry, whose value differs for each call. Both strings must be printable ASCII of under 127 characters. If it
-   * is set, `metadata` must be sealed, and should be shared by many calls: it is encoded only once.
+   * One more metadata entry, whose value differs for each call. Both strings must be printable ASCII of under 127
+   * characters. If it is set, `metadata` must be sealed, and should be shared by many calls: it is encoded only once.
    */
   readonly unique?: readonly [name: string, value: string] | undefined;
 }

@@ -99,7 +99,8 @@ export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream
   }
 
   override onReset(code: number): void {
-    // A server may reset the stream after its trailers, to stop the client from sending. The status from the trailers then applies.
+    // A server may reset the stream after its trailers, to stop the client from sending. The status from the trailers
+    // then applies.
     if (this.#end === undefined) super.onReset(code);
   }
 

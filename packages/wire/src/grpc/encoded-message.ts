@@ -1,7 +1,7 @@
 /**
- * Sends messages that a callback encodes into a shared scratch buffer. Allocating an array per multi-frame message would build up
- * external memory, which triggers full garbage collections in V8. The buffer's content is written into DATA frames immediately,
- * and only the part that cannot be sent yet is copied to the stream's queue.
+ * Sends messages that a callback encodes into a shared scratch buffer. Allocating an array per multi-frame message
+ * would build up external memory, which triggers full garbage collections in V8. The buffer's content is written into
+ * DATA frames immediately, and only the part that cannot be sent yet is copied to the stream's queue.
  */
 import { type Http2Stream, putUint32 } from "../http2/index.ts";
 import { prefixSize } from "./message-assembly.ts";

@@ -1,7 +1,8 @@
 /**
- * Stops one connection from blocking the others. Node reads up to 2 MiB from a socket, which can be tens of thousands of requests,
- * before it reads from the next socket. This wrapper pauses a connection for the rest of the event loop turn once processing its
- * input has taken `turnMs`. Only large chunks are timed, because a small chunk means that the socket had no more data.
+ * Stops one connection from blocking the others. Node reads up to 2 MiB from a socket, which can be tens of thousands
+ * of requests, before it reads from the next socket. This wrapper pauses a connection for the rest of the event loop
+ * turn once processing its input has taken `turnMs`. Only large chunks are timed, because a small chunk means that the
+ * socket had no more data.
  */
 import type { ByteListener, ByteStream, PeerInfo, WireClock } from "../http2/index.ts";
 
@@ -26,8 +27,8 @@ export class FairReader implements ByteStream {
   }
 
   /**
-   * The number of bytes that the wrapped stream has buffered. If that stream does not report it, this is 1, because 0 would let
-   * the connection reuse arrays that are still being written.
+   * The number of bytes that the wrapped stream has buffered. If that stream does not report it, this is 1, because 0
+   * would let the connection reuse arrays that are still being written.
    */
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes ?? 1;

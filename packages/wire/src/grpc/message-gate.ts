@@ -35,7 +35,10 @@ export class MessageGate {
     this.#deliver();
   }
 
-  /** Withholds flow-control credit for `sizeBytes` of incoming payload if that payload will be buffered instead of delivered. */
+  /**
+   * Withholds flow-control credit for `sizeBytes` of incoming payload if that payload will be buffered instead of
+   * delivered.
+   */
   beforeData(sizeBytes: number): void {
     if (this.#waits() && !this.#isShut) this.#stream.connection.inbound.hold(this.#stream, sizeBytes);
   }

@@ -60,7 +60,10 @@ export abstract class MessageReceiver extends Http2Stream {
     this.connection.inbound.uploads.release(this);
   }
 
-  /** Called when a reassembled message is complete, before `onWholeMessage`. Releases the stream from the upload throttle. */
+  /**
+   * Called when a reassembled message is complete, before `onWholeMessage`. Releases the stream from the upload
+   * throttle.
+   */
   protected onAssembled(): void {
     this.connection.inbound.uploads.release(this);
   }

@@ -1,6 +1,7 @@
 /**
- * A unary response whose single message is written in chunks. The gRPC prefix announces the size up front. If the response cannot
- * be completed, its stream is reset, because a client would treat trailers in mid-message as a malformed message.
+ * A unary response whose single message is written in chunks. The gRPC prefix announces the size up front. If the
+ * response cannot be completed, its stream is reset, because a client would treat trailers in mid-message as a
+ * malformed message.
  */
 import { type Http2Stream, SendDeadline } from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
@@ -11,7 +12,10 @@ import { prefixOf, sendBytes } from "./send-message.ts";
 const announcedSizeMax = 2 ** 32 - 1;
 const noBytes = new Uint8Array(0);
 
-/** Completion callbacks of a reply that is sent in pieces. Exactly one is called, unless something else ends the gRPC call first. */
+/**
+ * Completion callbacks of a reply that is sent in pieces. Exactly one is called, unless something else ends the gRPC
+ * call first.
+ */
 export interface PieceReplyEnd {
   onComplete(): void;
   onAbort(): void;

@@ -147,8 +147,8 @@ export function unknownPath(path: string, serves: (service: string) => boolean):
 }
 
 /**
- * Returns grpc-go's error if `grpc-encoding` names an unsupported encoding, and otherwise undefined. The error applies even if no
- * message is compressed. It lists the supported encodings, as the protocol requires.
+ * Returns grpc-go's error if `grpc-encoding` names an unsupported encoding, and otherwise undefined. The error applies
+ * even if no message is compressed. It lists the supported encodings, as the protocol requires.
  */
 export function unknownEncoding(encoding: string, codecs: readonly MessageCodec[]): Refusal | undefined {
   if (encoding === "" || encoding === "identity") return undefined;

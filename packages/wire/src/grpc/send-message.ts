@@ -16,7 +16,10 @@ import { prefixSize } from "./message-assembly.ts";
 
 const dataFrame = typeAndFlags(FrameType.data, 0);
 const lastDataFrame = typeAndFlags(FrameType.data, Flag.endStream);
-/** Size of the output buffer above which the buffer is written immediately, without waiting for the end of the event loop turn. */
+/**
+ * Size of the output buffer above which the buffer is written immediately, without waiting for the end of the event
+ * loop turn.
+ */
 export const flushSizeBytes = 512 * 1024;
 
 /** Returns the size in bytes of the DATA frame that carries a message of `messageSize` bytes. */
@@ -45,7 +48,10 @@ export function putMessage(bytes: Uint8Array, at: number, message: Uint8Array): 
   else for (let index = 0; index < size; index++) bytes[at + index] = message[index]!;
 }
 
-/** Returns whether a message can be sent now as one frame: the flow-control windows allow it and the transport is not blocked. */
+/**
+ * Returns whether a message can be sent now as one frame: the flow-control windows allow it and the transport is not
+ * blocked.
+ */
 export function canSendMessage(stream: Http2Stream, messageSize: number): boolean {
   return stream.connection.canSend(stream, messageSize + prefixSize);
 }
@@ -93,7 +99,8 @@ function putData(stream: Http2Stream, bytes: Uint8Array): number {
     stream.sendWindow -= size;
     scheduler.windowBytes -= size;
     connection.hasSent(true);
-    // Do not flush just before a short remainder. If the flush blocked the transport, the remainder would be copied and queued.
+    // Do not flush just before a short remainder. If the flush blocked the transport, the remainder would be copied and
+    // queued.
     const hasShortRest = at < bytes.length && bytes.length - at < burstSizeBytes;
     if (out.length >= burstSizeBytes && !hasShortRest) connection.writeOut();
   }

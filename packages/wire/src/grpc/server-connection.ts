@@ -69,8 +69,8 @@ export class GrpcServerConnection implements ConnectionRole, MessageIntake {
     this.codecs = shared.codecs;
     this.messageSizeMax = options.limits.messageSizeMax;
     this.connection = new Http2Connection(this, options);
-    // Disable the ping policy for TLS connections on a port shared with HTTP, because Go etcd serves those with net/http, which has no
-    // such policy.
+    // Disable the ping policy for TLS connections on a port shared with HTTP, because Go etcd serves those with
+    // net/http, which has no such policy.
     this.connection.inbound.pings.isLifted = options.http !== undefined && options.stream.peer.tls !== undefined;
     this.writer = new ReplyWriter(this.connection);
   }

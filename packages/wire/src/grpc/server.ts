@@ -25,7 +25,9 @@ export interface GrpcServerOptions {
   readonly clock: WireClock;
   /** Overrides for individual limits in `defaultLimits`. */
   readonly limits?: Partial<WireLimits>;
-  /** A limit, shared by all connections, on large requests being received at once. Default: only per-connection limits. */
+  /**
+   * A limit, shared by all connections, on large requests being received at once. Default: only per-connection limits.
+   */
   readonly uploadPool?: UploadPool | undefined;
   readonly observer?: WireObserver;
   /** Encodings accepted for incoming messages, in addition to `identity`. */
@@ -103,7 +105,10 @@ export class GrpcServer {
     return this.#routes;
   }
 
-  /** The total size of buffered requests and unsent responses, which `shed` limits. Reading it iterates over all streams. */
+  /**
+   * The total size of buffered requests and unsent responses, which `shed` limits. Reading it iterates over all
+   * streams.
+   */
   get heldBytes(): number {
     let bytes = 0;
     for (const { connection } of this.#connections)
@@ -112,8 +117,8 @@ export class GrpcServer {
   }
 
   /**
-   * Bounds the unsent responses and incomplete requests of all connections together. If they exceed `bytesMax`, resets streams
-   * of the connections that buffer the most. Returns the number of streams reset. Iterates over all streams.
+   * Bounds the unsent responses and incomplete requests of all connections together. If they exceed `bytesMax`, resets
+   * streams of the connections that buffer the most. Returns the number of streams reset. Iterates over all streams.
    */
   shed(bytesMax: number, options?: { readonly sparesUploads?: boolean }): number {
     return shedBuffers(
@@ -140,8 +145,8 @@ export class GrpcServer {
   }
 
   /**
-   * Sends GOAWAY on the connection with this `peer` object, so that its client opens another for new calls. Calls in flight continue
-   * without a deadline, and the connection closes after the last one.
+   * Sends GOAWAY on the connection with this `peer` object, so that its client opens another for new calls. Calls in
+   * flight continue without a deadline, and the connection closes after the last one.
    */
   drainConnection(peer: PeerInfo): void {
     for (const { connection } of this.#connections) {

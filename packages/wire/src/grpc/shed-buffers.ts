@@ -1,15 +1,18 @@
 /** Bounds the memory that the streams of all connections hold: unsent responses and incomplete large requests. */
 import { ErrorCode, type Http2Connection, type Http2Stream } from "../http2/index.ts";
 
-/** Fraction of the memory limit to which `shedBuffers` reduces memory use, so that the next few messages do not trigger it again. */
+/**
+ * Fraction of the memory limit to which `shedBuffers` reduces memory use, so that the next few messages do not trigger
+ * it again.
+ */
 const targetShare = 0.75;
 
 /**
- * If the streams buffer more than `bytesMax`, resets some of them and returns how many. It starts with the largest streams of the
- * connection that buffers the most. With `sparesUploads`, incomplete requests do not count.
+ * If the streams buffer more than `bytesMax`, resets some of them and returns how many. It starts with the largest
+ * streams of the connection that buffers the most. With `sparesUploads`, incomplete requests do not count.
  *
- * The error code is ENHANCE_YOUR_CALM, which gRPC clients report as RESOURCE_EXHAUSTED. A status in trailers cannot be used,
- * because it would have to wait behind the unsent bytes.
+ * The error code is ENHANCE_YOUR_CALM, which gRPC clients report as RESOURCE_EXHAUSTED. A status in trailers cannot be
+ * used, because it would have to wait behind the unsent bytes.
  */
 export function shedBuffers(
   connections: readonly Http2Connection[],

@@ -12,7 +12,9 @@ import { prefixOf, sendBytes, sendMessage } from "./send-message.ts";
 import { GrpcServerCall } from "./server-call.ts";
 import { GrpcCode, type GrpcStatus } from "./status.ts";
 
-/** Average message size in bytes at or above which batching has no benefit, so `limitUnread` applies no backpressure. */
+/**
+ * Average message size in bytes at or above which batching has no benefit, so `limitUnread` applies no backpressure.
+ */
 const joinedSizeBytes = 16 * 1024;
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
@@ -91,8 +93,8 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     if (this.isAnswered) return false;
     assert(bytes.length <= this.#missingBytes, "a message is longer than announced");
     this.#missingBytes -= bytes.length;
-    // `areLent` makes `sendBytes` copy the part that it queues, so that a view does not keep a large buffer alive for a stalled
-    // reader.
+    // `areLent` makes `sendBytes` copy the part that it queues, so that a view does not keep a large buffer alive for a
+    // stalled reader.
     sendBytes(this, bytes, { areLent: true });
     return this.#noteRoom(this.queue === undefined);
   }

@@ -1,7 +1,7 @@
 /**
- * A unary server call. The handler runs as soon as the message is complete, while its input chunk is still being processed, so
- * synchronous responses to one chunk share one write. Asynchronous responses are batched until the end of the event loop turn, or
- * of the next turn if many streams are open: see `scheduleFlush` in `http2/connection.ts`.
+ * A unary server call. The handler runs as soon as the message is complete, while its input chunk is still being
+ * processed, so synchronous responses to one chunk share one write. Asynchronous responses are batched until the end of
+ * the event loop turn, or of the next turn if many streams are open: see `scheduleFlush` in `http2/connection.ts`.
  */
 import { ErrorCode } from "../http2/index.ts";
 import type { ReplyPieces, UnaryCall } from "./calls.ts";
@@ -182,8 +182,8 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
 
   override onRemoteEnd(): void {
     if (this.#hasMessage || this.isAnswered) return;
-    // The client ended the stream without a complete request. Respond as grpc-go does, which returns its reader's EOF error with code
-    // UNKNOWN.
+    // The client ended the stream without a complete request. Respond as grpc-go does, which returns its reader's EOF
+    // error with code UNKNOWN.
     this.fail({ code: GrpcCode.unknown, message: this.isMidMessage ? "unexpected EOF" : "EOF" });
   }
 }

@@ -6,7 +6,9 @@ import { type GrpcServer, Metadata, type UnaryCall, type UnaryResult } from "./i
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** Starts a unary call, and returns an object whose `result` is set when the call ends. Asserts that it ends only once. */
+/**
+ * Starts a unary call, and returns an object whose `result` is set when the call ends. Asserts that it ends only once.
+ */
 function ask(
   link: Link,
   path: string,

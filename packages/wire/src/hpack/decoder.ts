@@ -38,8 +38,8 @@ export class HpackDecoder {
   }
 
   /**
-   * Decodes the header block in `bytes[start, end)`. Returns undefined on a decoding error, after which the connection's HPACK
-   * state is unusable.
+   * Decodes the header block in `bytes[start, end)`. Returns undefined on a decoding error, after which the
+   * connection's HPACK state is unusable.
    */
   decode(bytes: Uint8Array, start: number, end: number): HeaderBlock | undefined {
     const known = this.#cache.find(bytes, start, end);

@@ -36,8 +36,8 @@ export class DynamicTable {
   }
 
   /**
-   * Inserts a field, evicting the oldest fields until it fits. If the field is larger than the table's capacity, empties the table
-   * and returns false.
+   * Inserts a field, evicting the oldest fields until it fits. If the field is larger than the table's capacity,
+   * empties the table and returns false.
    */
   insert(field: HeaderField): boolean {
     this.#shrinkTo(this.#capacityBytes - field.sizeBytes);

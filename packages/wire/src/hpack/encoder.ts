@@ -26,7 +26,10 @@ export class HpackEncoder {
     this.#table = new DynamicTable(initialTableSizeBytes, (field) => this.#positions.delete(keyOf(field)));
   }
 
-  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. If that shrinks the dynamic table, the next header block announces the new size. */
+  /**
+   * Applies the peer's SETTINGS_HEADER_TABLE_SIZE. If that shrinks the dynamic table, the next header block announces
+   * the new size.
+   */
   limitTable(sizeBytes: number): void {
     if (sizeBytes >= this.#table.capacityBytes) return;
     this.#table.resize(sizeBytes);
@@ -42,7 +45,10 @@ export class HpackEncoder {
     this.generation++;
   }
 
-  /** Appends a header field. If `repeats` is true, the field is added to the dynamic table, so that later occurrences are an index. */
+  /**
+   * Appends a header field. If `repeats` is true, the field is added to the dynamic table, so that later occurrences
+   * are an index.
+   */
   field(output: OutputBuffer, field: HeaderField, repeats: boolean): void {
     const index = this.#indexOf(field);
     if (index > 0) {

@@ -43,7 +43,9 @@ export class HeaderBlockCache {
     return this.#blocks[slot];
   }
 
-  /** Caches a block if its octets were seen before. Call it only if decoding the block did not change the dynamic table. */
+  /**
+   * Caches a block if its octets were seen before. Call it only if decoding the block did not change the dynamic table.
+   */
   offer(block: HeaderBlock, bytes: Uint8Array, start: number, end: number): void {
     if (end - start > cachedSizeMax) return;
     const hash = hashOf(bytes, start, end);

@@ -76,8 +76,9 @@ function isFieldName(name: string): boolean {
 }
 
 /**
- * Returns whether a header value has no NUL, CR or LF (RFC 9113 section 8.2.1). The RFC also forbids leading and trailing
- * whitespace. That is not checked, because clients send user metadata unchanged and Go servers accept such whitespace.
+ * Returns whether a header value has no NUL, CR or LF (RFC 9113 section 8.2.1). The RFC also forbids leading and
+ * trailing whitespace. That is not checked, because clients send user metadata unchanged and Go servers accept such
+ * whitespace.
  */
 function isFieldValue(value: string): boolean {
   for (let at = 0; at < value.length; at++) {

@@ -37,7 +37,10 @@ function canonicalCodes(): Uint32Array {
   return assigned;
 }
 
-/** The Huffman tree. `children[2 * node + bit]` is the child node if positive, or a symbol's bitwise complement if negative. */
+/**
+ * The Huffman tree. `children[2 * node + bit]` is the child node if positive, or a symbol's bitwise complement if
+ * negative.
+ */
 const children = codeTree();
 
 function codeTree(): Int32Array {
@@ -59,8 +62,8 @@ const noSymbol = 0x1ff;
 const failed = -1;
 
 /**
- * The transition table of the Huffman decoder. `steps[16 * node + nibble]` has the next node in its low nine bits, and the decoded
- * symbol, if any, in the higher bits.
+ * The transition table of the Huffman decoder. `steps[16 * node + nibble]` has the next node in its low nine bits, and
+ * the decoded symbol, if any, in the higher bits.
  */
 const steps = nibbleSteps();
 
@@ -88,8 +91,8 @@ function stepFrom(start: number, nibble: number): number {
 }
 
 /**
- * For each node of the Huffman tree, 1 if an encoded string may end at that node. The bits that lead there must be valid padding:
- * fewer than eight bits, all ones.
+ * For each node of the Huffman tree, 1 if an encoded string may end at that node. The bits that lead there must be
+ * valid padding: fewer than eight bits, all ones.
  */
 const mayEnd = paddingNodes();
 
@@ -109,8 +112,8 @@ export function huffmanDecodedSizeMax(sizeBytes: number): number {
 }
 
 /**
- * Decodes `bytes[start, end)` into `output` from offset 0, and returns the number of decoded octets, or -1 if the input is not
- * valid Huffman code. `output` must have room for `huffmanDecodedSizeMax(end - start)` octets.
+ * Decodes `bytes[start, end)` into `output` from offset 0, and returns the number of decoded octets, or -1 if the input
+ * is not valid Huffman code. `output` must have room for `huffmanDecodedSizeMax(end - start)` octets.
  */
 export function decodeHuffman(input: { bytes: Uint8Array; start: number; end: number }, output: Uint8Array): number {
   const bytes = input.bytes;

@@ -14,8 +14,8 @@ export interface HttpService {
 export interface HttpExchange {
   readonly head: HttpHead;
   /**
-   * The complete request body, as a view that stays valid. If the body exceeds `bodySizeMax`, this is `"too large"`, and the rest
-   * of the body is discarded.
+   * The complete request body, as a view that stays valid. If the body exceeds `bodySizeMax`, this is `"too large"`,
+   * and the rest of the body is discarded.
    */
   readonly body: Uint8Array | "too large";
   readonly peer: PeerInfo;

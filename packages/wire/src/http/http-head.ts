@@ -11,8 +11,8 @@ export interface HttpHead {
 }
 
 /**
- * Matches a valid request target. Spaces and control characters are excluded, because they could allow request smuggling through a
- * proxy.
+ * Matches a valid request target. Spaces and control characters are excluded, because they could allow request
+ * smuggling through a proxy.
  */
 const targetForm = /^(?:\/[\x21-\x7e\x80-\xff]*|\*)$/;
 

@@ -20,8 +20,8 @@ export interface ByteStream {
   /** Writes bytes and takes ownership of them. Returns false on backpressure: wait for `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /**
-   * Number of written bytes that the stream still references. When it is 0, `Http2Connection` reuses the arrays of earlier writes,
-   * which saves an allocation per write. Omit it if unknown.
+   * Number of written bytes that the stream still references. When it is 0, `Http2Connection` reuses the arrays of
+   * earlier writes, which saves an allocation per write. Omit it if unknown.
    */
   readonly bufferedBytes?: number;
   /** Closes the sending side after flushing pending writes. */
@@ -37,7 +37,10 @@ export interface ByteStream {
   readonly peer: PeerInfo;
   /** The protocol that ALPN selected, or false if a TLS handshake selected none. Undefined without TLS. */
   readonly alpnProtocol?: string | false | undefined;
-  /** Sets whether the open stream keeps the process alive (the default). Streams that never keep it alive omit this method. */
+  /**
+   * Sets whether the open stream keeps the process alive (the default). Streams that never keep it alive omit this
+   * method.
+   */
   setRef?(hasRef: boolean): void;
 }
 
@@ -73,6 +76,9 @@ export interface WireClock {
   setTimer(delayMs: number, run: () => void): { cancel(): void; unref?(): void };
   /** Calls `run` once after the current event loop turn has processed its input. */
   endOfTurn(run: () => void): void;
-  /** Calls `run` once, after the `endOfTurn` callbacks of the current event loop turn and all the work that they triggered. */
+  /**
+   * Calls `run` once, after the `endOfTurn` callbacks of the current event loop turn and all the work that they
+   * triggered.
+   */
   afterTurn(run: () => void): void;
 }

@@ -1,10 +1,10 @@
 /**
- * An HTTP/2 connection (RFC 9113) over a byte stream: state, output and lifecycle. `inbound.ts` validates incoming frames, and the
- * `ConnectionRole` (a gRPC server or client) interprets the streams.
+ * An HTTP/2 connection (RFC 9113) over a byte stream: state, output and lifecycle. `inbound.ts` validates incoming
+ * frames, and the `ConnectionRole` (a gRPC server or client) interprets the streams.
  *
- * Output is batched in one buffer and sent in one write: after an input chunk has been processed, or otherwise at the end of this
- * or the next event loop turn (see `scheduleFlush`). A server stops reading while the transport is blocked, so a peer that never
- * reads uses bounded memory and is disconnected after `writeStallMs`.
+ * Output is batched in one buffer and sent in one write: after an input chunk has been processed, or otherwise at the
+ * end of this or the next event loop turn (see `scheduleFlush`). A server stops reading while the transport is blocked,
+ * so a peer that never reads uses bounded memory and is disconnected after `writeStallMs`.
  */
 import { HpackDecoder, HpackEncoder } from "../hpack/index.ts";
 import { assert, OutputBuffer } from "../lib/index.ts";
@@ -24,8 +24,8 @@ import { StreamTable } from "./stream-table.ts";
 import type { UploadPool } from "./upload-pool.ts";
 
 /**
- * Number of open streams above which the flush is delayed by one event loop turn, to batch responses. In measurements, the delay
- * saves writes with 20 and 64 streams, and adds latency with a single stream.
+ * Number of open streams above which the flush is delayed by one event loop turn, to batch responses. In measurements,
+ * the delay saves writes with 20 and 64 streams, and adds latency with a single stream.
  */
 const fewStreams = 8;
 
@@ -63,7 +63,10 @@ export class Http2Connection implements ByteListener {
   isBlocked = false;
   /** Whether the connection is closed: nothing more is sent or processed. */
   isClosed = false;
-  /** Whether new streams are disallowed: this end sent its final GOAWAY, or is a client that received one or ran out of stream IDs. */
+  /**
+   * Whether new streams are disallowed: this end sent its final GOAWAY, or is a client that received one or ran out of
+   * stream IDs.
+   */
   isDraining = false;
   #isProcessing = false;
   #isFlushScheduled = false;
@@ -153,9 +156,9 @@ export class Http2Connection implements ByteListener {
   }
 
   /**
-   * Schedules a flush of the output buffer. It normally runs right after this event loop turn. If many streams are open, it runs
-   * at the end of the next turn, so that their responses can share the write. Responses are produced while a turn is already
-   * ending, so `endOfTurn` means the next turn here.
+   * Schedules a flush of the output buffer. It normally runs right after this event loop turn. If many streams are
+   * open, it runs at the end of the next turn, so that their responses can share the write. Responses are produced
+   * while a turn is already ending, so `endOfTurn` means the next turn here.
    */
   scheduleFlush(): void {
     if (this.#isProcessing || this.#isFlushScheduled || this.isClosed) return;
@@ -177,7 +180,10 @@ export class Http2Connection implements ByteListener {
     if (!accepted) this.#block();
   }
 
-  /** Delays the ack of a PING that arrived after we sent data. The ack is sent with later output, or alone after a timeout. */
+  /**
+   * Delays the ack of a PING that arrived after we sent data. The ack is sent with later output, or alone after a
+   * timeout.
+   */
   answerPingSoon(payload: Uint8Array): void {
     this.#ackPing(this.#pong.take());
     this.#pong.hold(payload, { nowMs: this.nowMs, streamCount: this.streams.size });
@@ -204,8 +210,8 @@ export class Http2Connection implements ByteListener {
   }
 
   /**
-   * Records that HEADERS or DATA frames were sent. If `isUseful` is true, it also adds tokens to the `AbuseBudget`, to pay for the
-   * WINDOW_UPDATE frames that the peer will send in response.
+   * Records that HEADERS or DATA frames were sent. If `isUseful` is true, it also adds tokens to the `AbuseBudget`, to
+   * pay for the WINDOW_UPDATE frames that the peer will send in response.
    */
   hasSent(isUseful: boolean): void {
     this.inbound.pings.hasSent = true;
@@ -311,7 +317,10 @@ export class Http2Connection implements ByteListener {
     this.scheduleFlush();
   }
 
-  /** Sends the final GOAWAY of a graceful shutdown. Called when the peer has acked the PING that followed the first GOAWAY. */
+  /**
+   * Sends the final GOAWAY of a graceful shutdown. Called when the peer has acked the PING that followed the first
+   * GOAWAY.
+   */
   finishDrain(): undefined {
     if (this.isDraining || !this.inbound.isDrainAnnounced) return;
     this.isDraining = true;
@@ -320,7 +329,10 @@ export class Http2Connection implements ByteListener {
     else this.scheduleFlush();
   }
 
-  /** Handles a GOAWAY that a client has received. Streams with an ID above `lastId` fail with REFUSED_STREAM; the others continue. */
+  /**
+   * Handles a GOAWAY that a client has received. Streams with an ID above `lastId` fail with REFUSED_STREAM; the others
+   * continue.
+   */
   acceptGoAway(lastId: number): void {
     this.isDraining = true;
     for (const stream of this.streams.all()) {

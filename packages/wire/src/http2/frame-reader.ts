@@ -107,8 +107,8 @@ export class FrameReader {
   }
 
   /**
-   * Adds bytes from `chunk` to the partial frame that an earlier chunk left. Returns the offset of the next frame in `chunk`, or
-   * -1 if there is nothing more to read.
+   * Adds bytes from `chunk` to the partial frame that an earlier chunk left. Returns the offset of the next frame in
+   * `chunk`, or -1 if there is nothing more to read.
    */
   #completeCarry(chunk: Uint8Array, start: number): number {
     let at = start;

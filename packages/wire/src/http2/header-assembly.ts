@@ -1,6 +1,6 @@
 /**
- * Joins a HEADERS frame with its CONTINUATION frames. No other frame may come between them (RFC 9113 section 4.3). Their number
- * and total size are limited, to prevent the CONTINUATION flood attack of 2024.
+ * Joins a HEADERS frame with its CONTINUATION frames. No other frame may come between them (RFC 9113 section 4.3).
+ * Their number and total size are limited, to prevent the CONTINUATION flood attack of 2024.
  */
 import type { WireLimits } from "./limits.ts";
 

@@ -1,7 +1,7 @@
 /**
- * Writes HEADERS frames. `RepeatedHeaders` caches a block that did not modify the HPACK dynamic table, with its frame header, so it is
- * copied instead of encoded again. This applies to the headers and trailers of nearly every response. A block larger than one
- * frame continues in CONTINUATION frames.
+ * Writes HEADERS frames. `RepeatedHeaders` caches a block that did not modify the HPACK dynamic table, with its frame
+ * header, so it is copied instead of encoded again. This applies to the headers and trailers of nearly every response.
+ * A block larger than one frame continues in CONTINUATION frames.
  */
 import { HeaderField } from "../hpack/index.ts";
 import { encodeLatin1, OutputBuffer } from "../lib/index.ts";
@@ -17,7 +17,10 @@ export interface OutgoingField {
 
 const scratch = new OutputBuffer(1024);
 
-/** Appends the HEADERS frame (and continuations) with `fields` and then `more` for a stream. Returns the encoded size of `fields`. */
+/**
+ * Appends the HEADERS frame (and continuations) with `fields` and then `more` for a stream. Returns the encoded size of
+ * `fields`.
+ */
 export function writeHeaders(
   connection: StreamConnection,
   fields: readonly OutgoingField[],
@@ -72,8 +75,8 @@ export class RepeatedHeaders {
   }
 
   /**
-   * Appends the frame for a stream, followed by fields that are not indexed. Their names and values must be shorter than 127
-   * characters, so that each length takes one octet.
+   * Appends the frame for a stream, followed by fields that are not indexed. Their names and values must be shorter
+   * than 127 characters, so that each length takes one octet.
    */
   writeWith(id: number, literals: readonly (readonly [name: string, value: string])[]): void {
     const { encoder, out, peerSettings } = this.#connection;

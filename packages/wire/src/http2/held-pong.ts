@@ -1,17 +1,26 @@
 /**
- * Delays the ack of a PING that arrives after we sent data. To estimate the bandwidth-delay product (BDP), grpc-go sends such a
- * PING, with a WINDOW_UPDATE, whenever it receives data and has no PING outstanding. An immediate ack would add a read and a write
- * at both ends to every small call and to every watch event. While a stream is open and much data flows, the ack is sent with the next
- * output, because the client sizes the windows of long-lived streams from that estimate.
+ * Delays the ack of a PING that arrives after we sent data. To estimate the bandwidth-delay product (BDP), grpc-go
+ * sends such a PING, with a WINDOW_UPDATE, whenever it receives data and has no PING outstanding. An immediate ack
+ * would add a read and a write at both ends to every small call and to every watch event. While a stream is open and
+ * much data flows, the ack is sent with the next output, because the client sizes the windows of long-lived streams
+ * from that estimate.
  */
 
-/** The usual delays of a PING ack: it may be sent with other output after `ripeMs`, and is sent alone after `delayMs`. */
+/**
+ * The usual delays of a PING ack: it may be sent with other output after `ripeMs`, and is sent alone after `delayMs`.
+ */
 const usualDelays = { ripeMs: 100, delayMs: 200 };
 /** The delays while a stream is open and the connection is not slow. */
 const shortDelays = { ripeMs: 0, delayMs: 20 };
-/** Rate of output between two PINGs below which a connection is slow. HTTP/2's initial window allows it up to a round trip of 250 ms. */
+/**
+ * Rate of output between two PINGs below which a connection is slow. HTTP/2's initial window allows it up to a round
+ * trip of 250 ms.
+ */
 const slowBytesPerMs = 256;
-/** Number of bytes sent since the PING after which its ack goes out with the next output, even if `ripeMs` has not passed. */
+/**
+ * Number of bytes sent since the PING after which its ack goes out with the next output, even if `ripeMs` has not
+ * passed.
+ */
 const muchBytes = 16_384;
 
 /** Holds at most one pending PING ack, and counts the bytes sent since the PING. */
@@ -23,8 +32,8 @@ export class HeldPong {
   #delays = usualDelays;
 
   /**
-   * Delays the ack of a PING received at `nowMs` with `streamCount` streams open. Call `take` first, to send any ack that is still
-   * delayed.
+   * Delays the ack of a PING received at `nowMs` with `streamCount` streams open. Call `take` first, to send any ack
+   * that is still delayed.
    */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
     const isSlow = !this.#isFirstPing && this.#sentBytes < slowBytesPerMs * (nowMs - this.#sinceMs);
@@ -37,8 +46,8 @@ export class HeldPong {
   }
 
   /**
-   * Returns the payload of the delayed PING ack, and forgets it, if the ack should be sent along with a write of `sizeBytes`.
-   * Otherwise returns undefined.
+   * Returns the payload of the delayed PING ack, and forgets it, if the ack should be sent along with a write of
+   * `sizeBytes`. Otherwise returns undefined.
    */
   takeFor(sizeBytes: number, nowMs: number): Uint8Array | undefined {
     this.#sentBytes += sizeBytes;
@@ -46,7 +55,9 @@ export class HeldPong {
     return this.#sentBytes >= muchBytes || nowMs - this.#sinceMs >= this.#delays.ripeMs ? this.take() : undefined;
   }
 
-  /** Returns the time until the delayed PING ack must be sent without other output; 0 if it is due or no ack is pending. */
+  /**
+   * Returns the time until the delayed PING ack must be sent without other output; 0 if it is due or no ack is pending.
+   */
   leftMs(nowMs: number): number {
     return this.#payload === undefined ? 0 : Math.max(0, this.#sinceMs + this.#delays.delayMs - nowMs);
   }

@@ -22,7 +22,9 @@ import type { StreamTable } from "./stream-table.ts";
 import type { UploadPool } from "./upload-pool.ts";
 import { throttledWindowSize, UploadThrottle } from "./upload-throttle.ts";
 
-/** Number of `AbuseBudget` tokens that each kind of frame costs when it does no useful work. An unknown frame costs 1. */
+/**
+ * Number of `AbuseBudget` tokens that each kind of frame costs when it does no useful work. An unknown frame costs 1.
+ */
 const cost = {
   settings: 20,
   ping: 5,
@@ -35,10 +37,10 @@ const cost = {
 } as const;
 
 /**
- * Number of rate limit tokens that a stream reset costs. `answered`: a reset after the response headers is free, because our
- * response rate already limits it. `asked`: a reset before the response headers is usually a legitimate timeout or cancellation,
- * but if it were free, a client could repeat it indefinitely. `useless`: a reset before any request data, or for a protocol
- * violation, has no legitimate use.
+ * Number of rate limit tokens that a stream reset costs. `answered`: a reset after the response headers is free,
+ * because our response rate already limits it. `asked`: a reset before the response headers is usually a legitimate
+ * timeout or cancellation, but if it were free, a client could repeat it indefinitely. `useless`: a reset before any
+ * request data, or for a protocol violation, has no legitimate use.
  */
 const resetCost = { answered: 0, asked: 1, useless: 5 } as const;
 
@@ -74,8 +76,8 @@ export class Inbound implements FrameSink {
   readonly pings: PingPolicy;
   readonly idleFrames: AbuseBudget;
   /**
-   * Maximum number of bytes that a stream may receive before they are credited by a WINDOW_UPDATE. It is at least the default
-   * window size, which a peer may use until it receives our SETTINGS.
+   * Maximum number of bytes that a stream may receive before they are credited by a WINDOW_UPDATE. It is at least the
+   * default window size, which a peer may use until it receives our SETTINGS.
    */
   readonly #streamBytesMax: number;
   readonly #resets: AbuseBudget;
@@ -141,7 +143,10 @@ export class Inbound implements FrameSink {
     this.#heldBytes += sizeBytes;
   }
 
-  /** Gives the peer the flow-control credit that `hold` withheld. Call it once the bytes are consumed or the stream has ended. */
+  /**
+   * Gives the peer the flow-control credit that `hold` withheld. Call it once the bytes are consumed or the stream has
+   * ended.
+   */
   release(stream: Http2Stream, sizeBytes: number): void {
     if (sizeBytes === 0) return;
     stream.heldBytes -= sizeBytes;
@@ -271,8 +276,8 @@ export class Inbound implements FrameSink {
 
   #further(stream: Http2Stream, block: HeaderBlock, endStream: boolean): undefined {
     const { isServer } = this.#connection.role;
-    // Only a server charges the peer for these headers. On a client they are the response to its own request, so they count as useful
-    // work.
+    // Only a server charges the peer for these headers. On a client they are the response to its own request, so they
+    // count as useful work.
     if (isServer && !this.#spend(cost.trailers)) return;
     if (!isServer) this.idleFrames.earn(2);
     if (stream.remoteClosed) return this.abort(stream, ErrorCode.streamClosed);
@@ -363,8 +368,8 @@ export class Inbound implements FrameSink {
     const connection = this.#connection;
     if (id !== 0) return this.#violation("PING on a stream");
     if (end - start !== 8) return this.#wrongSize("PING");
-    // Peers that estimate the bandwidth-delay product ping whenever they receive data, so such expected pings cost fewer rate limit
-    // tokens.
+    // Peers that estimate the bandwidth-delay product ping whenever they receive data, so such expected pings cost
+    // fewer rate limit tokens.
     const { hasSent } = this.pings;
     const isExpected = hasSent || !connection.role.isServer;
     if (!this.#spend(isExpected ? cost.expectedPing : cost.ping)) return;

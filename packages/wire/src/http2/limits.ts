@@ -29,7 +29,10 @@ export interface WireLimits {
   readonly connectionWindowSize: number;
   /** Maximum size to which the connection's receive window grows under load. */
   readonly connectionWindowSizeMax: number;
-  /** Maximum total number of bytes buffered for paused streams. Above it, the connection withholds connection-level flow-control credit. */
+  /**
+   * Maximum total number of bytes buffered for paused streams. Above it, the connection withholds connection-level
+   * flow-control credit.
+   */
   readonly heldSizeMax: number;
   /** High-water mark of a stream's send queue, in bytes. Above it `send` returns false. */
   readonly sendHighWaterSize: number;
@@ -46,7 +49,10 @@ export interface WireLimits {
   readonly frameDeadlineMs: number;
   /** Timeout from the start of a unary call or HTTP request until its message or body is complete. */
   readonly requestDeadlineMs: number;
-  /** Base time that the peer has to read a queued response. The time needed to transfer the response at `sendRateMin` is added to it. */
+  /**
+   * Base time that the peer has to read a queued response. The time needed to transfer the response at `sendRateMin` is
+   * added to it.
+   */
   readonly sendStallMs: number;
   /** Minimum rate, in bytes per second, at which the peer must read a queued response. */
   readonly sendRateMin: number;
@@ -63,8 +69,8 @@ export interface WireLimits {
   /** Whether a client may send keepalive pings with no call open. If false, a server allows one every two hours. */
   readonly allowsPingWithoutStream: boolean;
   /**
-   * Burst size, in tokens, of the rate limit on stream resets; `resetsPerSecond` is its refill rate. A call cancelled before its
-   * response costs 1 token. A stream reset before any request data, or for a protocol violation, costs 5.
+   * Burst size, in tokens, of the rate limit on stream resets; `resetsPerSecond` is its refill rate. A call cancelled
+   * before its response costs 1 token. A stream reset before any request data, or for a protocol violation, costs 5.
    */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;

@@ -11,7 +11,10 @@ const idlePingIntervalMs = 2 * 3_600_000;
 export class PingPolicy {
   /** Whether HEADERS or DATA frames were sent since the last ping. */
   hasSent = false;
-  /** Whether the policy is disabled, because the client might not be a gRPC client. The rate limit on frames still applies to its pings. */
+  /**
+   * Whether the policy is disabled, because the client might not be a gRPC client. The rate limit on frames still
+   * applies to its pings.
+   */
   isLifted = false;
   readonly #limits: WireLimits;
   #strikes = 0;
@@ -21,7 +24,10 @@ export class PingPolicy {
     this.#limits = limits;
   }
 
-  /** Records a ping. Returns false if the client has sent more than `strikeCountMax` pings too soon after the previous one. */
+  /**
+   * Records a ping. Returns false if the client has sent more than `strikeCountMax` pings too soon after the previous
+   * one.
+   */
   allows(nowMs: number, streamCount: number): boolean {
     const sinceMs = nowMs - this.#lastMs;
     this.#lastMs = nowMs;

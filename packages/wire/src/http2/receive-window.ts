@@ -37,8 +37,8 @@ export class ReceiveWindow {
   }
 
   /**
-   * Returns the WINDOW_UPDATE increment to send: the bytes received and not yet credited, minus `heldBytes`, plus any growth of
-   * the window. Returns 0 while less than half the window is due.
+   * Returns the WINDOW_UPDATE increment to send: the bytes received and not yet credited, minus `heldBytes`, plus any
+   * growth of the window. Returns 0 while less than half the window is due.
    */
   credit(nowMs: number, heldBytes: number): number {
     const due = this.#used - heldBytes;

@@ -1,6 +1,6 @@
 /**
- * The IDs of streams that we recently reset. The peer may have sent frames on them before it saw the reset, so such frames are
- * ignored instead of treated as errors.
+ * The IDs of streams that we recently reset. The peer may have sent frames on them before it saw the reset, so such
+ * frames are ignored instead of treated as errors.
  */
 const capacity = 1024;
 

@@ -8,7 +8,10 @@ const zeros = (size: number) => new Uint8Array(size);
 const { headers, data, priority, rstStream, settings, pushPromise, ping, goAway, windowUpdate, continuation } =
   FrameType;
 
-/** Protocol violations that close the connection: a name, the expected GOAWAY code, and a function that sends the frames. */
+/**
+ * Protocol violations that close the connection: a name, the expected GOAWAY code, and a function that sends the
+ * frames.
+ */
 const connectionErrors: [string, number, (peer: RawPeer) => void][] = [
   ["DATA on stream 0", ErrorCode.protocolError, (peer) => peer.frame(data, 0, 0, zeros(1))],
   ["DATA on an idle stream", ErrorCode.protocolError, (peer) => peer.frame(data, 0, 7, zeros(1))],

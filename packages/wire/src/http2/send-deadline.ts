@@ -1,8 +1,8 @@
 /**
- * The deadline for a peer to read a response that is sent incrementally. The time budget starts at `sendStallMs` and runs down
- * while bytes are queued. Each byte sent adds the time that one byte takes at `sendRateMin`, up to the initial budget. The stream
- * is therefore reset if the peer reads too slowly for a long time, or reads nothing for `sendStallMs`. Time spent waiting for the
- * producer does not count.
+ * The deadline for a peer to read a response that is sent incrementally. The time budget starts at `sendStallMs` and
+ * runs down while bytes are queued. Each byte sent adds the time that one byte takes at `sendRateMin`, up to the
+ * initial budget. The stream is therefore reset if the peer reads too slowly for a long time, or reads nothing for
+ * `sendStallMs`. Time spent waiting for the producer does not count.
  */
 import type { Http2Stream } from "./stream.ts";
 
@@ -19,8 +19,8 @@ export class SendDeadline {
   }
 
   /**
-   * Updates the deadline. Call it after bytes were queued or sent from the queue. `blockedBytes` is the number of bytes that
-   * bypassed the queue and wait in a blocked transport.
+   * Updates the deadline. Call it after bytes were queued or sent from the queue. `blockedBytes` is the number of bytes
+   * that bypassed the queue and wait in a blocked transport.
    */
   onQueueChange(blockedBytes = 0): void {
     const { clock, limits, guard } = this.#stream.connection;

@@ -7,8 +7,8 @@ import { Http2Stream } from "./stream.ts";
 const slabBytes = 64 * 1024;
 
 /**
- * Starts a streaming call whose client has paused reading. Returns the server's end of the call, the client's end, and the list of
- * messages that the client has received.
+ * Starts a streaming call whose client has paused reading. Returns the server's end of the call, the client's end, and
+ * the list of messages that the client has received.
  */
 function stalledCall() {
   let accepted: StreamCall | undefined;

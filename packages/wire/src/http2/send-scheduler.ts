@@ -9,7 +9,10 @@ import { putFrameHeader, typeAndFlags } from "./frame-writer.ts";
 import { Flag, FrameType, frameHeaderSize, initialWindowSizeBytes, windowSizeMax } from "./frames.ts";
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 
-/** Size at which the output buffer is written to the transport, so that the peer can start reading and the buffer stays small. */
+/**
+ * Size at which the output buffer is written to the transport, so that the peer can start reading and the buffer stays
+ * small.
+ */
 export const burstSizeBytes = 128 * 1024;
 const worthwhileSizeBytes = 512;
 
@@ -37,8 +40,8 @@ export class SendScheduler {
   }
 
   /**
-   * Queues bytes on a stream; they must not change until they are sent. If they are a small view of a large buffer, they are
-   * copied, so that the buffer can be freed.
+   * Queues bytes on a stream; they must not change until they are sent. If they are a small view of a large buffer,
+   * they are copied, so that the buffer can be freed.
    */
   enqueue(stream: Http2Stream, bytes: Uint8Array): void {
     stream.queue ??= [];
@@ -55,7 +58,9 @@ export class SendScheduler {
     this.#ready.push(stream);
   }
 
-  /** Increases the connection's send window by `sizeBytes`. Returns false if the window exceeds the protocol's maximum. */
+  /**
+   * Increases the connection's send window by `sizeBytes`. Returns false if the window exceeds the protocol's maximum.
+   */
   open(sizeBytes: number): boolean {
     this.windowBytes += sizeBytes;
     return this.windowBytes <= windowSizeMax;
@@ -121,6 +126,7 @@ function takeQueued(stream: Http2Stream, size: number, target: Uint8Array): void
   if (used > 0) queue.splice(0, used);
   stream.queuedBytes -= size;
 
-  // The window is exhausted, possibly for good. Copy a small remainder, so that it does not keep its whole buffer alive.
+  // The window is exhausted, possibly for good. Copy a small remainder, so that it does not keep its whole buffer
+  // alive.
   if (size === stream.sendWindow && queue[0] !== undefined) queue[0] = retainable(queue[0]);
 }

@@ -19,7 +19,10 @@ export class PeerSettings {
   initialWindowSize = initialWindowSizeBytes;
   frameSizeMax = frameSizeMin;
 
-  /** Applies the settings in a SETTINGS payload in order. Returns the error code of the first invalid value, or `noError`. */
+  /**
+   * Applies the settings in a SETTINGS payload in order. Returns the error code of the first invalid value, or
+   * `noError`.
+   */
   apply(bytes: Uint8Array, start: number, end: number): number {
     if ((end - start) % 6 !== 0) return ErrorCode.frameSizeError;
     if (end - start > 6 * settingCountMax) return ErrorCode.enhanceYourCalm;
@@ -48,7 +51,8 @@ export class PeerSettings {
 
   #setFrameSize(value: number): number {
     if (value < frameSizeMin || value > frameSizeLimit) return ErrorCode.protocolError;
-    // Keep sending frames of the default size, because larger frames bring no gain and increase head-of-line blocking between streams.
+    // Keep sending frames of the default size, because larger frames bring no gain and increase head-of-line blocking
+    // between streams.
     this.frameSizeMax = frameSizeMin;
     return ErrorCode.noError;
   }

@@ -1,7 +1,7 @@
 /**
  * A hash table of a connection's open streams, by ID. A `Map` would retain memory: when it rehashes (on growth or after
- * deletions), V8 links the old backing table to the new one. Once a backing table is promoted to the old generation, it retains
- * every stream that was ever in a later table, until the next full garbage collection.
+ * deletions), V8 links the old backing table to the new one. Once a backing table is promoted to the old generation, it
+ * retains every stream that was ever in a later table, until the next full garbage collection.
  */
 import type { Http2Stream } from "./stream.ts";
 

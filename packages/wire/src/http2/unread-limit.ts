@@ -1,7 +1,8 @@
 /**
- * Applies early backpressure to a stream with a slow reader. A peer returns flow-control credit as its application reads, so the
- * used part of the window is data that is in flight or unread. While more than half the window is used, sending more data would
- * not get it to the application any sooner. Messages that stay with the producer instead can still be batched.
+ * Applies early backpressure to a stream with a slow reader. A peer returns flow-control credit as its application
+ * reads, so the used part of the window is data that is in flight or unread. While more than half the window is used,
+ * sending more data would not get it to the application any sooner. Messages that stay with the producer instead can
+ * still be batched.
  */
 import type { Http2Stream } from "./stream.ts";
 
@@ -26,8 +27,8 @@ export class UnreadLimit {
   }
 
   /**
-   * Returns whether the producer should wait because the peer has too much unread data. If so, starts the timer that limits the
-   * wait to `holdMaxMs`.
+   * Returns whether the producer should wait because the peer has too much unread data. If so, starts the timer that
+   * limits the wait to `holdMaxMs`.
    */
   holds(): boolean {
     if (!this.#isReached()) return false;
@@ -35,7 +36,10 @@ export class UnreadLimit {
     return true;
   }
 
-  /** Ends the backpressure if the peer has returned enough flow-control credit. Call it after the stream's send window changes. */
+  /**
+   * Ends the backpressure if the peer has returned enough flow-control credit. Call it after the stream's send window
+   * changes.
+   */
   onCredit(): void {
     if (this.isHolding && !this.#isReached()) this.#end();
   }

@@ -1,7 +1,8 @@
 /**
- * Limits the total size of the large requests that all connections of a server are receiving at one time. A request must reserve
- * its size before the rest of it is received, and reservations are granted in order of arrival. Until then, flow control keeps the
- * data at the sender. A reservation expires, so that a slow or stalled sender delays others only briefly.
+ * Limits the total size of the large requests that all connections of a server are receiving at one time. A request
+ * must reserve its size before the rest of it is received, and reservations are granted in order of arrival. Until
+ * then, flow control keeps the data at the sender. A reservation expires, so that a slow or stalled sender delays
+ * others only briefly.
  */
 import type { WireClock } from "./byte-stream.ts";
 

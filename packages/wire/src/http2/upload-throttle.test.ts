@@ -8,7 +8,9 @@ import type { WireLimits } from "./limits.ts";
 const mib = 1024 * 1024;
 const limits = { assemblySizeMax: 2 * mib, connectionWindowSizeMax: mib };
 
-/** Starts a server that responds to `/t.T/Now` at once, and collects `/t.T/Later` calls in `pending` without responding. */
+/**
+ * Starts a server that responds to `/t.T/Now` at once, and collects `/t.T/Later` calls in `pending` without responding.
+ */
 function start(more: Partial<WireLimits> = {}) {
   const pending: UnaryCall[] = [];
   const results: UnaryResult[] = [];

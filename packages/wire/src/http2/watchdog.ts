@@ -1,7 +1,7 @@
 /**
- * One timer for all deadlines of a connection. When a deadline moves later, which is the common case, the timer is not updated: it
- * fires early, checks the deadlines and is re-armed for the next one. The timer is re-armed at once only for a deadline before its
- * firing time, so a call with a deadline usually costs one comparison.
+ * One timer for all deadlines of a connection. When a deadline moves later, which is the common case, the timer is not
+ * updated: it fires early, checks the deadlines and is re-armed for the next one. The timer is re-armed at once only
+ * for a deadline before its firing time, so a call with a deadline usually costs one comparison.
  */
 import type { WireClock } from "./byte-stream.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Tests the server with clients installed on the system: curl, nghttp and h2load (nghttp2), and gRPC's C core through Python.
- * A test is skipped if its program is missing.
+ * Tests the server with clients installed on the system: curl, nghttp and h2load (nghttp2), and gRPC's C core through
+ * Python. A test is skipped if its program is missing.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -24,7 +24,8 @@ interface Missing {
 
 function run(command: string, args: readonly string[], input = Buffer.alloc(0)): Promise<Outcome | Missing> {
   return new Promise((resolve, reject) => {
-    // Use a signal, because the `timeout` option of `spawn` would keep this process alive if the program fails to start.
+    // Use a signal, because the `timeout` option of `spawn` would keep this process alive if the program fails to
+    // start.
     const child = spawn(command, args, { signal: AbortSignal.timeout(30_000) });
     let stdout = "";
     let stderr = "";

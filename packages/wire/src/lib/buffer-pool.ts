@@ -1,6 +1,7 @@
 /**
- * Free lists of byte arrays whose sizes are powers of two. In V8 a new array of some kilobytes costs a malloc, zeroing and often page
- * faults, and counts toward the next full garbage collection. Allocating it therefore costs far more than filling it.
+ * Free lists of byte arrays whose sizes are powers of two. In V8 a new array of some kilobytes costs a malloc, zeroing
+ * and often page faults, and counts toward the next full garbage collection. Allocating it therefore costs far more
+ * than filling it.
  */
 
 /** A pool of reusable byte arrays, with a limit on the memory of the unused ones. */
@@ -9,7 +10,9 @@ export class BufferPool {
   /** Lists of unused arrays, indexed by the base-2 logarithm of the array size. */
   readonly #idle: Uint8Array[][] = Array.from({ length: 33 }, () => []);
 
-  /** `idleBytesMax` limits the total bytes of unused arrays per array size, so that one size cannot displace the others. */
+  /**
+   * `idleBytesMax` limits the total bytes of unused arrays per array size, so that one size cannot displace the others.
+   */
   constructor(idleBytesMax: number) {
     this.#idleBytesMax = idleBytesMax;
   }
@@ -21,8 +24,8 @@ export class BufferPool {
   }
 
   /**
-   * Puts an array that was obtained from `take` back into the pool. Neither the array nor its views may be used afterwards. Arrays
-   * that are never put back are garbage collected.
+   * Puts an array that was obtained from `take` back into the pool. Neither the array nor its views may be used
+   * afterwards. Arrays that are never put back are garbage collected.
    */
   give(bytes: Uint8Array): void {
     const idle = this.#idle[exponentFor(bytes.length)]!;

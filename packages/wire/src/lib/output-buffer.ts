@@ -17,8 +17,8 @@ export class OutputBuffer {
   length = 0;
   readonly #initialSizeBytes: number;
   /**
-   * The buffer's length at the last `release`. When the buffer grows again, it goes to this size in one step, so a busy buffer
-   * avoids repeated copies and an idle one stays small.
+   * The buffer's length at the last `release`. When the buffer grows again, it goes to this size in one step, so a busy
+   * buffer avoids repeated copies and an idle one stays small.
    */
   #usualSizeBytes = 0;
   /** Arrays of earlier writes, which the transport may still be reading. */
@@ -58,8 +58,8 @@ export class OutputBuffer {
   }
 
   /**
-   * Returns the arrays that were handed to the transport for earlier writes to the buffer pool. Safe only if no view of them is
-   * referenced any more.
+   * Returns the arrays that were handed to the transport for earlier writes to the buffer pool. Safe only if no view of
+   * them is referenced any more.
    */
   reclaim(): void {
     while (this.#lent.length > 0) connectionBuffers.give(this.#lent.pop()!);

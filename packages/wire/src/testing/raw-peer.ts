@@ -126,7 +126,10 @@ export class RawPeer {
     return this.#of(FrameType.data, id).reduce((sum, { payload }) => sum + payload.length, 0);
   }
 
-  /** Returns the stream ID and fields of every header block received. Call it only once, because HPACK decoding is stateful. */
+  /**
+   * Returns the stream ID and fields of every header block received. Call it only once, because HPACK decoding is
+   * stateful.
+   */
   sections(): { id: number; fields: Record<string, string> }[] {
     const found = this.frames.filter(({ type }) => type === FrameType.headers);
     return found.map(({ id, payload }) => {

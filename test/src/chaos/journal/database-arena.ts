@@ -1,6 +1,7 @@
 /**
- * A PostgreSQL primary with one standby, and a proxy from every journal server to each of the two. A server's URL names both hosts,
- * and stays valid through any number of failovers, because a new standby takes the place of the failed primary.
+ * A PostgreSQL primary with one standby, and a proxy from every journal server to each of the two. A server's URL names
+ * both hosts, and stays valid through any number of failovers, because a new standby takes the place of the failed
+ * primary.
  */
 import { eventually, freePorts, Link, type Place, PostgresProcess } from "../../harness/index.ts";
 import type { Arena } from "../arena.ts";
@@ -8,13 +9,18 @@ import type { Arena } from "../arena.ts";
 /** The name that stands for the database in calls to `Arena.cut`. */
 export const database = "database";
 
-/** PostgreSQL settings. fsync is off, because only processes crash in these tests and a busy disk must not lengthen an outage. */
+/**
+ * PostgreSQL settings. fsync is off, because only processes crash in these tests and a busy disk must not lengthen an
+ * outage.
+ */
 const settings = { fsync: "off", wal_retrieve_retry_interval: "100ms" };
 
 /** The PostgreSQL replication mode, which decides whether a commit waits for the standby. */
 export type Replication = "synchronous" | "asynchronous";
 
-/** The PostgreSQL primary and standby of a journal cluster, and the proxies through which each etcd server reaches them. */
+/**
+ * The PostgreSQL primary and standby of a journal cluster, and the proxies through which each etcd server reaches them.
+ */
 export class DatabaseArena implements Arena {
   readonly kind = "proxies";
   readonly #hosts: PostgresProcess[];
@@ -28,8 +34,8 @@ export class DatabaseArena implements Arena {
   }
 
   static async start(replication: Replication): Promise<DatabaseArena> {
-    // A promoted standby inherits `synchronous_standby_names`. With synchronous replication it therefore commits nothing until it has
-    // a standby of its own.
+    // A promoted standby inherits `synchronous_standby_names`. With synchronous replication it therefore commits
+    // nothing until it has a standby of its own.
     const standbys = { synchronous_standby_names: replication === "synchronous" ? "walreceiver" : "" };
     const primary = await PostgresProcess.start({ ...settings, ...standbys });
     return new DatabaseArena(await primary.copy({ isStandby: true }), primary);
@@ -65,7 +71,10 @@ export class DatabaseArena implements Arena {
     for (const link of this.#allLinks) link.reset();
   }
 
-  /** Waits until the standby has caught up, then freezes the primary's WAL sender, which stops replication until `failOver`. */
+  /**
+   * Waits until the standby has caught up, then freezes the primary's WAL sender, which stops replication until
+   * `failOver`.
+   */
   async stallReplication(): Promise<void> {
     const [now] = await this.primary.query("SELECT pg_current_wal_flush_lsn() AS lsn");
     const caughtUp = `SELECT pid FROM pg_stat_replication WHERE flush_lsn >= '${now!["lsn"]}'`;

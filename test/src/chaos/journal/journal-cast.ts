@@ -1,6 +1,6 @@
 /**
- * The faults to inject into a journal cluster: the Raft cluster faults that also apply to it, and faults of disks, connections and
- * the database.
+ * The faults to inject into a journal cluster: the Raft cluster faults that also apply to it, and faults of disks,
+ * connections and the database.
  */
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -89,7 +89,9 @@ async function crashPrimary(stage: Stage, { primary }: DatabaseArena): Promise<v
   await stage.measure("primary restarted", stage.cluster.members, reconnectMs);
 }
 
-/** Stalls replication so that the primary has commits that the standby lacks, then fails over and measures the outage. */
+/**
+ * Stalls replication so that the primary has commits that the standby lacks, then fails over and measures the outage.
+ */
 async function promoteStandby(stage: Stage, arena: DatabaseArena): Promise<void> {
   await arena.stallReplication();
   await sleep(300 + stage.random.below(700));

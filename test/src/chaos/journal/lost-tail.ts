@@ -11,7 +11,9 @@ import { castWith, wipe } from "./journal-cast.ts";
 
 const lostRevisions = 10;
 
-/** The inputs of a lost-writes check: a `DatabaseArena` with an asynchronous standby, the seed and the output function. */
+/**
+ * The inputs of a lost-writes check: a `DatabaseArena` with an asynchronous standby, the seed and the output function.
+ */
 export interface LostTailParts extends Pick<RoundParts, "seed" | "print"> {
   readonly arena: DatabaseArena;
 }
@@ -30,9 +32,9 @@ async function expectRefusal({ name, process }: ClusterMember): Promise<void> {
 }
 
 /**
- * Throws unless every server stops after a database failover that loses journal entries. It tests three cases: a server that had
- * applied the lost entries, a server that was cut off and had not applied them, and a server that starts with an empty disk
- * afterwards.
+ * Throws unless every server stops after a database failover that loses journal entries. It tests three cases: a server
+ * that had applied the lost entries, a server that was cut off and had not applied them, and a server that starts with
+ * an empty disk afterwards.
  */
 export async function checkLossIsDetected({ arena, seed, print }: LostTailParts): Promise<void> {
   const recorder = new Recorder();
@@ -61,14 +63,18 @@ export async function checkLossIsDetected({ arena, seed, print }: LostTailParts)
   }
 }
 
-/** Tests the history checkers: loses journal entries, wipes every server that had them, and throws unless a violation is reported. */
+/**
+ * Tests the history checkers: loses journal entries, wipes every server that had them, and throws unless a violation is
+ * reported.
+ */
 export async function checkLossIsReported({ arena, seed, print }: LostTailParts): Promise<void> {
   const loseEntries = async (stage: Stage) => {
     await outrunStandby(stage, arena);
     await wipe(stage, stage.cluster.members, () => arena.failOver());
     await sleep(2_000);
   };
-  // Run without the `Bystander` client: its own complaints would make this test pass even if the history checkers missed the loss.
+  // Run without the `Bystander` client: its own complaints would make this test pass even if the history checkers
+  // missed the loss.
   const cast = { ...castWith(new Map([["lose entries and all witnesses", loseEntries]])), bystander: undefined };
   const { complaints } = await runRound({ arena, seed, only: [], cast, print });
   const first = complaints.find((text) => /revision/.test(text));

@@ -35,7 +35,10 @@ export function detectsLoss(options: JournalChaosOptions): Promise<void> {
   return inArena("asynchronous", (arena) => checkLossIsDetected({ ...options, arena }));
 }
 
-/** Tests the history checkers themselves: causes a data loss that no server can detect, and rejects unless the checkers report it. */
+/**
+ * Tests the history checkers themselves: causes a data loss that no server can detect, and rejects unless the checkers
+ * report it.
+ */
 export function checkersFail(options: JournalChaosOptions): Promise<void> {
   return inArena("asynchronous", (arena) => checkLossIsReported({ ...options, arena }));
 }

@@ -1,10 +1,15 @@
-/** Compares normalized v3 responses. They must be equal, except for remaining TTLs and the headers inside transactions. */
+/**
+ * Compares normalized v3 responses. They must be equal, except for remaining TTLs and the headers inside transactions.
+ */
 import { isObject, type Json, mismatch } from "../json.ts";
 
 const ttlToleranceSeconds = 3;
 const ttlToleranceShare = 0.1;
 
-/** Returns every difference between a recording and a response. With `isStrict`, headers inside transactions are compared too. */
+/**
+ * Returns every difference between a recording and a response. With `isStrict`, headers inside transactions are
+ * compared too.
+ */
 export function compareResponse(want: Json, got: Json, { isStrict = false, path = "response" } = {}): string[] {
   if (Array.isArray(want) && Array.isArray(got)) {
     const longer = want.length > got.length ? want : got;

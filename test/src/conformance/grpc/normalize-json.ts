@@ -1,4 +1,7 @@
-/** Turns responses of the JSON gateway into their recorded form. No schema is applied, so spelling and JSON types are compared too. */
+/**
+ * Turns responses of the JSON gateway into their recorded form. No schema is applied, so spelling and JSON types are
+ * compared too.
+ */
 import { isObject, type Json, mapFields } from "../json.ts";
 import { approximateTtl, digestOf, inStableOrder, revisionFields } from "./normalize.ts";
 import type { Variables } from "./variables.ts";
@@ -14,7 +17,9 @@ interface Place {
 const counterFields = new Set(["raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse"]);
 const literalLengthMax = 3000;
 
-/** Returns the recorded form of a JSON value. A placeholder for a JSON number, as opposed to a string, starts with `#`. */
+/**
+ * Returns the recorded form of a JSON value. A placeholder for a JSON number, as opposed to a string, starts with `#`.
+ */
 export function normalizeJson(value: Json, place: Place): Json {
   if (Array.isArray(value)) {
     const items = value.map((item) => normalizeJson(item, place));
@@ -22,7 +27,8 @@ export function normalizeJson(value: Json, place: Place): Json {
   }
 
   if (isObject(value)) {
-    // Assign the lease's variable name first, because the `key` field comes earlier in the message and may contain the lease ID.
+    // Assign the lease's variable name first, because the `key` field comes earlier in the message and may contain the
+    // lease ID.
     if (value["lease"] !== undefined) place.variables.lease(String(value["lease"]));
     return mapFields(value, (field, key) => normalizeJson(field, { ...place, key }));
   }

@@ -63,7 +63,8 @@ export function normalizeMessage(
 ): Json {
   if (type.name === "ResponseHeader") return normalizeHeader(message as Header, variables);
 
-  // Assign the lease's variable name first, because the `key` field comes earlier in the message and may contain the lease ID.
+  // Assign the lease's variable name first, because the `key` field comes earlier in the message and may contain the
+  // lease ID.
   if (typeof message["lease"] === "string") variables.lease(message["lease"]);
 
   const recorded: JsonObject = {};
@@ -90,7 +91,10 @@ export function inStableOrder(items: Json[], field: string): Json[] {
   return field === "keys" ? sortedBy(items, (item) => JSON.stringify(item)) : items;
 }
 
-/** Returns a remaining TTL with the prefix `~`, which marks it as approximate. A TTL that is not positive is returned unchanged. */
+/**
+ * Returns a remaining TTL with the prefix `~`, which marks it as approximate. A TTL that is not positive is returned
+ * unchanged.
+ */
 export function approximateTtl(seconds: string): string {
   return BigInt(seconds) > 0n ? `~${seconds}` : seconds;
 }
@@ -121,8 +125,8 @@ function normalizeValue(
 }
 
 /**
- * Returns the recorded form of a response header. A header with a Raft term and the server's own cluster and member IDs is reduced
- * to its revision.
+ * Returns the recorded form of a response header. A header with a Raft term and the server's own cluster and member IDs
+ * is reduced to its revision.
  */
 function normalizeHeader(header: Header, variables: Variables): Json {
   const revision = variables.revision(header.revision);

@@ -12,7 +12,10 @@ import { StreamSteps } from "./stream-steps.ts";
 import { UnarySteps } from "./unary-steps.ts";
 import { Variables } from "./variables.ts";
 
-/** Number of failed steps after which a scenario stops. Later failures mostly follow from these, and each may wait for a timeout. */
+/**
+ * Number of failed steps after which a scenario stops. Later failures mostly follow from these, and each may wait for a
+ * timeout.
+ */
 const failedStepsMax = 5;
 
 /** Resets the server and replays a scenario. Returns a result for each step that has a response. */
@@ -41,8 +44,8 @@ export async function replayGrpc(
 }
 
 /**
- * Resets the server, plays the scenario, and returns it with the server's responses filled in. Throws if a step is invalid or the
- * server is unavailable.
+ * Resets the server, plays the scenario, and returns it with the server's responses filled in. Throws if a step is
+ * invalid or the server is unavailable.
  */
 export async function recordGrpc(scenario: GrpcScenario, endpoint: string): Promise<GrpcScenario> {
   const requests = scenario.steps.map((step) => ({ ...step, want: undefined }));
@@ -58,7 +61,10 @@ export async function recordGrpc(scenario: GrpcScenario, endpoint: string): Prom
   return { ...scenario, steps };
 }
 
-/** Runs the steps and yields each normalized response. A step that throws yields `{ exception }`, which matches no recording. */
+/**
+ * Runs the steps and yields each normalized response. A step that throws yields `{ exception }`, which matches no
+ * recording.
+ */
 async function* play(
   steps: readonly Step[],
   endpoint: string,

@@ -5,7 +5,10 @@ import type { CallMetadata } from "./scenario.ts";
 import type { Message, Value } from "./schema.ts";
 import type { Variables } from "./variables.ts";
 
-/** Builds a message of the protobuf type `type` from a recorded request. Throws if the request has a field that the type lacks. */
+/**
+ * Builds a message of the protobuf type `type` from a recorded request. Throws if the request has a field that the type
+ * lacks.
+ */
 export function buildMessage(
   request: Json,
   { type, variables }: { type: protobuf.Type; variables: Variables },
@@ -56,7 +59,10 @@ function buildBytes(value: Json, variables: Variables): Buffer {
   return Buffer.from(text);
 }
 
-/** For a value of the form `{"$rep": [text, count]}`, returns `text` repeated `count` times. Returns `undefined` for other values. */
+/**
+ * For a value of the form `{"$rep": [text, count]}`, returns `text` repeated `count` times. Returns `undefined` for
+ * other values.
+ */
 function repeatedText(value: Json): string | undefined {
   const repetition = valueAt(value, "$rep");
   return Array.isArray(repetition) ? String(repetition[0]).repeat(Number(repetition[1])) : undefined;

@@ -8,8 +8,8 @@ const rootPasswords = ["rootpw", "rootpw2", ""];
 const allKeys = { key: Buffer.of(0), range_end: Buffer.of(0) };
 
 /**
- * Removes authentication, alarms, leases, other members, keys and history from the server. Returns the header of the response with
- * the last revision. Throws if the store cannot be emptied.
+ * Removes authentication, alarms, leases, other members, keys and history from the server. Returns the header of the
+ * response with the last revision. Throws if the store cannot be emptied.
  */
 export async function reset(connection: Connection): Promise<Header> {
   const attempt = (rpc: string, request: Message) => connection.call(methodOf(rpc), request);
@@ -34,7 +34,8 @@ export async function reset(connection: Connection): Promise<Header> {
     if (ID !== self.member_id) await call("Cluster.MemberRemove", { ID });
   }
 
-  // Put and delete one key, so that the last revision holds the same event, regardless of which keys the previous scenario left.
+  // Put and delete one key, so that the last revision holds the same event, regardless of which keys the previous
+  // scenario left.
   await call("KV.DeleteRange", allKeys);
   await call("KV.Put", { key: Buffer.from("\0reset"), value: Buffer.from("x") });
   const header = (await call("KV.DeleteRange", allKeys))["header"] as Header;

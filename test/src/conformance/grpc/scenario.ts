@@ -34,18 +34,21 @@ type Actions = {
   sopen: Call & { id: string };
   send: { id: string; msg: JsonObject };
   /**
-   * Reads the next `n` messages of a stream. `watch` selects only the messages of one watch ID, and `sort` orders the messages by
-   * watch ID.
+   * Reads the next `n` messages of a stream. `watch` selects only the messages of one watch ID, and `sort` orders the
+   * messages by watch ID.
    */
   recv: { id: string; n: number; watch?: number | string; sort?: boolean };
   /**
-   * Reads the events of one watch, however they are batched into responses. While recording, it waits until none has arrived for
-   * `idle` ms.
+   * Reads the events of one watch, however they are batched into responses. While recording, it waits until none has
+   * arrived for `idle` ms.
    */
   events: { id: string; watch: number | string; idle?: number };
   /** Like `events`, for every watch of several streams. */
   sync: { ids: string[]; idle?: number };
-  /** Waits for `ms` milliseconds and returns the stream's unread responses. Scenarios mostly use it to check that nothing arrives. */
+  /**
+   * Waits for `ms` milliseconds and returns the stream's unread responses. Scenarios mostly use it to check that
+   * nothing arrives.
+   */
   quiet: { id: string };
   /** Closes the sending side of a stream. */
   close: { id: string };
@@ -54,8 +57,8 @@ type Actions = {
   status: { id: string };
 
   /**
-   * Sends an HTTP request with `body` as JSON, or with `text` as is. `show` names the response headers to compare. With `lines`,
-   * the response is expected to have one JSON document per line.
+   * Sends an HTTP request with `body` as JSON, or with `text` as is. `show` names the response headers to compare. With
+   * `lines`, the response is expected to have one JSON document per line.
    */
   http: {
     method?: string;
@@ -105,7 +108,10 @@ export function saveGrpcScenario(folder: string, scenario: GrpcScenario): void {
   saveDocument(join(folder, "golden"), scenario);
 }
 
-/** Expands `{"$kv": […]}` to a KeyValue. The list holds the values of `keyValueFields`, with revisions relative to the start. */
+/**
+ * Expands `{"$kv": […]}` to a KeyValue. The list holds the values of `keyValueFields`, with revisions relative to the
+ * start.
+ */
 function expandKeyValue(value: Json): Json {
   const items = isObject(value) && value["$kv"];
   if (!Array.isArray(items)) return undefined;

@@ -1,4 +1,7 @@
-/** The server and the replayer read the same schema, so a replay cannot notice a wrong field number. These tests check the numbers. */
+/**
+ * The server and the replayer read the same schema, so a replay cannot notice a wrong field number. These tests check
+ * the numbers.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import protobuf from "protobufjs";

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
 
 /**
- * A decoded protobuf message. Every field outside a `oneof` is present. 64-bit integers are strings, and absent nested messages
- * are `null`.
+ * A decoded protobuf message. Every field outside a `oneof` is present. 64-bit integers are strings, and absent nested
+ * messages are `null`.
  */
 export type Message = { [field: string]: Value | Value[] };
 

@@ -21,7 +21,10 @@ export class StreamSteps {
   readonly #connection: Connection;
   readonly #variables: Variables;
   readonly #streams = new Map<string, Stream>();
-  /** Every stream opened so far, including those that are not in `#streams` because they have no ID or their ID was reused. */
+  /**
+   * Every stream opened so far, including those that are not in `#streams` because they have no ID or their ID was
+   * reused.
+   */
   readonly #opened: Stream[] = [];
 
   constructor(connection: Connection, variables: Variables) {
@@ -141,8 +144,8 @@ export class StreamSteps {
 }
 
 /**
- * Waits for as many events as the recording has, then briefly for unexpected extra ones. Without a recording, waits until events
- * stop arriving.
+ * Waits for as many events as the recording has, then briefly for unexpected extra ones. Without a recording, waits
+ * until events stop arriving.
  */
 async function waitForEvents(step: Step<"events" | "sync">, received: () => Message[]): Promise<void> {
   const count = () => received().flatMap(eventsOf).length;

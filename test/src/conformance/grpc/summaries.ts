@@ -9,8 +9,8 @@ type WatchResponse = { header: Header; fragment: boolean; events: { kv: { mod_re
 type SnapshotResponse = { header: Header | null; remaining_bytes: string; blob: Buffer };
 
 /**
- * Returns an object with the `events` in the responses of one watch. Its `bad` field lists the ordering guarantees that the
- * responses violate.
+ * Returns an object with the `events` in the responses of one watch. Its `bad` field lists the ordering guarantees that
+ * the responses violate.
  */
 export function summarizeEvents(messages: readonly Message[], variables: Variables): Json {
   const responses = messages as readonly WatchResponse[];

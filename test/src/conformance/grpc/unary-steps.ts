@@ -86,8 +86,8 @@ export class UnarySteps {
   }
 
   /**
-   * Runs `act`, and waits for a new revision or a timeout. The background calls are locks and campaigns, which write a key
-   * when they start and delete it when they are canceled. The next step may depend on that write.
+   * Runs `act`, and waits for a new revision or a timeout. The background calls are locks and campaigns, which write a
+   * key when they start and delete it when they are canceled. The next step may depend on that write.
    */
   async #awaitWrite(act: () => void): Promise<void> {
     const before = await this.#revision();

@@ -1,7 +1,7 @@
 /**
- * Translates between the values that a server chooses and their names in a recording. `R+3` is a revision relative to the start
- * of the scenario. `$L1`, `$M1`, `$T1` and `$H1` are a lease ID, member ID, token and hash, numbered in order of appearance.
- * IDs and URLs that the scenario's requests contain stay literal.
+ * Translates between the values that a server chooses and their names in a recording. `R+3` is a revision relative to
+ * the start of the scenario. `$L1`, `$M1`, `$T1` and `$H1` are a lease ID, member ID, token and hash, numbered in order
+ * of appearance. IDs and URLs that the scenario's requests contain stay literal.
  */
 import { isObject, type Json, valueAt } from "../json.ts";
 import type { Step } from "./scenario.ts";
@@ -39,8 +39,8 @@ export class Variables {
   }
 
   /**
-   * Returns the variable name of a value, and assigns one on first use. Member variables start at `$M0`, which is the server
-   * itself. Other kinds start at 1.
+   * Returns the variable name of a value, and assigns one on first use. Member variables start at `$M0`, which is the
+   * server itself. Other kinds start at 1.
    */
   name(kind: Kind, value: string): string {
     const names = this.#names[kind];
@@ -51,29 +51,32 @@ export class Variables {
   }
 
   /**
-   * Returns a lease ID as recordings store it: as a variable such as `$L1`. The IDs 0 and -1, and those that the scenario spells
-   * out, stay literal.
+   * Returns a lease ID as recordings store it: as a variable such as `$L1`. The IDs 0 and -1, and those that the
+   * scenario spells out, stay literal.
    */
   lease(id: string): string {
     return this.#literalLeases.has(id) ? id : this.name("L", id);
   }
 
   /**
-   * Returns a member ID as recordings store it: as a variable such as `$M1`. The ID 0, and IDs that the scenario spells out, stay
-   * literal.
+   * Returns a member ID as recordings store it: as a variable such as `$M1`. The ID 0, and IDs that the scenario spells
+   * out, stay literal.
    */
   member(id: string): string {
     return this.#literalMembers.has(id) ? id : this.name("M", id);
   }
 
-  /** Returns a member's URL as recordings store it: the placeholder `<url>`, unless the scenario's requests contain that URL. */
+  /**
+   * Returns a member's URL as recordings store it: the placeholder `<url>`, unless the scenario's requests contain that
+   * URL.
+   */
   url(url: string): string {
     return this.#literalUrls.has(url) ? url : "<url>";
   }
 
   /**
-   * Returns a revision as recordings store it: as an offset from the starting revision, such as `R+2`. Zero and negative numbers
-   * stay literal.
+   * Returns a revision as recordings store it: as an offset from the starting revision, such as `R+2`. Zero and
+   * negative numbers stay literal.
    */
   revision(revision: string): string {
     if (BigInt(revision) <= 0n) return revision;
@@ -83,8 +86,8 @@ export class Variables {
   }
 
   /**
-   * Replaces the lease ID at the end of a lock or election key with its variable. An ID that has no variable yet is replaced only
-   * if `mayNameLease` is true.
+   * Replaces the lease ID at the end of a lock or election key with its variable. An ID that has no variable yet is
+   * replaced only if `mayNameLease` is true.
    */
   key(key: string, mayNameLease: boolean): string {
     return key.replace(/\/([0-9a-f]{1,16})$/, (suffix, hex: string) => {
@@ -106,8 +109,8 @@ export class Variables {
   }
 
   /**
-   * Returns the value of a variable such as `$L1` or of a relative revision such as `R+3`. Any other text is returned unchanged.
-   * Throws for a variable without a value.
+   * Returns the value of a variable such as `$L1` or of a relative revision such as `R+3`. Any other text is returned
+   * unchanged. Throws for a variable without a value.
    */
   resolve(text: string): string {
     if (/^R[+-]\d+$/.test(text)) return String(BigInt(this.start.revision) + BigInt(text.slice(1)));

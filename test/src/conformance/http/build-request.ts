@@ -1,6 +1,7 @@
 /**
- * Builds the request of a step, and fills in its templates: `{{base}}`, `{{name}}`, `{{url}}`, `{{peer}}`, and for a saved response `x`,
- * `{{x.node.key}}` or a shorthand such as `{{x:mi}}`. Each takes an offset, as in `{{base+3}}`. A missing value becomes the base index.
+ * Builds the request of a step, and fills in its templates: `{{base}}`, `{{name}}`, `{{url}}`, `{{peer}}`, and for a
+ * saved response `x`, `{{x.node.key}}` or a shorthand such as `{{x:mi}}`. Each takes an offset, as in `{{base+3}}`. A
+ * missing value becomes the base index.
  */
 import type { Exchange, HttpRequest } from "../exchange.ts";
 import { type Json, parseJson, valueAt } from "../json.ts";
@@ -52,8 +53,8 @@ function lookUp(name: string, context: Context): Json {
 }
 
 /**
- * Returns the part of a response that a shorthand names, such as `mi` for `modifiedIndex`. The field may be at the top level of
- * the body or inside its `node`.
+ * Returns the part of a response that a shorthand names, such as `mi` for `modifiedIndex`. The field may be at the top
+ * level of the body or inside its `node`.
  */
 function shorthandValue(response: Exchange, shorthand: string): Json {
   const body = parseJson(response.text);

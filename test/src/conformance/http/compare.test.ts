@@ -1,4 +1,7 @@
-/** Tests that a recording merged from several runs matches at any starting v2 index, and that other differences are reported. */
+/**
+ * Tests that a recording merged from several runs matches at any starting v2 index, and that other differences are
+ * reported.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { JsonObject } from "../json.ts";

@@ -2,7 +2,8 @@
  * Compares an HTTP response with its recording. Values must be equal, except where the recording has a pattern:
  *
  * - `$i`: the base index plus this offset.
- * - `$s`: text in which `<+6>` is the base index plus 6, `<+6:20>` the same padded to 20 digits, and `<<` a literal `<`.
+ * - `$s`: text in which `<+6>` is the base index plus 6, `<+6:20>` the same padded to 20 digits, and `<<` a literal
+ *   `<`.
  * - `$ttl` and `$exp`: a TTL or the time until an expiration, in seconds and with a tolerance.
  * - `$any`: a value that varied between the recorder's runs. If it is `optional`, the field may be absent.
  *
@@ -28,7 +29,8 @@ export function compareResponse(want: Expected, got: Observed, { base, isStrict 
   // Where etcd dropped the connection, any response is acceptable.
   if (want.status === "error") return [];
   if (got.status === "error") return ["status: the connection was dropped"];
-  // Accept any status for a watch that is still pending, because the server may send its headers earlier than the recorded etcd did.
+  // Accept any status for a watch that is still pending, because the server may send its headers earlier than the
+  // recorded etcd did.
   if (want.status === 0 && want.isComplete === false && got.isComplete === false) return [];
 
   const differences: string[] = [];
@@ -49,8 +51,8 @@ export function compareResponse(want: Expected, got: Observed, { base, isStrict 
 }
 
 /**
- * Returns whether a list consists of v2 nodes. The order of such a list is not recorded, because in-order keys without zero
- * padding sort differently depending on the index at which the scenario starts.
+ * Returns whether a list consists of v2 nodes. The order of such a list is not recorded, because in-order keys without
+ * zero padding sort differently depending on the index at which the scenario starts.
  */
 export function isListing(items: readonly Json[]): boolean {
   return items.every((item) => valueAt(item, "key") !== undefined);

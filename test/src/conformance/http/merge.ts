@@ -1,8 +1,8 @@
 /**
- * Derives a recording from several runs of a scenario that start at different v2 indexes (`bases`), so that nobody has to guess
- * which numbers are indexes. A value that is the same in all runs is recorded literally, a value that moves with the base is
- * recorded as an offset, and any other value becomes `$any`. Every list of values in this file has one item per run, in the order
- * of `bases`.
+ * Derives a recording from several runs of a scenario that start at different v2 indexes (`bases`), so that nobody has
+ * to guess which numbers are indexes. A value that is the same in all runs is recorded literally, a value that moves
+ * with the base is recorded as an offset, and any other value becomes `$any`. Every list of values in this file has one
+ * item per run, in the order of `bases`.
  */
 import { isObject, type Json, type JsonObject, sortedBy, valueAt } from "../json.ts";
 import { isListing } from "./compare.ts";
@@ -94,7 +94,10 @@ function mergeTokens(tokens: string[], bases: Bases): string | undefined {
   return `<${offset < 0 ? "" : "+"}${offset}${width}>`;
 }
 
-/** Transposes the lists: item i of the result holds item i of every list. Returns `undefined` if the lists differ in length. */
+/**
+ * Transposes the lists: item i of the result holds item i of every list. Returns `undefined` if the lists differ in
+ * length.
+ */
 function transpose<Item>(lists: Item[][]): Item[][] | undefined {
   const length = shared(lists.map((items) => items.length));
   return length === undefined ? undefined : Array.from({ length }, (_, index) => lists.map((items) => items[index]!));

@@ -1,6 +1,6 @@
 /**
- * Normalizes an HTTP response: addresses, times and IDs become placeholders. v2 indexes are left unchanged, because `merge.ts` and
- * `compare.ts` handle them.
+ * Normalizes an HTTP response: addresses, times and IDs become placeholders. v2 indexes are left unchanged, because
+ * `merge.ts` and `compare.ts` handle them.
  */
 import type { Exchange } from "../exchange.ts";
 import { isObject, type Json, type JsonObject, mapFields, parseJson, sortedBy, valueAt } from "../json.ts";
@@ -38,7 +38,10 @@ const exactHeaders = [
 /** Headers whose presence is compared, but not their value. */
 const opaqueHeaders = ["x-raft-index", "x-raft-term", "x-etcd-cluster-id"];
 const rfc3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-/** Earliest time that counts as a real expiration. An earlier one is assumed to be Go's zero time, and is compared literally. */
+/**
+ * Earliest time that counts as a real expiration. An earlier one is assumed to be Go's zero time, and is compared
+ * literally.
+ */
 const expirationMinMs = Date.UTC(2000, 0);
 
 /** Returns the normalized form of what has arrived of a response. */
@@ -57,7 +60,10 @@ export function observe(response: Exchange, { step, context }: Source): Observed
   };
 }
 
-/** Returns the complete JSON documents in a body. They need no separator between them. Returns an empty list if the body is not JSON. */
+/**
+ * Returns the complete JSON documents in a body. They need no separator between them. Returns an empty list if the body
+ * is not JSON.
+ */
 export function documentsOf(text: string): Json[] {
   if (!/^\s*[[{]/.test(text)) return [];
 

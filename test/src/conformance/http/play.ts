@@ -21,7 +21,10 @@ interface Session extends Context {
   readonly background: Map<string, { step: HttpStep; exchange: Exchange }>;
 }
 
-/** For each of the recorder's runs, the number of writes made before it, so that each run starts at a different v2 index. */
+/**
+ * For each of the recorder's runs, the number of writes made before it, so that each run starts at a different v2
+ * index.
+ */
 const paddingWrites = [1, 7, 12];
 const repeatConnections = 8;
 const recordedResponseMsMax = 5_000;
@@ -96,7 +99,9 @@ async function play(scenario: HttpScenario, target: Target, recorded: readonly E
   return { base, responses };
 }
 
-/** Waits until as much of a response has arrived as was recorded. A step's own timeout is too short for a busy machine. */
+/**
+ * Waits until as much of a response has arrived as was recorded. A step's own timeout is too short for a busy machine.
+ */
 async function waitForRecorded(exchange: Exchange | undefined, { isComplete, body }: Expected): Promise<void> {
   if (exchange === undefined) return;
 

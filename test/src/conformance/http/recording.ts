@@ -1,7 +1,7 @@
 /**
- * Reads and writes HTTP recordings. Only this file knows the abbreviations of the stored form. Responses are stored in the
- * collection `golden/DIALECT`, and their requests in `scenarios`. A randomly generated scenario has both its requests and its
- * responses in `random/DIALECT`.
+ * Reads and writes HTTP recordings. Only this file knows the abbreviations of the stored form. Responses are stored in
+ * the collection `golden/DIALECT`, and their requests in `scenarios`. A randomly generated scenario has both its
+ * requests and its responses in `random/DIALECT`.
  */
 import { join } from "node:path";
 import { readCollection, saveDocument } from "../collection.ts";
@@ -9,8 +9,8 @@ import { type Json, type JsonObject, rewrite, sortedBy, valueAt } from "../json.
 import { appliesTo, type Dialect, type HttpScenario, type HttpStep } from "./scenario.ts";
 
 /**
- * A response body, in the field for its kind: one JSON document, a stream of JSON documents, or text. For an empty body, no field
- * is set.
+ * A response body, in the field for its kind: one JSON document, a stream of JSON documents, or text. For an empty
+ * body, no field is set.
  */
 export type Body = { json?: Json; documents?: Json; text?: Json };
 
@@ -18,15 +18,21 @@ export type Body = { json?: Json; documents?: Json; text?: Json };
 export interface Expected {
   /** The step's position in the scenario, counted from 1. */
   readonly step: number;
-  /** The HTTP status code. It is 0 if the headers had not arrived or the status varied, and `error` if etcd dropped the connection. */
+  /**
+   * The HTTP status code. It is 0 if the headers had not arrived or the status varied, and `error` if etcd dropped the
+   * connection.
+   */
   readonly status: number | "error";
   readonly headers: JsonObject | undefined;
   /**
-   * The expected `X-Etcd-Index` header: an offset from the index at the start of the scenario, `=N` for exactly N, `~` for any
-   * value, or `?` if the header is optional.
+   * The expected `X-Etcd-Index` header: an offset from the index at the start of the scenario, `=N` for exactly N, `~`
+   * for any value, or `?` if the header is optional.
    */
   readonly index: number | string | undefined;
-  /** For an `await` step, whether the response must have ended. If it is `undefined`, the response may be complete or not. */
+  /**
+   * For an `await` step, whether the response must have ended. If it is `undefined`, the response may be complete or
+   * not.
+   */
   readonly isComplete: boolean | undefined;
   /** The expected body. If it is `undefined`, any body is accepted. */
   readonly body: Body | undefined;
@@ -102,8 +108,8 @@ export function saveHttpRecording(folder: string, { dialect, scenario, responses
 }
 
 /**
- * Expands a step that is abbreviated as `PUT ~/a|FORM|SAVE`. `~` stands for `/v2/keys`, and a NUL character as FORM means that
- * there is no form body.
+ * Expands a step that is abbreviated as `PUT ~/a|FORM|SAVE`. `~` stands for `/v2/keys`, and a NUL character as FORM
+ * means that there is no form body.
  */
 function expandStep(step: HttpStep | string): HttpStep {
   if (typeof step !== "string") return step;

@@ -1,4 +1,7 @@
-/** The format of scenarios for the v1 and v2 HTTP APIs. A scenario holds only requests; each release has its own responses. */
+/**
+ * The format of scenarios for the v1 and v2 HTTP APIs. A scenario holds only requests; each release has its own
+ * responses.
+ */
 import type { Json } from "../json.ts";
 
 /** The recorded releases, as values of `--compat`. */
@@ -38,15 +41,15 @@ export interface HttpStep extends Restriction {
   readonly save?: string | undefined;
 
   /**
-   * If set, the request runs in the background under this name, for a later `await` step. This step waits up to `settle` ms for
-   * the response headers, then `after` ms more.
+   * If set, the request runs in the background under this name, for a later `await` step. This step waits up to
+   * `settle` ms for the response headers, then `after` ms more.
    */
   readonly bg?: string;
   readonly settle?: number;
   readonly after?: number;
   /**
-   * Timeout of an `await` step. The wait ends earlier if the response ends or has `events` JSON documents. The step then
-   * disconnects, unless `keepOpen` is set.
+   * Timeout of an `await` step. The wait ends earlier if the response ends or has `events` JSON documents. The step
+   * then disconnects, unless `keepOpen` is set.
    */
   readonly ms?: number;
   readonly events?: number;
@@ -61,7 +64,9 @@ export interface HttpStep extends Restriction {
   readonly keep?: readonly string[];
   /** Name of a saved response whose numbers are subtracted from those in this step's response before comparing. */
   readonly delta?: string;
-  /** Whether the order of lists of objects is compared. By default it is compared only if the request has `sorted=true`. */
+  /**
+   * Whether the order of lists of objects is compared. By default it is compared only if the request has `sorted=true`.
+   */
   readonly ordered?: boolean;
 }
 
@@ -71,14 +76,17 @@ export interface HttpScenario extends Restriction {
   readonly desc?: string;
   /** Position in the replay order: scenarios with lower numbers run first. Default: 50. */
   readonly order?: number;
-  /** Name of a scenario of lower `order` whose leftover state this scenario depends on. The named scenario is always played first. */
+  /**
+   * Name of a scenario of lower `order` whose leftover state this scenario depends on. The named scenario is always
+   * played first.
+   */
   readonly follows?: string;
   /** Whether the scenario needs a server of its own, started with the flags in `args`. */
   readonly isolated?: boolean;
   readonly args?: Readonly<Partial<Record<Dialect, string>>>;
   /**
-   * Whether v2 indexes are recorded as absolute values on a new server, instead of as offsets from the index at the start of the
-   * scenario.
+   * Whether v2 indexes are recorded as absolute values on a new server, instead of as offsets from the index at the
+   * start of the scenario.
    */
   readonly absolute?: boolean;
   /** Hidden v2 keys to delete after the scenario. */

@@ -1,4 +1,7 @@
-/** Correct and mistaken operator actions on clusters with continuous backup, and the faults that can happen between them. */
+/**
+ * Correct and mistaken operator actions on clusters with continuous backup, and the faults that can happen between
+ * them.
+ */
 
 import { EtcdError } from "@etcd-ts/proto";
 import { buckets } from "@etcd-ts/server";
@@ -139,7 +142,9 @@ async function during(
   for (const host of hosts) Object.assign(host, { wallOffsetMs: 0, isCutOffFromArchive: false });
 }
 
-/** The operator actions by name. Each returns once the operator's part is complete; the clusters may still be reacting. */
+/**
+ * The operator actions by name. Each returns once the operator's part is complete; the clusters may still be reacting.
+ */
 export const operatorActions: Readonly<Record<string, Action>> = {
   wait: (world) => world.pass(20),
   restart: (world) => restart(world, {}),

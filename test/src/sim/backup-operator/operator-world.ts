@@ -1,4 +1,7 @@
-/** The sites and simulated time of one run of the operator model, and the invariants that every healthy status must satisfy. */
+/**
+ * The sites and simulated time of one run of the operator model, and the invariants that every healthy status must
+ * satisfy.
+ */
 
 import type { Member } from "@etcd-ts/server";
 import { FakeClock, isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
@@ -10,7 +13,9 @@ import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings
 const stepMs = 50;
 /** The number of microtask turns to await after each step of the clock, so that pending promises settle. */
 const hopsMax = 120;
-/** Maximum delay between the acknowledgement of a write and the time at which another member applies and timestamps it. */
+/**
+ * Maximum delay between the acknowledgement of a write and the time at which another member applies and timestamps it.
+ */
 const slackMs = 3 * stepMs;
 
 /** A production cluster, the other sites that an operator has started, and the backup archive that they share. */
@@ -24,7 +29,9 @@ export class OperatorWorld implements Surroundings {
   readonly sites: Site[] = [];
   /** The number of backup and replica statuses that reported no problem, and were checked for accuracy. */
   readonly checked = { backups: 0, replicas: 0 };
-  /** The IDs of all encryption keys that the operator has created, newest first. Empty if the run uses no encryption. */
+  /**
+   * The IDs of all encryption keys that the operator has created, newest first. Empty if the run uses no encryption.
+   */
   keys: readonly string[];
   production: Site;
 
@@ -47,7 +54,9 @@ export class OperatorWorld implements Surroundings {
     return items[this.random.below(Math.max(1, items.length))];
   }
 
-  /** Advances the clock by a number of upload intervals. A random subset of the sites receives writes during that time. */
+  /**
+   * Advances the clock by a number of upload intervals. A random subset of the sites receives writes during that time.
+   */
   async pass(intervals: number): Promise<void> {
     const busy = this.sites.filter(() => this.random.below(2) === 0);
     for (let leftMs = intervals * intervalMs; leftMs > 0; leftMs -= stepMs) {
@@ -56,7 +65,10 @@ export class OperatorWorld implements Surroundings {
     }
   }
 
-  /** Advances the clock without writes until `condition` holds, for at most `intervals` upload intervals. Returns whether it holds. */
+  /**
+   * Advances the clock without writes until `condition` holds, for at most `intervals` upload intervals. Returns
+   * whether it holds.
+   */
   async until(condition: () => boolean, intervals: number): Promise<boolean> {
     for (let leftMs = intervals * intervalMs; leftMs > 0 && !condition(); leftMs -= stepMs) await this.#step();
     return condition();
@@ -74,8 +86,8 @@ export class OperatorWorld implements Surroundings {
   }
 
   /**
-   * Records a violation for each backup or replica that wrongly reports itself healthy. If the run uses encryption, also records
-   * one for each unencrypted object other than a heartbeat.
+   * Records a violation for each backup or replica that wrongly reports itself healthy. If the run uses encryption,
+   * also records one for each unencrypted object other than a heartbeat.
    */
   async check(): Promise<void> {
     const green = this.sites.flatMap((site) => site.hosts.filter(isGreen).map((host) => ({ site, host })));

@@ -1,6 +1,6 @@
 /**
- * Runs a few seeds of the backup operator model, and checks that the model detects a faulty restore that simply picks the newest
- * timeline.
+ * Runs a few seeds of the backup operator model, and checks that the model detects a faulty restore that simply picks
+ * the newest timeline.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,7 +1,7 @@
 /**
- * The backup operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks and archive.
- * After every action, each backup status that reports no error must be accurate. At the end the operator cleans up, and the
- * production cluster's status must become healthy.
+ * The backup operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks
+ * and archive. After every action, each backup status that reports no error must be accurate. At the end the operator
+ * cleans up, and the production cluster's status must become healthy.
  */
 
 import type { MemoryArchive } from "@etcd-ts/server/testing";
@@ -11,7 +11,10 @@ import type { ProcessMutation } from "../process-mutation.ts";
 import { chooseProduction, operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
 
-/** The violations of one seed, the actions up to the first violation, and the number of healthy statuses that were checked. */
+/**
+ * The violations of one seed, the actions up to the first violation, and the number of healthy statuses that were
+ * checked.
+ */
 export interface OperatorVerdict {
   readonly complaints: readonly string[];
   readonly actions: readonly string[];
@@ -30,8 +33,8 @@ export interface OperatorOptions {
 
 const actionCount = 6;
 /**
- * The documented number of upload intervals within which every backup status reflects an operator's action. It includes the time
- * for a new cluster's election.
+ * The documented number of upload intervals within which every backup status reflects an operator's action. It includes
+ * the time for a new cluster's election.
  */
 const noticeIntervals = 20;
 

@@ -1,6 +1,6 @@
 /**
- * One cluster of the backup operator model: production, a restore drill, a clone or a replica. Sites share only the clock and the
- * archive.
+ * One cluster of the backup operator model: production, a restore drill, a clone or a replica. Sites share only the
+ * clock and the archive.
  */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
@@ -66,8 +66,8 @@ export class Site {
   readonly name: string;
   readonly hosts: Host[];
   /**
-   * The values that this site's history may contain: those that it inherited from the site that it was copied from, and those that
-   * clients sent to it.
+   * The values that this site's history may contain: those that it inherited from the site that it was copied from, and
+   * those that clients sent to it.
    */
   readonly values = new Set([""]);
   /** The acknowledged writes, oldest first. */
@@ -109,7 +109,10 @@ export class Site {
     for (const value of other.values) this.values.add(value);
   }
 
-  /** Creates the data directory of this site's only host, as `etcdutl snapshot restore` does. `fill` writes the restored store. */
+  /**
+   * Creates the data directory of this site's only host, as `etcdutl snapshot restore` does. `fill` writes the restored
+   * store.
+   */
   async restore(fill: (backend: Backend) => Promise<number>): Promise<void> {
     const [host] = this.hosts as [Host];
     await restoreMember(this.#storagePorts(host), { ...this.#options(host), revisionBump: 1_000 }, fill);
@@ -180,7 +183,8 @@ export class Site {
     const { archive, random } = this.#world;
     const store = archive.connect();
     const travel = async () => {
-      // Most requests take no simulated time, so that a sequence of requests usually completes within one step of the clock.
+      // Most requests take no simulated time, so that a sequence of requests usually completes within one step of the
+      // clock.
       if (clock.isOver || random.below(8) === 0) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
       if (host.isCutOffFromArchive) throw new ObjectStoreError("unavailable", "the destination is down");
     };

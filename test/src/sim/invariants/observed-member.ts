@@ -1,4 +1,6 @@
-/** One run of a member as the invariant checks see it: its public status, and what its disk would keep in a power cut. */
+/**
+ * One run of a member as the invariant checks see it: its public status, and what its disk would keep in a power cut.
+ */
 import type { BasicStatus } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
 import { type DurableLog, DurableWal, type FakeDisk, formatId, memberPaths } from "@etcd-ts/server/testing";

@@ -72,7 +72,9 @@ export class RaftHistory {
     this.accept(index, { term: leadership.term, log: leadership });
   }
 
-  /** Records that `log` was committed up to `index` in a term, and checks it against other commits and later leaders. */
+  /**
+   * Records that `log` was committed up to `index` in a term, and checks it against other commits and later leaders.
+   */
   accept(index: number, { term, log }: { term: number; log: Pick<DurableLog, "termAt"> }): void {
     const shared = Math.min(index, this.commit);
     const known = this.#terms[shared];

@@ -1,6 +1,6 @@
 /**
- * A simulated peer network in which URLs matter, unlike `MemoryNetwork`. As with the real transport, two members exchange Raft messages
- * if either can dial the other, while a request or a snapshot needs the recipient's current URL.
+ * A simulated peer network in which URLs matter, unlike `MemoryNetwork`. As with the real transport, two members
+ * exchange Raft messages if either can dial the other, while a request or a snapshot needs the recipient's current URL.
  */
 import type { Message } from "@etcd-ts/raft";
 import type {
@@ -16,7 +16,10 @@ import { extensionKinds, type PeerRelease } from "@etcd-ts/server/testing";
 
 const requestTimeoutMs = 5_000;
 
-/** The shared state of the simulated network: the listening processes by URL, the current partition and the packet loss rate. */
+/**
+ * The shared state of the simulated network: the listening processes by URL, the current partition and the packet loss
+ * rate.
+ */
 export class AddressNetwork {
   readonly ends = new Map<string, ProcessEnd>();
   /** The URLs on one side of the network partition. All other URLs are on the other side. */
@@ -41,7 +44,10 @@ export class AddressNetwork {
   }
 }
 
-/** One process's endpoint on the simulated network. It is the peer listener, the peer client and, after `open`, the peer transport. */
+/**
+ * One process's endpoint on the simulated network. It is the peer listener, the peer client and, after `open`, the peer
+ * transport.
+ */
 export class ProcessEnd implements PeerNetwork {
   readonly url: string;
   self: PeerIdentity | undefined;

@@ -1,4 +1,7 @@
-/** Tests cloned and reverted disks, duplicate clusters and replaced machines, with the operations model's real peer transport. */
+/**
+ * Tests cloned and reverted disks, duplicate clusters and replaced machines, with the operations model's real peer
+ * transport.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestRejoin } from "@etcd-ts/server/testing";
@@ -41,7 +44,10 @@ class Site extends OperationsWorld {
     await this.expect(() => this.isWhole());
   }
 
-  /** Runs until the machine logs a new "waiting for an operator" line with `code`, and asserts that no member runs on it. */
+  /**
+   * Runs until the machine logs a new "waiting for an operator" line with `code`, and asserts that no member runs on
+   * it.
+   */
   async waits(machine: Machine, code: string): Promise<void> {
     const from = this.log.length;
     const report = `@${machine.host} waiting for an operator {"code":"${code}"`;
@@ -166,7 +172,10 @@ for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
   });
 }
 
-/** Returns a cluster that grew from a single member. That first member's `--join` still lists only itself, and it is stopped. */
+/**
+ * Returns a cluster that grew from a single member. That first member's `--join` still lists only itself, and it is
+ * stopped.
+ */
 async function grownCluster() {
   const site = await Site.start({ size: 1 });
   const first = site.leader;

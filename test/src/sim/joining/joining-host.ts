@@ -174,7 +174,8 @@ export class JoiningHost {
     };
     const openBackend = (path: string) => {
       if (clock.isOver) return new MemoryBackend({ disk: new MemoryDisk() });
-      // A quorum recovery opens the store before the member's ID is known to the network, so fall back to the newest store.
+      // A quorum recovery opens the store before the member's ID is known to the network, so fall back to the newest
+      // store.
       const memberId = end.self?.memberId ?? [...this.stores.keys()].at(-1)!;
       if (!this.stores.has(memberId)) {
         this.stores.set(memberId, new MemoryDisk());

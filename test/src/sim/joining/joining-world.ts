@@ -1,6 +1,6 @@
 /**
- * The state of one run of the joining model: its hosts, the clock, a client that writes, and the invariants that must hold at
- * every moment.
+ * The state of one run of the joining model: its hosts, the clock, a client that writes, and the invariants that must
+ * hold at every moment.
  */
 
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
@@ -53,7 +53,10 @@ export class JoiningWorld implements HostSurroundings {
   /** Map from a cluster and term to the member ID of that term's leader. */
   readonly leaders = new Map<string, bigint>();
   readonly #clusterIds = new Set<bigint>();
-  /** Map from member ID to the disk on which that member last ran. A disk is identified by its `JoiningHost.stores` object. */
+  /**
+   * Map from member ID to the disk on which that member last ran. A disk is identified by its `JoiningHost.stores`
+   * object.
+   */
   readonly #disks = new Map<bigint, unknown>();
   /** When each leader was last connected to each member, and when it was last disconnected. */
   readonly #links = new Map<string, { upMs: number; downMs: number }>();
@@ -95,7 +98,8 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   optionsOf(): Partial<JoiningOptions> {
-    // Set `replicas` to the number of hosts, so that a host that was asked to leave joins again, like a pod of a StatefulSet.
+    // Set `replicas` to the number of hosts, so that a host that was asked to leave joins again, like a pod of a
+    // StatefulSet.
     const urls = this.hosts.map(({ url }) => url);
     return { ...this.options, join: { urls, bootstrapExpect: urls.length, replicas: urls.length } };
   }
@@ -141,7 +145,10 @@ export class JoiningWorld implements HostSurroundings {
     });
   }
 
-  /** Advances the clock until `condition` holds, a violation is recorded, or `limitMs` has passed. Returns whether it holds. */
+  /**
+   * Advances the clock until `condition` holds, a violation is recorded, or `limitMs` has passed. Returns whether it
+   * holds.
+   */
   async until(condition: () => boolean, limitMs: number): Promise<boolean> {
     for (let leftMs = limitMs; leftMs > 0 && this.complaints.length === 0 && !condition(); leftMs -= stepMs) {
       this.onStep();
@@ -177,7 +184,10 @@ export class JoiningWorld implements HostSurroundings {
     })?.key;
   }
 
-  /** Returns whether the listed hosts are exactly the voters of one cluster, at their current URLs, and all have a leader. */
+  /**
+   * Returns whether the listed hosts are exactly the voters of one cluster, at their current URLs, and all have a
+   * leader.
+   */
   isConverged(): boolean {
     const isListed = (member: Member | undefined) =>
       member?.serving === true &&
@@ -211,8 +221,8 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   /**
-   * Reports a violation if a membership change loses the quorum, or removes a live member that was not asked to leave. A change
-   * of connectivity within the last `noticeMs` excuses both.
+   * Reports a violation if a membership change loses the quorum, or removes a live member that was not asked to leave.
+   * A change of connectivity within the last `noticeMs` excuses both.
    */
   #checkChange(leader: Member, { removed, promoted }: { removed?: bigint; promoted?: bigint }): void {
     const sinceMs = this.clock.nowMs() - noticeMs;

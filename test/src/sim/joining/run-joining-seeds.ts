@@ -2,7 +2,10 @@
 import { Excuses } from "../excuses.ts";
 import { simulateJoining } from "./simulate-joining.ts";
 
-/** Runs and checks a range of seeds, prints those that fail, and returns the exit code. A single seed also prints its log. */
+/**
+ * Runs and checks a range of seeds, prints those that fail, and returns the exit code. A single seed also prints its
+ * log.
+ */
 export async function runJoiningSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,

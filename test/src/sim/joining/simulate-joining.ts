@@ -1,7 +1,8 @@
 /**
- * The operator model of joining: hosts with `--join` and `--bootstrap-expect` undergo a seeded sequence of faults, on real members
- * with the real autopilot. `JoiningWorld` checks the invariants throughout. At the end the faults stop, and the cluster must
- * converge with every acknowledged write. The operator intervenes only if at least half of the voters have lost their disks.
+ * The operator model of joining: hosts with `--join` and `--bootstrap-expect` undergo a seeded sequence of faults, on
+ * real members with the real autopilot. `JoiningWorld` checks the invariants throughout. At the end the faults stop,
+ * and the cluster must converge with every acknowledged write. The operator intervenes only if at least half of the
+ * voters have lost their disks.
  */
 
 import type { Member } from "@etcd-ts/server";
@@ -81,8 +82,8 @@ const faults: Readonly<Record<string, (world: JoiningWorld, host: JoiningHost) =
 };
 
 /**
- * Runs the joining model with one seed, and returns the result of its checks. `prepare` can change the world first, for example to
- * print its log.
+ * Runs the joining model with one seed, and returns the result of its checks. `prepare` can change the world first, for
+ * example to print its log.
  */
 export async function simulateJoining(seed: number, prepare?: (world: JoiningWorld) => void): Promise<JoiningVerdict> {
   const world = createWorld(seed);
@@ -121,7 +122,10 @@ function createWorld(seed: number): JoiningWorld {
   return world;
 }
 
-/** Restarts stopped hosts, as an orchestrator does: each with a chance of one in `startChance`, or one in 100 after a refusal. */
+/**
+ * Restarts stopped hosts, as an orchestrator does: each with a chance of one in `startChance`, or one in 100 after a
+ * refusal.
+ */
 function supervise({ hosts, strays, random }: JoiningWorld, startChance: number): void {
   for (const host of [...hosts, ...strays]) {
     if (host.disk.isOff) host.kill({ isPowerCut: true });
@@ -159,13 +163,18 @@ async function converge(world: JoiningWorld): Promise<void> {
   }
 }
 
-/** Returns the member with the highest applied index. A removed member does not count, because it refuses a recovery. */
+/**
+ * Returns the member with the highest applied index. A removed member does not count, because it refuses a recovery.
+ */
 function newest({ members }: JoiningWorld): Member | undefined {
   const current = members.filter(({ membership, memberId }) => !membership.isRemoved(memberId));
   return current.sort((left, right) => right.appliedIndex - left.appliedIndex)[0];
 }
 
-/** Returns whether the quorum is permanently lost: some data survives, but at most half of the voters still have their disks. */
+/**
+ * Returns whether the quorum is permanently lost: some data survives, but at most half of the voters still have their
+ * disks.
+ */
 function hasLostQuorum(world: JoiningWorld): boolean {
   const survivor = newest(world);
   if (survivor === undefined) return world.hosts.some(({ stores }) => stores.size > 0);

@@ -31,7 +31,9 @@ export function txnAnswer({ succeeded, responses }: TxnResponse): TxnReply {
   return { succeeded, answers };
 }
 
-/** Formats a value as JSON, with bigints and bytes as strings. Equal values with the same field order give equal texts. */
+/**
+ * Formats a value as JSON, with bigints and bytes as strings. Equal values with the same field order give equal texts.
+ */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_name, inner: unknown) => {
     if (typeof inner === "bigint") return `${inner}n`;

@@ -2,7 +2,9 @@
 import type { SeenEvent, WatchLog } from "../history.ts";
 import { KeyModel } from "./key-model.ts";
 
-/** Builds a `KeyModel` from the observer's watch events, and records any inconsistencies in the model's `complaints`. */
+/**
+ * Builds a `KeyModel` from the observer's watch events, and records any inconsistencies in the model's `complaints`.
+ */
 export function buildModel(observer: WatchLog): KeyModel {
   const model = new KeyModel();
   for (const told of observer.told) {

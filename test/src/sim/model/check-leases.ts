@@ -1,6 +1,7 @@
 /**
- * Checks that no lease expires before its TTL has passed since its last acknowledged renewal, even across crashes.
- * An expired or revoked lease cannot be listed, renewed or given keys. At the end, no key of a lease with a short TTL may remain.
+ * Checks that no lease expires before its TTL has passed since its last acknowledged renewal, even across crashes. An
+ * expired or revoked lease cannot be listed, renewed or given keys. At the end, no key of a lease with a short TTL may
+ * remain.
  */
 import { textOf } from "../build-request.ts";
 import type { AnyCall, Call, History } from "../history.ts";
@@ -19,11 +20,14 @@ export interface LeaseFacts {
   readonly shortTtlSeconds: number;
 }
 
-/** Maximum number of seconds that a leader change adds to a lease's remaining TTL, including the delay that spreads out expiries. */
+/**
+ * Maximum number of seconds that a leader change adds to a lease's remaining TTL, including the delay that spreads out
+ * expiries.
+ */
 const extensionSeconds = 2;
 /**
- * Tolerance, in sequence numbers: a TimeToLive response may reflect a revision that clients first see at most this long after it
- * returns.
+ * Tolerance, in sequence numbers: a TimeToLive response may reflect a revision that clients first see at most this long
+ * after it returns.
  */
 const slackSightings = 50;
 
@@ -90,8 +94,8 @@ class LeaseCheck {
   }
 
   /**
-   * Returns whether the lease had `keys` at some time during the call. Ignores the header's revision, which may be that of a
-   * lagging follower.
+   * Returns whether the lease had `keys` at some time during the call. Ignores the header's revision, which may be that
+   * of a lagging follower.
    */
   #mayHold({ calledAt, returnedAt, request }: Call<"timeToLive">, keys: string): boolean {
     const { model, timeline } = this.#facts;
@@ -138,7 +142,9 @@ class LeaseCheck {
     if (lease.overBefore(call.calledAt)) this.#complain(call, "was done with a lease that was over");
   }
 
-  /** Reports a violation if a lease was seen to be gone before its TTL had passed, unless a client may have revoked it. */
+  /**
+   * Reports a violation if a lease was seen to be gone before its TTL had passed, unless a client may have revoked it.
+   */
   #ended(id: bigint, seen: { at: number; ms: number; by: string }): void {
     const lease = this.#lease(id);
     if (lease.maybeRevokedBefore(seen.at)) return;

@@ -1,7 +1,7 @@
 /**
- * Checks real-time order: once a revision has been reported, every later linearizable request sees it, and no revision is reported
- * before its write was sent. Revisions order all writes, so together with the check of each response's content this proves
- * linearizability.
+ * Checks real-time order: once a revision has been reported, every later linearizable request sees it, and no revision
+ * is reported before its write was sent. Revisions order all writes, so together with the check of each response's
+ * content this proves linearizability.
  */
 import type { AnyCall, History } from "../history.ts";
 import type { Authors } from "./check-writes.ts";

@@ -1,4 +1,7 @@
-/** Checks ranges and hashes against the state at their revision, and revision errors against the states possible at the time. */
+/**
+ * Checks ranges and hashes against the state at their revision, and revision errors against the states possible at the
+ * time.
+ */
 import type { AnyCall, Call, History } from "../history.ts";
 import { isAlike } from "./alike.ts";
 import { rangeAnswer, show } from "./answers.ts";

@@ -11,7 +11,10 @@ const put = (key: string): SeenEvent => {
 };
 const deletion = (key: string): SeenEvent => ({ revision: 2, key, kv: undefined, prevKv: undefined });
 
-/** Returns the violations of a watch that starts at compacted revision 2, filters out deletes, and receives the events `told`. */
+/**
+ * Returns the violations of a watch that starts at compacted revision 2, filters out deletes, and receives the events
+ * `told`.
+ */
 function complaintsOf(told: readonly SeenEvent[], everything = [put("b"), deletion("b"), put("c")]): string[] {
   const watch = { step: 1, key: "\0", end: "\0", prevKv: false };
   const events = (list: readonly SeenEvent[]): Told => ({ kind: "events", at: 5, ms: 0, revision: 2, events: list });

@@ -1,7 +1,8 @@
 /**
- * Checks the guarantees of every watch. It must deliver each matching event from its start revision on, once, in order, grouped by
- * revision and with the right previous version. A progress notification must come after the events that it covers. A reconnect
- * must resume exactly where the last stream ended. The only alternative is an explicit cancellation because of a compaction.
+ * Checks the guarantees of every watch. It must deliver each matching event from its start revision on, once, in order,
+ * grouped by revision and with the right previous version. A progress notification must come after the events that it
+ * covers. A reconnect must resume exactly where the last stream ended. The only alternative is an explicit cancellation
+ * because of a compaction.
  */
 import type { History, SeenEvent, Told, WatchLog } from "../history.ts";
 import { isAlike } from "./alike.ts";
@@ -30,8 +31,8 @@ class WatchCheck {
   /** The next revision that the watcher must receive. It has received every matching event of the earlier revisions. */
   #position = 0;
   /**
-   * The expected events that were superseded by a later event for the same key in the same revision, whether or not this watch
-   * receives the later event.
+   * The expected events that were superseded by a later event for the same key in the same revision, whether or not
+   * this watch receives the later event.
    */
   readonly #undone = new WeakSet<SeenEvent>();
 
@@ -81,7 +82,10 @@ class WatchCheck {
     this.#position = Math.max(this.#position, last + 1);
   }
 
-  /** Checks that there is no matching event from `#position` up to revision `before`, except those that a compaction may have removed. */
+  /**
+   * Checks that there is no matching event from `#position` up to revision `before`, except those that a compaction may
+   * have removed.
+   */
   #expectNothing(before: number, { by, at }: { readonly by: string; readonly at: number }): void {
     const compacted = this.#facts.compactions.possible(at);
     for (let revision = this.#position; revision < before; revision++) {
@@ -121,8 +125,8 @@ class WatchCheck {
   }
 
   /**
-   * Returns whether the events match the expected ones. Up to the `compacted` revision, an event may lack its `prevKv`, and
-   * may be missing if a later change of the same key in the same revision superseded it.
+   * Returns whether the events match the expected ones. Up to the `compacted` revision, an event may lack its `prevKv`,
+   * and may be missing if a later change of the same key in the same revision superseded it.
    */
   #isTold(events: readonly SeenEvent[], expected: readonly SeenEvent[], compacted: number): boolean {
     let at = 0;

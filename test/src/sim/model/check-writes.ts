@@ -50,7 +50,8 @@ class AuthorFinder implements Authors {
 
   placeAcknowledged(): void {
     const done = this.#writes.filter((call) => endOf(call) === "done");
-    // A revoke response does not show whether it deleted keys, so match revokes last, to revisions that no other call made.
+    // A revoke response does not show whether it deleted keys, so match revokes last, to revisions that no other call
+    // made.
     for (const call of done) if (call.kind !== "revoke") this.#place(call);
     for (const call of done) if (call.kind === "revoke") this.#place(call);
   }
@@ -113,7 +114,10 @@ class AuthorFinder implements Authors {
     return found;
   }
 
-  /** Returns the ID of the lease whose keys are exactly those that a revision deletes, or undefined if there is no such lease. */
+  /**
+   * Returns the ID of the lease whose keys are exactly those that a revision deletes, or undefined if there is no such
+   * lease.
+   */
   #expiredLease(revision: number): bigint | undefined {
     const events = this.#model.events(revision);
     const before = this.#model.at(revision - 1);

@@ -1,6 +1,6 @@
 /**
- * Tracks which revisions were compacted at each time. A revision is possibly compacted once a compaction has been requested, and
- * certainly compacted once the compaction has been acknowledged.
+ * Tracks which revisions were compacted at each time. A revision is possibly compacted once a compaction has been
+ * requested, and certainly compacted once the compaction has been acknowledged.
  */
 import type { Call, History } from "../history.ts";
 import { endOf } from "./outcome.ts";

@@ -13,7 +13,10 @@ export function isWrite(call: AnyCall): call is WriteCall {
   return call.kind === "put" || call.kind === "delete" || call.kind === "txn" || call.kind === "revoke";
 }
 
-/** Returns the changes and the response of a call applied right after `revision`; undefined if it cannot be applied there. */
+/**
+ * Returns the changes and the response of a call applied right after `revision`; undefined if it cannot be applied
+ * there.
+ */
 export function effectOf(
   model: KeyModel,
   call: WriteCall,

@@ -67,14 +67,19 @@ export class Draft {
   readonly #revision: number;
   readonly #stateAt: (revision: number) => State;
 
-  /** `revision` is the revision that the changes receive. `stateAt` returns older states, for reads at a past revision. */
+  /**
+   * `revision` is the revision that the changes receive. `stateAt` returns older states, for reads at a past revision.
+   */
   constructor(state: State, options: { revision: number; stateAt: (revision: number) => State }) {
     this.state = new Map(state);
     this.#revision = options.revision;
     this.#stateAt = options.stateAt;
   }
 
-  /** Applies a put. Whether `ignoreValue` or `ignoreLease` finds a key depends on the state before the whole transaction. */
+  /**
+   * Applies a put. Whether `ignoreValue` or `ignoreLease` finds a key depends on the state before the whole
+   * transaction.
+   */
   put(request: PutRequest, decidedIn: State = this.state): { put: Kv | undefined } | undefined {
     const key = textOf(request.key);
     const before = this.state.get(key);
@@ -103,8 +108,8 @@ export class Draft {
   }
 
   /**
-   * Applies a transaction, and returns its response, or undefined if it cannot be applied in this state. Its compares are
-   * evaluated against `decidedIn`.
+   * Applies a transaction, and returns its response, or undefined if it cannot be applied in this state. Its compares
+   * are evaluated against `decidedIn`.
    */
   txn(request: TxnRequest, decidedIn: State = new Map(this.state)): TxnReply | undefined {
     const succeeded = request.compare.every((compare) => holds(decidedIn, compare));

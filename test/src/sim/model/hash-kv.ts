@@ -1,7 +1,7 @@
 /**
- * Computes HashKV from the model: CRC32C over the bucket's name and every stored change up to a revision, in etcd's encoding. Of
- * the changes at or below the compacted revision, the hash includes only the versions that are visible at the hashed revision or,
- * if no key is visible there, at the compacted revision.
+ * Computes HashKV from the model: CRC32C over the bucket's name and every stored change up to a revision, in etcd's
+ * encoding. Of the changes at or below the compacted revision, the hash includes only the versions that are visible at
+ * the hashed revision or, if no key is visible there, at the compacted revision.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { bytesOf } from "../build-request.ts";

@@ -1,4 +1,7 @@
-/** Derives from a history whether each lease had been granted, revoked or expired at a given moment, and until when it must live. */
+/**
+ * Derives from a history whether each lease had been granted, revoked or expired at a given moment, and until when it
+ * must live.
+ */
 import type { Call, History } from "../history.ts";
 import type { Author } from "./check-writes.ts";
 import { endOf } from "./outcome.ts";
@@ -32,7 +35,10 @@ export class LeaseRecord {
     return this.#grants.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }
 
-  /** Returns whether the lease may have been granted before the sequence number `at`: a grant was sent earlier and was not refused. */
+  /**
+   * Returns whether the lease may have been granted before the sequence number `at`: a grant was sent earlier and was
+   * not refused.
+   */
   askedForBefore(at: number): boolean {
     return this.#grants.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
@@ -48,8 +54,8 @@ export class LeaseRecord {
   }
 
   /**
-   * Returns the time until which the lease must not expire, given its grants and the renewals that were acknowledged before the
-   * sequence number `calledBefore`.
+   * Returns the time until which the lease must not expire, given its grants and the renewals that were acknowledged
+   * before the sequence number `calledBefore`.
    */
   livesUntilMs(calledBefore = Number.POSITIVE_INFINITY): number {
     const granted = this.#grants

@@ -30,7 +30,10 @@ export function errorOf(call: AnyCall): EtcdErrorCode | undefined {
   return call.error === undefined ? undefined : errorCodeOfText(call.error);
 }
 
-/** Returns whether an error's text reports a timeout, a cancellation, a leader change, or the lack of a leader or a running member. */
+/**
+ * Returns whether an error's text reports a timeout, a cancellation, a leader change, or the lack of a leader or a
+ * running member.
+ */
 export function isUnavailable(text: string): boolean {
   return unknown.has(errorCodeOfText(text) ?? "");
 }

@@ -1,6 +1,7 @@
 /**
- * Tracks which revisions were possible at each time: once a client has seen a revision, every later linearizable request must see
- * it. Provides the minimum revision for each call, and the earliest time at which a revision was known to exist.
+ * Tracks which revisions were possible at each time: once a client has seen a revision, every later linearizable
+ * request must see it. Provides the minimum revision for each call, and the earliest time at which a revision was known
+ * to exist.
  */
 import type { History } from "../history.ts";
 

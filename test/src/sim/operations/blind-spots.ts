@@ -1,6 +1,7 @@
 /**
- * Handles blind spots: faults that no protocol can distinguish from normal operation (ADRs 0030 and 0034). Each excuses a fork of
- * the history only at the writes that it affects, and only if no member or witness with evidence of those writes was reachable.
+ * Handles blind spots: faults that no protocol can distinguish from normal operation (ADRs 0030 and 0034). Each excuses
+ * a fork of the history only at the writes that it affects, and only if no member or witness with evidence of those
+ * writes was reachable.
  */
 import type { Machine } from "./machine.ts";
 import { historyOf, keyOf, type OperationsWorld } from "./operations-world.ts";
@@ -9,8 +10,8 @@ import { dataDir, type Volume } from "./volume.ts";
 const checkMs = 100;
 
 /**
- * Reverts a machine's volume to an earlier image. The lost writes are not a violation if no reachable member or witness has
- * evidence of them.
+ * Reverts a machine's volume to an earlier image. The lost writes are not a violation if no reachable member or witness
+ * has evidence of them.
  */
 export async function revert(world: OperationsWorld, { machine, image }: { machine: Machine; image: Volume }) {
   const wasHolding = machine.member?.cluster.witness?.role === "holding";

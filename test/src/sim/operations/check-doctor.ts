@@ -1,4 +1,7 @@
-/** Verifies the claims of `doctor` by running writes, machine failures and restores. No other fault starts or ends during a check. */
+/**
+ * Verifies the claims of `doctor` by running writes, machine failures and restores. No other fault starts or ends
+ * during a check.
+ */
 import type { Diagnosis } from "@etcd-ts/server";
 import type { Machine } from "./machine.ts";
 import { historyOf, type OperationsWorld } from "./operations-world.ts";
@@ -9,7 +12,10 @@ const writeMsMax = 5_000;
 const failoverMsMax = 20_000;
 const backupMsMax = 70_000;
 
-/** Runs `doctor` with access to all machines, and reports a violation if it misses a second leader or wrongly reports OK. */
+/**
+ * Runs `doctor` with access to all machines, and reports a violation if it misses a second leader or wrongly reports
+ * OK.
+ */
 export async function checkDoctor(world: OperationsWorld): Promise<Diagnosis> {
   const terminal = new Terminal(world);
   const before = await committingLeaders(world, terminal.machines);
@@ -26,8 +32,8 @@ export async function checkDoctor(world: OperationsWorld): Promise<Diagnosis> {
 }
 
 /**
- * Verifies an OK from `doctor`: a write must commit at every voter, and writes must still commit after `failuresTolerated`
- * machines have failed.
+ * Verifies an OK from `doctor`: a write must commit at every voter, and writes must still commit after
+ * `failuresTolerated` machines have failed.
  */
 export async function checkOk(world: OperationsWorld, { failuresTolerated }: Diagnosis): Promise<void> {
   world.count("OK diagnoses");
@@ -58,7 +64,10 @@ export async function checkOk(world: OperationsWorld, { failuresTolerated }: Dia
   }
 }
 
-/** Checks that a restore of the default timeline includes the last acknowledged write, within the backup lag that `doctor` accepts. */
+/**
+ * Checks that a restore of the default timeline includes the last acknowledged write, within the backup lag that
+ * `doctor` accepts.
+ */
 export async function checkBackup(world: OperationsWorld): Promise<void> {
   const { write } = world.ledger.acknowledged.at(-1)!;
   world.count("restores");
@@ -79,7 +88,10 @@ export async function checkBackup(world: OperationsWorld): Promise<void> {
   world.complain(`doctor says ok, but the backup lacks the acknowledged write ${write}`);
 }
 
-/** If several of the machines claim to be the leader, returns those of them that can commit a write. Otherwise returns an empty array. */
+/**
+ * If several of the machines claim to be the leader, returns those of them that can commit a write. Otherwise returns
+ * an empty array.
+ */
 async function committingLeaders(world: OperationsWorld, machines: readonly Machine[]): Promise<Machine[]> {
   const leaders = machines.filter(({ member }) => member?.isLeader);
   if (leaders.length < 2) return [];

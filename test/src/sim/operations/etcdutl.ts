@@ -1,6 +1,6 @@
 /**
- * Runs the `etcdutl` commands that can discard data on a simulated machine. Each function records in the `Ledger` the data loss
- * that its command reports.
+ * Runs the `etcdutl` commands that can discard data on a simulated machine. Each function records in the `Ledger` the
+ * data loss that its command reports.
  */
 import { type RecoveryResult, requestRecovery, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "./machine.ts";
@@ -76,8 +76,8 @@ export async function keepBackup(world: OperationsWorld, machine: Machine): Prom
 }
 
 /**
- * Runs `etcdutl recover --keep cluster` on a machine, if its server still suggests that command. If the server says that
- * this loses nothing, the ledger holds it to that.
+ * Runs `etcdutl recover --keep cluster` on a machine, if its server still suggests that command. If the server says
+ * that this loses nothing, the ledger holds it to that.
  */
 export async function keepCluster(world: OperationsWorld, machine: Machine): Promise<void> {
   const { volume, process } = machine;
@@ -91,7 +91,10 @@ export async function keepCluster(world: OperationsWorld, machine: Machine): Pro
   if (code === "removed") world.ledger.noteRemoval(volume);
 }
 
-/** Runs `etcdutl rejoin --keep-data` on a machine, if its server waits because of a fence. It skips the checks of `--keep this`. */
+/**
+ * Runs `etcdutl rejoin --keep-data` on a machine, if its server waits because of a fence. It skips the checks of
+ * `--keep this`.
+ */
 export async function keepData(world: OperationsWorld, { name, volume, process }: Machine): Promise<void> {
   if (!["fenced", "abandoned"].includes(process?.waiting?.code ?? "")) return;
 
@@ -119,7 +122,8 @@ async function announceRecovery(
   const { ledger } = world;
   const wal = await volume.walText();
 
-  // After an earlier fork, a write's index does not show which branch it is on, so also look for the write in this machine's WAL.
+  // After an earlier fork, a write's index does not show which branch it is on, so also look for the write in this
+  // machine's WAL.
   const stored = ledger.acknowledged.filter(
     ({ index, write }) => index <= Number(lastKept) && (!ledger.mayFork || wal.includes(keyOf(write))),
   );

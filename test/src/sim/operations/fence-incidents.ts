@@ -10,8 +10,8 @@ const fenceMsMax = 30_000;
 const takeoverMsMax = 45_000;
 
 /**
- * Recovers a machine that is cut off from the others, and sometimes from the witness. The others are running, or return afterwards.
- * Once both sides have had time to use the witness, at most one may commit.
+ * Recovers a machine that is cut off from the others, and sometimes from the witness. The others are running, or return
+ * afterwards. Once both sides have had time to use the witness, at most one may commit.
  */
 export async function recoverBehindPartition(world: OperationsWorld, survivor: Machine): Promise<void> {
   if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
@@ -36,9 +36,9 @@ export async function recoverBehindPartition(world: OperationsWorld, survivor: M
 }
 
 /**
- * Recovers a machine that is cut off from the others, and lets a spare machine join it. The operator then chooses the others' history
- * instead, and may change sides again, but the side that is given up keeps running or is started again. It must have stopped before
- * the chosen side commits.
+ * Recovers a machine that is cut off from the others, and lets a spare machine join it. The operator then chooses the
+ * others' history instead, and may change sides again, but the side that is given up keeps running or is started again.
+ * It must have stopped before the chosen side commits.
  */
 export async function abandonRecovery(world: OperationsWorld, survivor: Machine): Promise<void> {
   const { features, machines, network } = world;
@@ -69,7 +69,10 @@ export async function abandonRecovery(world: OperationsWorld, survivor: Machine)
   machines.splice(machines.indexOf(spare), 1);
 }
 
-/** Keeps the history of one side: with `rejoin --keep-data` on all its machines, or with another recovery on one of them. */
+/**
+ * Keeps the history of one side: with `rejoin --keep-data` on all its machines, or with another recovery on one of
+ * them.
+ */
 async function choose(world: OperationsWorld, side: readonly Machine[]): Promise<void> {
   if (side.length > 1 && !world.oneIn(3)) {
     for (const machine of side) await keepData(world, machine);
@@ -80,7 +83,10 @@ async function choose(world: OperationsWorld, side: readonly Machine[]): Promise
   side[0]!.start();
 }
 
-/** Runs a recovery drill on a copy of a machine's disk, in some runs while production is down. Production must not notice it. */
+/**
+ * Runs a recovery drill on a copy of a machine's disk, in some runs while production is down. Production must not
+ * notice it.
+ */
 export async function drill(world: OperationsWorld, { volume }: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
   const copy = new Machine(world, { name: "drill", host: world.newHost(), flags: () => [] });

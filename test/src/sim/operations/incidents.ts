@@ -1,6 +1,7 @@
 /**
- * The faults and operator mistakes of the operations model. Most faults last until `heal` is called, so they accumulate. An
- * incident is skipped if the cluster lacks the feature that it needs, or in states in which no software could handle it safely.
+ * The faults and operator mistakes of the operations model. Most faults last until `heal` is called, so they
+ * accumulate. An incident is skipped if the cluster lacks the feature that it needs, or in states in which no software
+ * could handle it safely.
  */
 import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../excuses.ts";
@@ -27,7 +28,9 @@ const lostLog: Excuse = {
   message: /was reverted|has already been bootstrapped/,
 };
 
-/** The errors with which a clone may exit: it is detected as a copy, or its peer URL does not match `--initial-cluster`. */
+/**
+ * The errors with which a clone may exit: it is detected as a copy, or its peer URL does not match `--initial-cluster`.
+ */
 const refusedClone: Excuse = {
   name: "exit of a clone",
   errorClass: Error,
@@ -35,8 +38,8 @@ const refusedClone: Excuse = {
 };
 
 /**
- * A tolerated exit: a member that returns after its clone has taken its place either lacks the clone's entries, or finds the clone
- * running.
+ * A tolerated exit: a member that returns after its clone has taken its place either lacks the clone's entries, or
+ * finds the clone running.
  */
 const displacedOriginal: Excuse = {
   name: "exit of an original whose clone has served in its place",
@@ -100,15 +103,16 @@ function hangDisks(world: OperationsWorld, machine: Machine): void {
 async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.joins) return returnEmpty(world, machine);
 
-  // Wipe the volume only while another machine serves. If all data were lost, no member could tell that a cluster had existed.
+  // Wipe the volume only while another machine serves. If all data were lost, no member could tell that a cluster had
+  // existed.
   const serves = ({ process, member }: Machine) =>
     process?.isListening && member !== undefined && machine.member?.membership.isRemoved(member.memberId) !== true;
   if (world.machines.some((other) => other !== machine && serves(other))) machine.replaceVolume();
 }
 
 /**
- * Copies a machine's disk, sends writes, then reverts the disk to the copy. In some runs one other member misses the writes, and
- * in some runs the remaining members crash.
+ * Copies a machine's disk, sends writes, then reverts the disk to the copy. In some runs one other member misses the
+ * writes, and in some runs the remaining members crash.
  */
 async function revertDisk(world: OperationsWorld, machine: Machine): Promise<void> {
   const image = machine.volume.copy();
@@ -130,8 +134,8 @@ async function revertDisk(world: OperationsWorld, machine: Machine): Promise<voi
 }
 
 /**
- * Restarts a member on an empty disk without `--join`, so that it keeps its ID. Beforehand, it ensures that either all other
- * members have the member's writes, or the witness has recorded that the member ran alone.
+ * Restarts a member on an empty disk without `--join`, so that it keeps its ID. Beforehand, it ensures that either all
+ * other members have the member's writes, or the witness has recorded that the member ran alone.
  */
 async function returnEmpty(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
@@ -162,8 +166,8 @@ function swapAddresses(world: OperationsWorld, machine: Machine): void {
 }
 
 /**
- * Acts as an autoscaling group: starts a machine with a new name, and then destroys the machine `old`. Destroys the new machine
- * instead if it does not become ready, and sometimes at random.
+ * Acts as an autoscaling group: starts a machine with a new name, and then destroys the machine `old`. Destroys the new
+ * machine instead if it does not become ready, and sometimes at random.
  */
 async function replaceMachine(world: OperationsWorld, old: Machine): Promise<void> {
   if (!world.features.joins) return;
@@ -187,9 +191,9 @@ function cloneCluster(world: OperationsWorld): Promise<void> {
 }
 
 /**
- * Starts a copy of each original on a new host. If the original is stopped or unreachable, its clone looks like a member that has
- * moved, and may take its place. The clone of a member that has been removed without knowing it may take its place too: both the
- * original and the clone may join again, and whichever is first succeeds.
+ * Starts a copy of each original on a new host. If the original is stopped or unreachable, its clone looks like a
+ * member that has moved, and may take its place. The clone of a member that has been removed without knowing it may
+ * take its place too: both the original and the clone may join again, and whichever is first succeeds.
  */
 async function startClones(
   world: OperationsWorld,
@@ -213,7 +217,10 @@ async function startClones(
   await world.pass(startMs);
 }
 
-/** Returns whether a machine's member runs at the peer URL that the membership lists for it, and no leader has removed it. */
+/**
+ * Returns whether a machine's member runs at the peer URL that the membership lists for it, and no leader has removed
+ * it.
+ */
 function isRecorded({ leaders }: OperationsWorld, { member, peerUrl }: Machine): boolean {
   if (member?.membership.member(member.memberId)?.peerUrls[0] !== peerUrl) return false;
   return !leaders.some((leader) => leader.member?.membership.isRemoved(member.memberId));
@@ -232,7 +239,10 @@ function slowWitness(world: OperationsWorld): void {
   world.storage.witnessLatencyMs = world.pick([200, 500, 1_100]);
 }
 
-/** Mounts a copy of the witness's folder on one machine. The members must detect that at their next check, which `doctor` triggers. */
+/**
+ * Mounts a copy of the witness's folder on one machine. The members must detect that at their next check, which
+ * `doctor` triggers.
+ */
 async function copyWitness(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
   await world.pass(startMs);
@@ -245,7 +255,10 @@ async function copyWitness(world: OperationsWorld, machine: Machine): Promise<vo
   world.storage.unmountCopies();
 }
 
-/** Like `copyWitness`, but partitions the members before their next check: each half sees a working witness and a dead peer. */
+/**
+ * Like `copyWitness`, but partitions the members before their next check: each half sees a working witness and a dead
+ * peer.
+ */
 async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.hasWitness) return;
   excuseLaterFork(world, "two leaders through a witness that was copied just before a partition");
@@ -257,7 +270,9 @@ async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Prom
   world.storage.unmountCopies();
 }
 
-/** Runs `doctor` as if on the machine `site`. If it reports OK, checks that this is true; otherwise follows its advice. */
+/**
+ * Runs `doctor` as if on the machine `site`. If it reports OK, checks that this is true; otherwise follows its advice.
+ */
 async function consultDoctor(world: OperationsWorld, site: Machine): Promise<void> {
   const terminal = new Terminal(world, site);
   const diagnosis = await terminal.doctor();
@@ -284,8 +299,8 @@ async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<vo
 }
 
 /**
- * Runs `recover-quorum` by mistake, and starts the machine again after further writes. In half of the runs, all machines crash
- * before that start.
+ * Runs `recover-quorum` by mistake, and starts the machine again after further writes. In half of the runs, all
+ * machines crash before that start.
  */
 async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<void> {
   await recoverQuorum(world, { machine });
@@ -295,7 +310,10 @@ async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<
   machine.start();
 }
 
-/** Leaves the Helm chart's `recover-quorum` file on a healthy member, and later starts that member first after a full outage. */
+/**
+ * Leaves the Helm chart's `recover-quorum` file on a healthy member, and later starts that member first after a full
+ * outage.
+ */
 async function forgetRequestFile(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
   machine.volume.disk.place(`${dataDir}/recover-quorum`, new Uint8Array(0));
@@ -322,7 +340,10 @@ async function interruptRecovery(world: OperationsWorld, survivor: Machine): Pro
   survivor.crash({ isPowerCut: true });
 }
 
-/** Stops all machines, and recovers the cluster from an older disk image of `machine`. Later, mounts that machine's real disk again. */
+/**
+ * Stops all machines, and recovers the cluster from an older disk image of `machine`. Later, mounts that machine's real
+ * disk again.
+ */
 async function recoverOnImage(world: OperationsWorld, machine: Machine): Promise<void> {
   const image = machine.volume.copy();
   await world.commits([machine], 8_000);

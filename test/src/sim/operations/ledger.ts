@@ -1,11 +1,11 @@
 /**
- * The first check of the operations model: no acknowledged write disappears, unless a command has announced the loss or a
- * `BlindSpot` explains it.
+ * The first check of the operations model: no acknowledged write disappears, unless a command has announced the loss or
+ * a `BlindSpot` explains it.
  *
- * Every write creates a key, so the keys of a member in revision order are its history. When a member acknowledges a write, its
- * history must contain all writes that were acknowledged before that write was sent. Otherwise the history has forked, and a
- * command must have announced a loss at exactly that point. Even then, a member may discard the writes on its volume only if an
- * operator has accepted that loss.
+ * Every write creates a key, so the keys of a member in revision order are its history. When a member acknowledges a
+ * write, its history must contain all writes that were acknowledged before that write was sent. Otherwise the history
+ * has forked, and a command must have announced a loss at exactly that point. Even then, a member may discard the
+ * writes on its volume only if an operator has accepted that loss.
  */
 import type { Complain } from "../bugs.ts";
 import type { Excuses } from "../excuses.ts";
@@ -69,8 +69,8 @@ export class Ledger {
   }
 
   /**
-   * Whether the history may fork: a data loss has been announced, or a fault that no member could notice (`BlindSpot`) has excused
-   * a fork.
+   * Whether the history may fork: a data loss has been announced, or a fault that no member could notice (`BlindSpot`)
+   * has excused a fork.
    */
   get mayFork(): boolean {
     return this.#announcements.length > 0 || this.#used.size > 0;
@@ -87,14 +87,17 @@ export class Ledger {
   }
 
   /**
-   * Records an announced data loss. It permits a history fork whose branches share all writes in `announcement.kept`, but share no
-   * write that is sent after this call.
+   * Records an announced data loss. It permits a history fork whose branches share all writes in `announcement.kept`,
+   * but share no write that is sent after this call.
    */
   announce(announcement: Announcement): void {
     this.#announcements.push({ ...announcement, sentCount: this.#sentCount });
   }
 
-  /** Records a fault that no member could notice in time, so that the history forks that it explains are not reported as violations. */
+  /**
+   * Records a fault that no member could notice in time, so that the history forks that it explains are not reported as
+   * violations.
+   */
   excuse(blindSpot: BlindSpot): void {
     this.#blindSpots.push(blindSpot);
   }
@@ -133,8 +136,8 @@ export class Ledger {
   }
 
   /**
-   * Reports a violation if a member has switched to the other branch of a fork, and so discarded an acknowledged write, unless an
-   * operator agreed to the loss or a known fault explains it.
+   * Reports a violation if a member has switched to the other branch of a fork, and so discarded an acknowledged write,
+   * unless an operator agreed to the loss or a known fault explains it.
    */
   #checkDiscard({ write, name, volume, history, process }: Acknowledgement, next: Acknowledgement): void {
     if (this.#announcementsOf(history, next.history).some(({ discardsOthers }) => discardsOthers)) return;
@@ -150,8 +153,8 @@ export class Ledger {
   }
 
   /**
-   * Returns whether a `BlindSpot` explains the fork between two histories. A blind spot is counted as an excuse the first time
-   * that it is used.
+   * Returns whether a `BlindSpot` explains the fork between two histories. A blind spot is counted as an excuse the
+   * first time that it is used.
    */
   #isInBlindSpot(left: History, right: History): boolean {
     const forkAt = left.findIndex((write, at) => right[at] !== write);
@@ -165,8 +168,8 @@ export class Ledger {
   }
 
   /**
-   * Returns the announced data losses that explain the fork between two histories. Each is counted as an excuse the first time
-   * that it is used.
+   * Returns the announced data losses that explain the fork between two histories. Each is counted as an excuse the
+   * first time that it is used.
    */
   #announcementsOf(left: History, right: History): Announcement[] {
     const shared = left.filter((write, at) => right[at] === write);

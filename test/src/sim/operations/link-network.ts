@@ -1,6 +1,7 @@
 /**
- * Simulates the HTTP connections between peer ports. The real peer transport runs on them, so headers, refusals, reconnects and
- * timeouts are those of a real member. A cut link drops packets silently, and an address without a process refuses connections.
+ * Simulates the HTTP connections between peer ports. The real peer transport runs on them, so headers, refusals,
+ * reconnects and timeouts are those of a real member. A cut link drops packets silently, and an address without a
+ * process refuses connections.
  */
 import type { Clock, Logger } from "@etcd-ts/server";
 import {
@@ -75,7 +76,10 @@ interface Route {
   readonly to: string;
 }
 
-/** Returns the `PeerConnector` for a process's outgoing requests and streams. It sends nothing once the process's clock has ended. */
+/**
+ * Returns the `PeerConnector` for a process's outgoing requests and streams. It sends nothing once the process's clock
+ * has ended.
+ */
 export function connectorOf(origin: Omit<Route, "to">): PeerConnector {
   return {
     openStream: (url, request, events) => new Stream({ ...origin, to: hostOf(url) }, { ...request, events }),
@@ -123,7 +127,10 @@ interface StreamRequest extends Pick<LinkRequest, "path" | "headers"> {
   readonly events: StreamEvents;
 }
 
-/** A streaming HTTP response. As with TCP, data written during a partition arrives afterwards, unless the reader has timed out. */
+/**
+ * A streaming HTTP response. As with TCP, data written during a partition arrives afterwards, unless the reader has
+ * timed out.
+ */
 class Stream {
   readonly route: Route;
   readonly #request: StreamRequest;

@@ -1,4 +1,6 @@
-/** The incident in which a nightly job copies one machine after another, and the whole site is later restored from that. */
+/**
+ * The incident in which a nightly job copies one machine after another, and the whole site is later restored from that.
+ */
 import { becomesRedundant } from "./heal.ts";
 import type { Machine } from "./machine.ts";
 import { historyOf, keyOf, type OperationsWorld } from "./operations-world.ts";

@@ -1,4 +1,7 @@
-/** A machine of the operations model: an address, a volume, flags, and a supervisor that restarts `etcd` whenever it exits. */
+/**
+ * A machine of the operations model: an address, a volume, flags, and a supervisor that restarts `etcd` whenever it
+ * exits.
+ */
 import type { Logger, Member } from "@etcd-ts/server";
 import type { LogFields } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError, isBug } from "../bugs.ts";
@@ -32,7 +35,10 @@ export class Machine {
   flags: MachineSpec["flags"];
   volume: Volume;
   process: ServerProcess | undefined;
-  /** The errors with which the process may exit without causing a violation, given the faults injected into this machine. */
+  /**
+   * The errors with which the process may exit without causing a violation, given the faults injected into this
+   * machine.
+   */
   readonly expectedExits: Excuse[] = [];
   readonly #world: Surroundings;
   #isSupervised = false;

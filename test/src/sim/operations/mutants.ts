@@ -26,7 +26,10 @@ export function withoutIdentities(): ProcessMutation {
   };
 }
 
-/** Returns a mutation in which members count the vote of the witness holder, even if the holder restarted with older data. */
+/**
+ * Returns a mutation in which members count the vote of the witness holder, even if the holder restarted with older
+ * data.
+ */
 export function trustingHolders(): ProcessMutation {
   return {
     member: ({ cluster }) => {
@@ -47,7 +50,10 @@ export function ignoringFences(): ProcessMutation {
   };
 }
 
-/** Returns a mutation in which a recovered cluster never uses its old witness again, once `isForgotten` holds for a member. */
+/**
+ * Returns a mutation in which a recovered cluster never uses its old witness again, once `isForgotten` holds for a
+ * member.
+ */
 export function forgettingOldWitnesses(isForgotten: (member: Member) => boolean = () => true): ProcessMutation {
   return {
     member: (member) => {
@@ -63,7 +69,9 @@ export function withoutWritePause(): ProcessMutation {
   return { member: ({ local }) => void Object.defineProperty(local.services, "writePause", { value: undefined }) };
 }
 
-/** Returns a mutation in which members do not delete the Helm chart's `recover-quorum` file although they have a quorum. */
+/**
+ * Returns a mutation in which members do not delete the Helm chart's `recover-quorum` file although they have a quorum.
+ */
 export function keepingRequestFiles(): ProcessMutation {
   return {
     member: ({ ports: { disk } }) => {
@@ -99,7 +107,9 @@ export function trustingTheWitness(): ProcessMutation {
   };
 }
 
-/** Returns a mutation in which members create a new backup archive in the empty mount point if the share is not mounted. */
+/**
+ * Returns a mutation in which members create a new backup archive in the empty mount point if the share is not mounted.
+ */
 export function withoutMountGuard(): ProcessMutation {
   return {
     ports: (ports) => {

@@ -1,6 +1,6 @@
 /**
- * The state of one run of the operations model: the production cluster with its features, the other machines on its network, the
- * clock, and a client that writes.
+ * The state of one run of the operations model: the production cluster with its features, the other machines on its
+ * network, the clock, and a client that writes.
  */
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
@@ -31,7 +31,10 @@ const text = (value: string) => new TextEncoder().encode(value);
 /** The error that is thrown to end a run at its first violation. */
 export class RunFailedError extends Error {}
 
-/** Returns the key that the write with this number puts. The key is distinctive enough to be found in the raw bytes of a WAL. */
+/**
+ * Returns the key that the write with this number puts. The key is distinctive enough to be found in the raw bytes of a
+ * WAL.
+ */
 export function keyOf(write: number): string {
   return `write/${write}/`;
 }
@@ -57,7 +60,10 @@ export class OperationsWorld extends World implements Surroundings {
   readonly machines: Machine[] = [];
   /** The machines that are not part of production: clones, and the machines of other clusters. */
   readonly strangers: Machine[] = [];
-  /** The clones whose originals were unreachable or not recorded in the membership when they started. They may take their place. */
+  /**
+   * The clones whose originals were unreachable or not recorded in the membership when they started. They may take
+   * their place.
+   */
   readonly unnoticedClones = new Set<Machine>();
   /** Number of times that each check and each command ran, by name. */
   readonly counts: Record<string, number> = {};
@@ -93,7 +99,9 @@ export class OperationsWorld extends World implements Surroundings {
     return `h${this.#hostCount++}`;
   }
 
-  /** Adds a stopped machine to the production cluster. The other machines list it as a peer from their next start on. */
+  /**
+   * Adds a stopped machine to the production cluster. The other machines list it as a peer from their next start on.
+   */
   addMachine(): Machine {
     const name = `m${this.#hostCount}`;
     const machine = new Machine(this, { name, host: this.newHost(), flags: () => this.flagsFor(this.machines) });
@@ -150,7 +158,10 @@ export class OperationsWorld extends World implements Surroundings {
     this.print?.(`${Math.round(this.clock.nowMs())} ${message} ${fields ? JSON.stringify(fields, plain) : ""}`);
   }
 
-  /** Advances the clock and sends random writes until `condition` holds or `limitMs` has passed. Returns whether it holds. */
+  /**
+   * Advances the clock and sends random writes until `condition` holds or `limitMs` has passed. Returns whether it
+   * holds.
+   */
   async until(condition: () => boolean, limitMs: number): Promise<boolean> {
     for (let leftMs = limitMs; leftMs > 0 && !condition(); leftMs -= stepMs) {
       if (this.oneIn(stepsPerWrite)) this.write(this.pick(this.machines));
@@ -202,7 +213,10 @@ export class OperationsWorld extends World implements Surroundings {
     return count > 0;
   }
 
-  /** Returns whether the production machines are exactly the voters of one cluster, are all connected, and all have working disks. */
+  /**
+   * Returns whether the production machines are exactly the voters of one cluster, are all connected, and all have
+   * working disks.
+   */
   isWhole(): boolean {
     const { machines, network } = this;
     const sees = ({ member, host }: Machine, other: Machine) => {
@@ -218,7 +232,10 @@ export class OperationsWorld extends World implements Surroundings {
     );
   }
 
-  /** Returns whether all machines are healthy, connected voters (`isWhole`), and the leader either uses no witness or has released it. */
+  /**
+   * Returns whether all machines are healthy, connected voters (`isWhole`), and the leader either uses no witness or
+   * has released it.
+   */
   isRedundant(): boolean {
     const role = this.leaders[0]?.member?.cluster.witness?.role;
     return this.isWhole() && (role === "none" || role === "released");

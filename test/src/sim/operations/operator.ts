@@ -1,4 +1,7 @@
-/** The model's operator, who pastes the commands that `doctor` prints, and assumes that every unresponsive machine is lost. */
+/**
+ * The model's operator, who pastes the commands that `doctor` prints, and assumes that every unresponsive machine is
+ * lost.
+ */
 import type { Diagnosis } from "@etcd-ts/server";
 import { keepBackup, keepCluster, keepThis } from "./etcdutl.ts";
 import type { Machine } from "./machine.ts";
@@ -17,7 +20,10 @@ export interface Consultation {
 /** The kinds of action advised by `doctor` that change nothing in the cluster. */
 const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData", "exportData"];
 
-/** Runs the commands that a diagnosis advises, skipping read-only ones. Ignores any condition that the advice puts on a command. */
+/**
+ * Runs the commands that a diagnosis advises, skipping read-only ones. Ignores any condition that the advice puts on a
+ * command.
+ */
 export async function followAdvice(
   world: OperationsWorld,
   { terminal, diagnosis, recoversOnce }: Consultation,
@@ -45,8 +51,8 @@ export async function followAdvice(
 }
 
 /**
- * Makes the first choice that `etcdutl recover` lists for a waiting server, unless it has a condition. On any other machine,
- * it keeps that machine's data. Resolves with whether it has tried a choice.
+ * Makes the first choice that `etcdutl recover` lists for a waiting server, unless it has a condition. On any other
+ * machine, it keeps that machine's data. Resolves with whether it has tried a choice.
  */
 export async function takeFirstChoice(world: OperationsWorld, machine: Machine): Promise<boolean> {
   const isWaiting = machine.process?.waiting?.directories !== undefined && !machine.volume.isHung;
@@ -57,7 +63,8 @@ export async function takeFirstChoice(world: OperationsWorld, machine: Machine):
   if (keep === "cluster") await keepCluster(world, machine);
   else if (keep === "backup") await keepBackup(world, machine);
   else {
-    // Accept the loss in one run out of five, and if the refusal advises that for the case that the other side is lost too.
+    // Accept the loss in one run out of five, and if the refusal advises that for the case that the other side is lost
+    // too.
     const refusal = await keepThis(world, { machine, acceptsLoss: world.oneIn(5) });
     if (refusal?.message.includes("if it is lost too")) await keepThis(world, { machine, acceptsLoss: true });
   }

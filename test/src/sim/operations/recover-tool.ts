@@ -1,4 +1,7 @@
-/** Runs the real `etcdutl recover` on the volume of a simulated machine. Only the restore of a backup has a version of its own. */
+/**
+ * Runs the real `etcdutl recover` on the volume of a simulated machine. Only the restore of a backup has a version of
+ * its own.
+ */
 import { silentLogger } from "@etcd-ts/server";
 import {
   type ChoicePorts,

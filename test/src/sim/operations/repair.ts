@@ -1,7 +1,7 @@
 /**
- * The last phase of a run: without further faults, the operator must restore a healthy cluster. If `doctor` suggests no command
- * and refers to a procedure in the manual, the operator follows that procedure, and the run counts it as an excuse (a tolerated
- * failure).
+ * The last phase of a run: without further faults, the operator must restore a healthy cluster. If `doctor` suggests no
+ * command and refers to a procedure in the manual, the operator follows that procedure, and the run counts it as an
+ * excuse (a tolerated failure).
  */
 import type { Diagnosis, Member } from "@etcd-ts/server";
 import { setDefaultTimeline } from "@etcd-ts/server/testing";
@@ -16,12 +16,17 @@ import { dataDir } from "./volume.ts";
 
 /** Number of rounds in which the operator starts a recovery on every member for which `doctor` advises a dry run. */
 const hastyRounds = 10;
-/** Maximum number of rounds. Simultaneous recoveries cancel each other, so the later rounds recover only one member, as the manual says. */
+/**
+ * Maximum number of rounds. Simultaneous recoveries cancel each other, so the later rounds recover only one member, as
+ * the manual says.
+ */
 const roundsMax = 15;
 /** Maximum time that the operator waits for automatic repairs before running `doctor` again. */
 const roundMs = 10_000;
 
-/** Repairs production until `doctor` reports OK and all machines are voters. Reports a violation if that never happens. */
+/**
+ * Repairs production until `doctor` reports OK and all machines are voters. Reports a violation if that never happens.
+ */
 export async function repair(world: OperationsWorld): Promise<void> {
   const terminal = new Terminal(world);
   let findings = "";
@@ -80,8 +85,8 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
 }
 
 /**
- * If a member whose address has changed is waiting for an operator, restarts it with the additional `--join` URLs that its message
- * asks for.
+ * If a member whose address has changed is waiting for an operator, restarts it with the additional `--join` URLs that
+ * its message asks for.
  */
 function extendJoinList({ excuses }: OperationsWorld, machine: Machine): void {
   const urls = /add (\S+) to --join/.exec(machine.process?.waiting?.reason ?? "")?.[1];
@@ -102,7 +107,9 @@ async function chooseSide(world: OperationsWorld, leader: Machine): Promise<void
   for (const machine of losers) await replaceMember(world, machine);
 }
 
-/** Gives up a member of a history without a leader, if `etcdutl recover` asks to stop it before a waiting one is kept. */
+/**
+ * Gives up a member of a history without a leader, if `etcdutl recover` asks to stop it before a waiting one is kept.
+ */
 async function keepWaitingSide(world: OperationsWorld): Promise<void> {
   for (const machine of world.machines.filter(({ process }) => process?.waiting?.directories !== undefined)) {
     const listing = await world.finish(runRecover(world, { machine })).catch(() => "");

@@ -2,7 +2,10 @@
 import { Excuses } from "../excuses.ts";
 import { simulateOperations } from "./simulate-operations.ts";
 
-/** Runs and checks a range of seeds, prints those that fail, and returns the exit code. A single seed also prints its log. */
+/**
+ * Runs and checks a range of seeds, prints those that fail, and returns the exit code. A single seed also prints its
+ * log.
+ */
 export async function runOperationsSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,

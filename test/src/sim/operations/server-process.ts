@@ -1,4 +1,6 @@
-/** One run of `etcd` in the operations model. It connects the real components as `startServer` does, on simulated ports. */
+/**
+ * One run of `etcd` in the operations model. It connects the real components as `startServer` does, on simulated ports.
+ */
 import { type Logger, type Member, type MemberPorts, type PeerClient, registerV3, startMember } from "@etcd-ts/server";
 import {
   baseOptions,
@@ -39,11 +41,14 @@ export interface Launch {
   readonly argv: readonly string[];
   readonly log: Logger;
   /**
-   * Called when the process exits by itself. `error` is undefined if it exits because its member was removed. The owner must then
-   * call `end`.
+   * Called when the process exits by itself. `error` is undefined if it exits because its member was removed. The owner
+   * must then call `end`.
    */
   onExit(error?: Error): void;
-  /** Called when the server restarts without exiting its process. The owner must then call `end`, and create a new `ServerProcess`. */
+  /**
+   * Called when the server restarts without exiting its process. The owner must then call `end`, and create a new
+   * `ServerProcess`.
+   */
   onRestart(): void;
 }
 

@@ -16,7 +16,10 @@ interface Client {
   readonly clock: Clock;
 }
 
-/** The objects of the witness and the backup archive, and the outages, delays and wrong mounts that affect access to them. */
+/**
+ * The objects of the witness and the backup archive, and the outages, delays and wrong mounts that affect access to
+ * them.
+ */
 export class SharedStorage {
   readonly archive = new MemoryArchive();
   /** The hosts that cannot reach the shared storage: all their requests to it fail. */

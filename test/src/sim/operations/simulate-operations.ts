@@ -1,6 +1,6 @@
 /**
- * The operations model: joining, autopilot, the witness, backup, recovery and `doctor` in one world. A seed chooses the features and a
- * few incidents. Then the faults end, and the operator must get a healthy cluster back.
+ * The operations model: joining, autopilot, the witness, backup, recovery and `doctor` in one world. A seed chooses the
+ * features and a few incidents. Then the faults end, and the operator must get a healthy cluster back.
  */
 import { describeError } from "../bugs.ts";
 import type { ExcuseCounts } from "../excuses.ts";
@@ -73,8 +73,8 @@ async function run(world: OperationsWorld, script: readonly IncidentName[]): Pro
 }
 
 /**
- * Reports a violation unless the members of the repaired cluster have applied the same writes, apart from lag. No fault excuses
- * such a difference.
+ * Reports a violation unless the members of the repaired cluster have applied the same writes, apart from lag. No fault
+ * excuses such a difference.
  */
 function checkAgreement(world: OperationsWorld): void {
   const [leader] = world.leaders;

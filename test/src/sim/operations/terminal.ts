@@ -1,4 +1,6 @@
-/** The operator's terminal. It runs the real `etcdctl`, with the real client and gRPC, against the simulated machines. */
+/**
+ * The operator's terminal. It runs the real `etcdctl`, with the real client and gRPC, against the simulated machines.
+ */
 import type { Transport } from "@etcd-ts/client";
 import { ExitError, runEtcdctl, type Shell } from "@etcd-ts/ctl";
 import type { Diagnosis } from "@etcd-ts/server";
@@ -12,7 +14,9 @@ export interface CommandResult {
   readonly output: string;
 }
 
-/** The operator's terminal, from which `etcdctl` reaches either all machines, or only those on one side of a partition. */
+/**
+ * The operator's terminal, from which `etcdctl` reaches either all machines, or only those on one side of a partition.
+ */
 export class Terminal {
   readonly #world: OperationsWorld;
   readonly #site: Machine | undefined;
@@ -90,7 +94,8 @@ export class Terminal {
       return world.machineAt(host)?.process?.connect() ?? Promise.reject(new Error("connection refused"));
     };
 
-    // The shell is incomplete: a command that uses a missing part, such as file access, fails the run with a `TypeError`.
+    // The shell is incomplete: a command that uses a missing part, such as file access, fails the run with a
+    // `TypeError`.
     const shell: Partial<Shell> = {
       words,
       env: {},

@@ -1,4 +1,6 @@
-/** The data volume of a simulated machine: its files, and in-memory stores that take the place of its LMDB databases. */
+/**
+ * The data volume of a simulated machine: its files, and in-memory stores that take the place of its LMDB databases.
+ */
 import type { Backend, Random } from "@etcd-ts/server";
 import {
   DiskError,

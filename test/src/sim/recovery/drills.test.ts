@@ -1,4 +1,6 @@
-/** Tests that a recovery drill on a copy leaves the original cluster alone, and that a real recovery on a copy does not. */
+/**
+ * Tests that a recovery drill on a copy leaves the original cluster alone, and that a real recovery on a copy does not.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backupUrl, witnessUrl } from "../operations/shared-storage.ts";

@@ -60,7 +60,8 @@ test("the other members write the pending fence after the survivor has been repl
   site.world.storage.heal();
   await allWait(site, majority);
 
-  // The cluster has recorded the fence, so a later outage only keeps it from reading the old witness, even after a restart.
+  // The cluster has recorded the fence, so a later outage only keeps it from reading the old witness, even after a
+  // restart.
   await site.pass(15_000);
   for (const machine of recovered.slice(1)) {
     site.world.storage.cutOff.add(machine.host);

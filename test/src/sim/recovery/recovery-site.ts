@@ -1,4 +1,7 @@
-/** A cluster on the machines of the operations model, for scripted recoveries. It has no writes other than those of the script. */
+/**
+ * A cluster on the machines of the operations model, for scripted recoveries. It has no writes other than those of the
+ * script.
+ */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import {
@@ -19,7 +22,9 @@ const stepMs = 10;
 const waitMsMax = 90_000;
 const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, removesDeadMembers: false };
 
-/** The simulated machines of one quorum recovery scenario. Every method that waits throws on a violation or a timeout. */
+/**
+ * The simulated machines of one quorum recovery scenario. Every method that waits throws on a violation or a timeout.
+ */
 export class RecoverySite {
   readonly world: OperationsWorld;
   readonly log: string[] = [];
@@ -29,7 +34,10 @@ export class RecoverySite {
     this.world.print = (line) => void this.log.push(line);
   }
 
-  /** Starts a cluster and writes the key `old`. In the result, `second` is the second follower, or undefined with two members. */
+  /**
+   * Starts a cluster and writes the key `old`. In the result, `second` is the second follower, or undefined with two
+   * members.
+   */
   static async start(features: Partial<Features> = {}) {
     const site = new RecoverySite(features);
     await site.startAll();
@@ -110,7 +118,10 @@ export class RecoverySite {
     return this.until(() => this.log.some((line) => pattern.test(line)));
   }
 
-  /** Waits until a machine logs that it is waiting for an operator with the reason `code`, and asserts that its member is stopped. */
+  /**
+   * Waits until a machine logs that it is waiting for an operator with the reason `code`, and asserts that its member
+   * is stopped.
+   */
   async waits(machine: Machine, code: string): Promise<void> {
     await this.logged(new RegExp(`${machine.name}@\\S+ waiting for an operator .*"code":"${code}"`));
     assert.ok(machine.member === undefined);

@@ -1,11 +1,17 @@
-/** Tests disks that are reverted while the cluster is degraded, clones without `--join`, and members with diverged histories. */
+/**
+ * Tests disks that are reverted while the cluster is degraded, clones without `--join`, and members with diverged
+ * histories.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemberCluster } from "@etcd-ts/server/testing";
 import { Machine } from "../operations/machine.ts";
 import { RecoverySite } from "./recovery-site.ts";
 
-/** Returns a stopped cluster in which only the leader still has the key `new`: `follower` was reverted, and `second` was down. */
+/**
+ * Returns a stopped cluster in which only the leader still has the key `new`: `follower` was reverted, and `second` was
+ * down.
+ */
 async function revertedCluster({ isCommitStored }: { readonly isCommitStored: boolean }) {
   const cluster = await RecoverySite.start({ joins: false });
   const { site, leader, follower, second } = cluster;
@@ -118,8 +124,8 @@ test("a member without --join that restarts empty as a single-member cluster sto
 });
 
 /**
- * Returns a cluster in which only the stopped former leader has the key `new`. It was written in a term that the reverted follower
- * has forgotten, so another leader has been elected in the same term.
+ * Returns a cluster in which only the stopped former leader has the key `new`. It was written in a term that the
+ * reverted follower has forgotten, so another leader has been elected in the same term.
  */
 async function clusterWithForgottenTerm({ writeCount = 1 } = {}) {
   const cluster = await RecoverySite.start({ joins: false });

@@ -1,4 +1,6 @@
-/** Tests that a running cluster finds a recovered one at its `--join` URLs, although the two have no member in common. */
+/**
+ * Tests that a running cluster finds a recovered one at its `--join` URLs, although the two have no member in common.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatId } from "@etcd-ts/server/testing";

@@ -1,4 +1,6 @@
-/** Tests that a cluster keeps its old witnesses although members of release 1.1 neither write nor apply their records. */
+/**
+ * Tests that a cluster keeps its old witnesses although members of release 1.1 neither write nor apply their records.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Machine } from "../operations/machine.ts";

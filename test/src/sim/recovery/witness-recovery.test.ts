@@ -1,4 +1,7 @@
-/** Tests quorum recovery of two members with a witness. Also tests restarts of the witness holder after its data was lost or reverted. */
+/**
+ * Tests quorum recovery of two members with a witness. Also tests restarts of the witness holder after its data was
+ * lost or reverted.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Terminal } from "../operations/terminal.ts";
@@ -145,8 +148,8 @@ for (const role of ["leader", "follower"] as const) {
     other.stop();
     await site.put(holder, "new");
 
-    // A follower's reverted disk is detected by the term in the witness record. A leader's is detected only after a periodic witness
-    // check has replaced the leader's token, so wait for one.
+    // A follower's reverted disk is detected by the term in the witness record. A leader's is detected only after a
+    // periodic witness check has replaced the leader's token, so wait for one.
     if (role === "leader") await site.pass(500);
     holder.replaceVolume(image);
     other.start();

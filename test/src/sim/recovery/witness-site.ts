@@ -8,8 +8,8 @@ import { RecoverySite } from "./recovery-site.ts";
 export const pair = { size: 2, hasWitness: true, joins: false };
 
 /**
- * Returns a two-member cluster whose leader holds the witness, and is the only member with the key `new`. The follower is stopped
- * and cut off.
+ * Returns a two-member cluster whose leader holds the witness, and is the only member with the key `new`. The follower
+ * is stopped and cut off.
  */
 export async function degradedPair() {
   const cluster = await RecoverySite.start(pair);
@@ -47,7 +47,10 @@ export async function partitionedSites({ joins = false, size = 4, hasBackup = fa
   return { site, leader, survivor, majority: site.world.machines.filter((one) => one !== survivor) };
 }
 
-/** Returns a stopped pair whose witness was fenced by a recovery on an image of `leader`. The recovered cluster is stopped too. */
+/**
+ * Returns a stopped pair whose witness was fenced by a recovery on an image of `leader`. The recovered cluster is
+ * stopped too.
+ */
 export async function fencedPair() {
   const cluster = await RecoverySite.start(pair);
   const { site, leader } = cluster;
@@ -58,7 +61,9 @@ export async function fencedPair() {
   return cluster;
 }
 
-/** Returns a stopped cluster in which `survivor` has fenced the witness, and has crashed just before it changed its log. */
+/**
+ * Returns a stopped cluster in which `survivor` has fenced the witness, and has crashed just before it changed its log.
+ */
 export async function interruptedRecovery() {
   const cluster = await partitionedSites();
   const { site, survivor } = cluster;
@@ -75,8 +80,8 @@ export async function interruptedRecovery() {
 }
 
 /**
- * Lets `count` new machines join the cluster of `survivor`, cut off from all others like the survivor. Returns that cluster's
- * machines once all are voters.
+ * Lets `count` new machines join the cluster of `survivor`, cut off from all others like the survivor. Returns that
+ * cluster's machines once all are voters.
  */
 export async function grow(
   site: RecoverySite,
@@ -110,8 +115,8 @@ export async function grownRecovery({ hasBackup = false } = {}) {
 }
 
 /**
- * Returns a `grownRecovery` that the old majority has given up. `survivor` and `early` wait as `abandoned`, and `late` was stopped
- * before it could notice.
+ * Returns a `grownRecovery` that the old majority has given up. `survivor` and `early` wait as `abandoned`, and `late`
+ * was stopped before it could notice.
  */
 export async function abandonedWithLateMember() {
   const cluster = await grownRecovery();

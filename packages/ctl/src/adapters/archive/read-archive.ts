@@ -1,4 +1,7 @@
-/** Reads keys from a backup archive. It needs the server's storage, so it is a bundle of its own that `etcdctl` loads on demand. */
+/**
+ * Reads keys from a backup archive. It needs the server's storage, so it is a bundle of its own that `etcdctl` loads on
+ * demand.
+ */
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import { withArchivePoint } from "@etcd-ts/server/node";
 import type { ArchiveReading, ReadPage, UseArchive } from "../../ports/index.ts";

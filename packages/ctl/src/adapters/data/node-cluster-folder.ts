@@ -30,8 +30,8 @@ const lockPollMs = 50;
 const lockWaitMsMax = 60_000;
 
 /**
- * Opens the folder, waits for other commands that use it, and completes an interrupted commit. With `isReadOnly`, a folder
- * that cannot be written is read without a lock.
+ * Opens the folder, waits for other commands that use it, and completes an interrupted commit. With `isReadOnly`, a
+ * folder that cannot be written is read without a lock.
  */
 export async function openClusterFolder(
   dir: string,
@@ -123,7 +123,9 @@ class NodeClusterFolder implements ClusterFolder {
   }
 }
 
-/** Moves the entries of `from` into `to`, merging subfolders, and removes `from`. It is safe to repeat after a crash. */
+/**
+ * Moves the entries of `from` into `to`, merging subfolders, and removes `from`. It is safe to repeat after a crash.
+ */
 function moveInto(from: string, to: string): void {
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     const source = join(from, entry.name);
@@ -134,8 +136,8 @@ function moveInto(from: string, to: string): void {
       continue;
     }
 
-    // When running as root, keep the owner of the replaced file. After `sudo etcdutl cert renew`, a member that runs in this folder
-    // must still be able to read its files.
+    // When running as root, keep the owner of the replaced file. After `sudo etcdutl cert renew`, a member that runs in
+    // this folder must still be able to read its files.
     if (existing !== undefined && process.geteuid?.() === 0) chownSync(source, existing.uid, existing.gid);
     renameSync(source, target);
   }

@@ -1,5 +1,6 @@
 /**
- * Accesses snapshots and data directories on disk. It is in a separate folder, so that the `etcdctl` bundle excludes the storage engine.
+ * Accesses snapshots and data directories on disk. It is in a separate folder, so that the `etcdctl` bundle excludes
+ * the storage engine.
  */
 import { open, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /**
- * Creates and reads X.509 certificates with ECDSA P-256 keys, which Go, OpenSSL, Java and browsers all accept. The X.509 library
- * is loaded on first use.
+ * Creates and reads X.509 certificates with ECDSA P-256 keys, which Go, OpenSSL, Java and browsers all accept. The
+ * X.509 library is loaded on first use.
  */
 import {
   createHash,
@@ -52,7 +52,8 @@ export const nodePki: Pki = {
     const caKeys = await importKeys(ca.key);
     const usages = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
     const names = request.hosts.map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }) as const);
-    // Pass the name as an object, so that it is taken literally. In a string, the library would interpret quotes, backslashes and `#`.
+    // Pass the name as an object, so that it is taken literally. In a string, the library would interpret quotes,
+    // backslashes and `#`.
     const name = [{ utf8String: request.name }];
 
     const certificate = await x509.X509CertificateGenerator.create({

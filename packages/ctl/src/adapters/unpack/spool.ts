@@ -4,7 +4,10 @@ import { type FileHandle, open, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** Copies a stream to a private temporary file. The file is unlinked before it is written, so that even a crash leaves no data behind. */
+/**
+ * Copies a stream to a private temporary file. The file is unlinked before it is written, so that even a crash leaves
+ * no data behind.
+ */
 export async function spool(chunks: AsyncIterable<Uint8Array>): Promise<FileHandle> {
   const path = join(tmpdir(), `etcdctl-${randomUUID()}`);
   const handle = await open(path, "wx+", 0o600);

@@ -1,6 +1,6 @@
 /**
- * Unpacks a zip archive that holds one file, as the compressed snapshots of k3s and RKE2 do. The offsets of the fields are those of
- * PKWARE's APPNOTE.TXT, sections 4.3 and 4.5.3.
+ * Unpacks a zip archive that holds one file, as the compressed snapshots of k3s and RKE2 do. The offsets of the fields
+ * are those of PKWARE's APPNOTE.TXT, sections 4.3 and 4.5.3.
  */
 import type { FileHandle } from "node:fs/promises";
 import { pipeline } from "node:stream";
@@ -28,7 +28,10 @@ interface Entry {
 
 const damaged = () => new Error("the zip archive is damaged or cut off");
 
-/** Returns `handle` itself unless it is a zip archive. Otherwise closes it, and returns a temporary copy of the file in it. */
+/**
+ * Returns `handle` itself unless it is a zip archive. Otherwise closes it, and returns a temporary copy of the file in
+ * it.
+ */
 export async function unzipped(handle: FileHandle, path: string): Promise<FileHandle> {
   const start = Buffer.alloc(signatures.file.length);
   await handle.read(start, 0, start.length, 0);

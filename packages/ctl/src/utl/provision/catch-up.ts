@@ -37,7 +37,9 @@ export interface Adoption {
   readonly changed: readonly Holder[];
 }
 
-/** Like `withDraft`, for a command that changes the folder. It cannot undo what the members' folders already contain. */
+/**
+ * Like `withDraft`, for a command that changes the folder. It cannot undo what the members' folders already contain.
+ */
 export function changeFolder(session: UtlSession, { create, use }: DraftUse): Promise<void> {
   return withDraft(session, {
     ...(create && { create }),

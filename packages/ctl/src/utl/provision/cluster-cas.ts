@@ -16,7 +16,10 @@ const caValidityMs = 3650 * dayMs;
 /** The time by which certificates are backdated, so that a machine whose clock is behind accepts them at once. */
 const backdatingMs = dayMs;
 
-/** Returns the validity period of a certificate that is issued now. The expiry is rounded up, because X.509 stores whole seconds. */
+/**
+ * Returns the validity period of a certificate that is issued now. The expiry is rounded up, because X.509 stores whole
+ * seconds.
+ */
 export function periodOf({ nowMs }: ClusterDraft, validityMs: number): Period {
   return { notBeforeMs: nowMs - backdatingMs, notAfterMs: Math.ceil((nowMs + validityMs) / 1000) * 1000 };
 }
@@ -47,8 +50,9 @@ export async function createCas(draft: ClusterDraft, generation: number): Promis
 }
 
 /**
- * Renews the trusted CAs that expire before `untilMs`, and returns whether there were any. A renewed CA keeps its key and subject,
- * so either of its certificates verifies everything that it has issued, and the files can be distributed in any order.
+ * Renews the trusted CAs that expire before `untilMs`, and returns whether there were any. A renewed CA keeps its key
+ * and subject, so either of its certificates verifies everything that it has issued, and the files can be distributed
+ * in any order.
  */
 export async function extendCas(draft: ClusterDraft, untilMs: number): Promise<boolean> {
   let isExtended = false;
@@ -83,7 +87,10 @@ export function caBundle(draft: ClusterDraft, kind: CaKind): string {
     .join("");
 }
 
-/** Writes the trusted CA certificates into the folder of each given member or user. Servers also get the revocation lists. */
+/**
+ * Writes the trusted CA certificates into the folder of each given member or user. Servers also get the revocation
+ * lists.
+ */
 export async function writeTrust(draft: ClusterDraft, holders: readonly Holder[]): Promise<void> {
   for (const kind of caKinds) {
     const bundle = caBundle(draft, kind);
@@ -103,7 +110,8 @@ export async function writeTrust(draft: ClusterDraft, holders: readonly Holder[]
 
 /** Returns one CRL for each CA of a kind, as one PEM file. */
 async function revocationLists(draft: ClusterDraft, kind: CaKind): Promise<string> {
-  // The old CA's list stays until the rotation ends, because a member may get this file before it stops trusting that CA.
+  // The old CA's list stays until the rotation ends, because a member may get this file before it stops trusting that
+  // CA.
   let lists = "";
   for (const generation of knownGenerations(draft.record)) {
     // Also list each revoked certificate by itself, for programs that compare whole serial numbers.

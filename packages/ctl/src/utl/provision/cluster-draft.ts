@@ -1,4 +1,7 @@
-/** The changes that one command makes to a cluster's folder. They collect in memory, so a rejected command has written nothing. */
+/**
+ * The changes that one command makes to a cluster's folder. They collect in memory, so a rejected command has written
+ * nothing.
+ */
 import { shellWord } from "@etcd-ts/server";
 import { type ClusterFolder, ExitError, type Pki, type Shell } from "../../ports/index.ts";
 import { fileErrorText } from "../../text/index.ts";
@@ -25,7 +28,10 @@ export class ClusterDraft {
     this.#folder = folder;
   }
 
-  /** Returns `DIR/path`, quoted for a shell, for use in messages. Without an argument, returns the cluster's folder `DIR`. */
+  /**
+   * Returns `DIR/path`, quoted for a shell, for use in messages. Without an argument, returns the cluster's folder
+   * `DIR`.
+   */
   shown(path?: string): string {
     return shellWord(path === undefined ? this.#dir : `${this.#dir.replace(/\/+$/, "")}/${path}`);
   }

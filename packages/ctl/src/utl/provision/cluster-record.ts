@@ -1,6 +1,6 @@
 /**
- * `DIR/ca/cluster.json`: the members and users of a cluster, and the certificates that they were issued. It lets `etcdutl cert` work after
- * their folders have been moved to other machines. It holds no secret.
+ * `DIR/ca/cluster.json`: the members and users of a cluster, and the certificates that they were issued. It lets
+ * `etcdutl cert` work after their folders have been moved to other machines. It holds no secret.
  */
 import { RevokedSerials } from "@etcd-ts/server";
 import type { Revocation } from "../../ports/index.ts";
@@ -8,7 +8,10 @@ import type { Revocation } from "../../ports/index.ts";
 /** The path of the cluster record, relative to the cluster's folder. */
 export const recordPath = "ca/cluster.json";
 
-/** The kind of a CA. The client CA signs the certificates of client ports and users, and the peer CA signs those of peer ports. */
+/**
+ * The kind of a CA. The client CA signs the certificates of client ports and users, and the peer CA signs those of peer
+ * ports.
+ */
 export type CaKind = "client" | "peer";
 
 /** Both kinds of CA, which are created and rotated together. */
@@ -49,7 +52,10 @@ export interface Member extends MemberAddress, Enrolled {
 export interface User extends Enrolled {
   readonly kind: "user";
   readonly name: string;
-  /** Whether the certificate is for a browser. Such a certificate has no common name, and so does not log in as any user. */
+  /**
+   * Whether the certificate is for a browser. Such a certificate has no common name, and so does not log in as any
+   * user.
+   */
   readonly isBrowser: boolean;
   /** Set for a gRPC proxy, which has a browser's certificate: the names of its additional server certificate. */
   readonly proxyHosts?: readonly string[];
@@ -59,8 +65,8 @@ export interface User extends Enrolled {
 export type Holder = Member | User;
 
 /**
- * A certificate that was issued. It stays in the cluster record at least until it expires, so that it can be revoked after a renewal
- * has replaced it.
+ * A certificate that was issued. It stays in the cluster record at least until it expires, so that it can be revoked
+ * after a renewal has replaced it.
  */
 export interface Issued {
   readonly folder: string;
@@ -100,8 +106,8 @@ export interface ClusterRecord {
   clusterName?: string;
   defaults: Defaults;
   /**
-   * The generation of the current client and peer CAs. A rotation creates CAs of the next generation, and increments this field
-   * when it ends.
+   * The generation of the current client and peer CAs. A rotation creates CAs of the next generation, and increments
+   * this field when it ends.
    */
   generation: number;
   rotation: RotationStep;

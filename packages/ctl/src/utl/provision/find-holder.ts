@@ -3,7 +3,10 @@ import { goQuote } from "../../text/index.ts";
 import type { ClusterRecord, Holder } from "./cluster-record.ts";
 import { refusal } from "./refusal.ts";
 
-/** Returns the member or user with a name, or with a folder such as `users/alice` or `./m1`. Throws unless there is exactly one. */
+/**
+ * Returns the member or user with a name, or with a folder such as `users/alice` or `./m1`. Throws unless there is
+ * exactly one.
+ */
 export function findHolder({ holders }: ClusterRecord, name: string, hint = ""): Holder {
   const [holder, other] = holders.filter(({ folder }) => foldersNamed(name).includes(folder));
 

@@ -71,7 +71,9 @@ const actions: Readonly<Record<string, Action>> = {
 const step = fc.tuple(fc.constantFrom(...Object.keys(actions)), fc.nat(19));
 const histories = fc.array(step, { maxLength: 16, size: "max" });
 
-/** Plays a history, with a check after every step. Resolves with the number of checks that said OK after a revocation. */
+/**
+ * Plays a history, with a check after every step. Resolves with the number of checks that said OK after a revocation.
+ */
 async function play(history: readonly (readonly [string, number])[], defect: Defect = {}): Promise<number> {
   const operator = new ModelOperator(defect);
   await operator.add("m1", "m2");

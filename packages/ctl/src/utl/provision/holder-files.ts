@@ -34,9 +34,9 @@ export async function addHolders(draft: ClusterDraft, holders: readonly Holder[]
 }
 
 /**
- * Writes new certificates into the folder of a member or user, and any of its other files that are missing. With `keepsKeys`, the
- * new certificates use the existing private keys, so that a program that reads the files during the change always finds a matching
- * pair. A member's certificates are also valid for `formerHosts`.
+ * Writes new certificates into the folder of a member or user, and any of its other files that are missing. With
+ * `keepsKeys`, the new certificates use the existing private keys, so that a program that reads the files during the
+ * change always finds a matching pair. A member's certificates are also valid for `formerHosts`.
  */
 export async function issueCertificates(
   draft: ClusterDraft,
@@ -81,8 +81,9 @@ export async function issueCertificates(
 type Identity = Pick<CertificateRequest, "name" | "hasCommonName" | "hosts" | "usages">;
 
 /**
- * Returns the subject, hosts and key usages of a certificate. The client port's certificate is valid only for servers, so it cannot
- * log in. The peer port's certificate is also valid for clients, but is signed by a CA that client ports do not trust.
+ * Returns the subject, hosts and key usages of a certificate. The client port's certificate is valid only for servers,
+ * so it cannot log in. The peer port's certificate is also valid for clients, but is signed by a CA that client ports
+ * do not trust.
  */
 function identityOf(holder: Holder, certificate: CertificateName, formerHosts: readonly string[]): Identity {
   if (holder.kind === "user" && certificate === "server") {
@@ -94,7 +95,8 @@ function identityOf(holder: Holder, certificate: CertificateName, formerHosts: r
 
   // The common name contains a space, so that it cannot be mistaken for a user name or a host name.
   const subject = { name: `member ${holder.name}`, hasCommonName: true };
-  // Include the loopback addresses, because connections from a member on the same machine, or through an SSH tunnel, come from them.
+  // Include the loopback addresses, because connections from a member on the same machine, or through an SSH tunnel,
+  // come from them.
   const hosts = [holder.host, ...formerHosts, ...loopbackAddresses];
   return certificate === "peer"
     ? { ...subject, hosts: [...new Set(hosts)], usages: ["server", "client"] }

@@ -4,14 +4,18 @@ import type { MemberAddress } from "./cluster-record.ts";
 const dnsLabel = /^[a-z\d_]([a-z\d_-]{0,61}[a-z\d])?$/;
 const dnsNameLengthMax = 253;
 
-/** Returns a DNS name in lower case or an IP address in its canonical form, without brackets; undefined for any other text. */
+/**
+ * Returns a DNS name in lower case or an IP address in its canonical form, without brackets; undefined for any other
+ * text.
+ */
 export function parseHost(text: string): string | undefined {
   const host = text.toLowerCase().replace(/^\[(.*:.*)\]$/, "$1");
   if (host.includes(":")) return /^[\da-f:.]+$/.test(host) ? urlHostOf(`[${host}]`)?.slice(1, -1) : undefined;
 
   const name = host.replace(/\.$/, "");
   const isWellFormed = name.length <= dnsNameLengthMax && name.split(".").every((label) => dnsLabel.test(label));
-  // Reject names that a URL parser rewrites, such as 10.1 or 010.0.0.1, because programs interpret them in different ways.
+  // Reject names that a URL parser rewrites, such as 10.1 or 010.0.0.1, because programs interpret them in different
+  // ways.
   return isWellFormed && urlHostOf(name) === name ? name : undefined;
 }
 

@@ -1,4 +1,7 @@
-/** `etcdutl init`: writes the configuration and certificates of a new cluster, or of further members. It uses no network. */
+/**
+ * `etcdutl init`: writes the configuration and certificates of a new cluster, or of further members. It uses no
+ * network.
+ */
 import { readGoDuration } from "@etcd-ts/proto";
 import type { Command, Flag } from "../../cli/index.ts";
 import { goQuote } from "../../text/index.ts";
@@ -14,7 +17,9 @@ import { refusal } from "./refusal.ts";
 import { clusterNameInFiles, renameCluster } from "./rewrite-settings.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
-/** The flags that apply to the whole cluster. They can be used only with the first `init`, which creates the cluster. */
+/**
+ * The flags that apply to the whole cluster. They can be used only with the first `init`, which creates the cluster.
+ */
 const clusterFlags: readonly Flag[] = [
   {
     name: "witness-url",

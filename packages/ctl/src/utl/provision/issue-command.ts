@@ -11,7 +11,10 @@ import { parseSan } from "./plan-members.ts";
 import { refusal } from "./refusal.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
-/** Matches an allowed user name: one that is valid as a folder name and as a certificate's common name, and needs no shell quoting. */
+/**
+ * Matches an allowed user name: one that is valid as a folder name and as a certificate's common name, and needs no
+ * shell quoting.
+ */
 const userName = /^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@:+-]{0,63}$/u;
 
 /** Defines the command `etcdutl cert issue`. */

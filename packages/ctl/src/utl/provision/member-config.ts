@@ -1,4 +1,7 @@
-/** Generates a member's `etcd.yaml`, with mutual TLS, authentication, `join`, and the settings of the production checklist. */
+/**
+ * Generates a member's `etcd.yaml`, with mutual TLS, authentication, `join`, and the settings of the production
+ * checklist.
+ */
 import { type ClusterRecord, clusterNameOf, type Member, membersOf } from "./cluster-record.ts";
 import { clientUrlOf, listenUrlsOf, peerUrlOf } from "./hosts.ts";
 

@@ -1,11 +1,16 @@
-/** Turns the `NAME=HOST` arguments and port flags of `etcdutl init` into members whose names and ports do not collide. */
+/**
+ * Turns the `NAME=HOST` arguments and port flags of `etcdutl init` into members whose names and ports do not collide.
+ */
 import type { FlagValues } from "../../cli/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { ClusterSettings, Defaults, MemberAddress } from "./cluster-record.ts";
 import { isLoopback, kindOfHost, parseHost } from "./hosts.ts";
 import { refusal } from "./refusal.ts";
 
-/** Matches a valid member name. The name is also a folder name, and part of a certificate's common name (at most 64 characters). */
+/**
+ * Matches a valid member name. The name is also a folder name, and part of a certificate's common name (at most 64
+ * characters).
+ */
 const memberName = /^[a-z\d][\w.-]{0,56}$/i;
 const reservedNames = ["admin", "ca", "users"];
 const portFields = { "client-port": "clientPort", "peer-port": "peerPort", "metrics-port": "metricsPort" } as const;
@@ -122,7 +127,10 @@ function readPort(
   return { port, isFixed: port === 0 || values.length === count };
 }
 
-/** Returns a member's ports. The ports that are not fixed are raised together by `portStride` until all are free on its host. */
+/**
+ * Returns a member's ports. The ports that are not fixed are raised together by `portStride` until all are free on its
+ * host.
+ */
 function choosePorts(
   wanted: readonly WantedPort[],
   { name, neighbours }: { name: string; neighbours: readonly MemberAddress[] },

@@ -1,4 +1,7 @@
-/** Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/provision` starts the generated clusters. */
+/**
+ * Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/provision` starts the generated
+ * clusters.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
@@ -211,7 +214,8 @@ test("after a command was killed, the next command discards its files in ca/stag
   await site.run("init DIR m1=a");
   const complete = site.contents();
 
-  // A command that is killed before its commit point leaves ca/staging, and one that is killed after it leaves ca/pending.
+  // A command that is killed before its commit point leaves ca/staging, and one that is killed after it leaves
+  // ca/pending.
   mkdirSync(join(site.dir, "ca/staging/m2"), { recursive: true });
   writeFileSync(join(site.dir, "ca/staging/m2/etcd.yaml"), "name: ");
   mkdirSync(join(site.dir, "ca/pending/ca"), { recursive: true });

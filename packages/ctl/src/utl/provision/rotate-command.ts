@@ -1,7 +1,8 @@
 /**
- * `etcdutl cert rotate`: replaces both CAs and all keys. Each run of the command performs one step. Any mix of the files of two
- * consecutive steps works, and a step is written only after probes show that all members use the earlier steps' files. Members
- * are therefore never locked out, in whichever order the operator runs the command and copies the files.
+ * `etcdutl cert rotate`: replaces both CAs and all keys. Each run of the command performs one step. Any mix of the
+ * files of two consecutive steps works, and a step is written only after probes show that all members use the earlier
+ * steps' files. Members are therefore never locked out, in whichever order the operator runs the command and copies the
+ * files.
  */
 import type { Command } from "../../cli/index.ts";
 import type { UtlSession } from "../utl-session.ts";
@@ -152,7 +153,10 @@ If a member is gone for good, remove it from the cluster, and run: etcdutl cert 
 interface Step {
   readonly done: string;
   readonly copied: readonly Holder[];
-  /** The text printed before the command line for the next step. Default: "Then run". `flag` is appended to that command line. */
+  /**
+   * The text printed before the command line for the next step. Default: "Then run". `flag` is appended to that command
+   * line.
+   */
   readonly next?: string;
   readonly flag?: string;
 }

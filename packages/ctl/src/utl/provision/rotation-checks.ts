@@ -11,7 +11,10 @@ import { type CaKind, caKinds, type Member, membersOf } from "./cluster-record.t
 import { clientUrlOf, peerUrlOf } from "./hosts.ts";
 import { memberListIn, probeCredentials, strangersIn } from "./member-probes.ts";
 
-/** How every port must treat certificates of the new and old CAs before the next rotation step. Each value implies the earlier ones. */
+/**
+ * How every port must treat certificates of the new and old CAs before the next rotation step. Each value implies the
+ * earlier ones.
+ */
 export type Expectation = "accepts new" | "presents new" | "rejects old";
 
 /** The delay before failed probes are repeated. A member checks for changed certificate files at most once a second. */
@@ -24,8 +27,8 @@ interface Check {
 }
 
 /**
- * Returns one line for each port that does not meet the expectation, and for each member of the cluster that is missing from the
- * cluster record.
+ * Returns one line for each port that does not meet the expectation, and for each member of the cluster that is missing
+ * from the cluster record.
  */
 export async function findRotationProblems(check: Check): Promise<string[]> {
   const problems = await checkAllPorts(check);
@@ -72,8 +75,8 @@ async function checkPort(
 }
 
 /**
- * Returns a line for each cluster member that is missing from `cluster.json`. Such a member would get no new files, so the
- * rotation would lock it out.
+ * Returns a line for each cluster member that is missing from `cluster.json`. Such a member would get no new files, so
+ * the rotation would lock it out.
  */
 function checkMemberList(draft: ClusterDraft, { port, result }: { port: string; result: ProbeResult }): string[] {
   const listed = memberListIn(result);

@@ -8,8 +8,8 @@ export function endpointsLine(record: ClusterRecord): string {
 }
 
 /**
- * Returns a user's `env` script, for any POSIX shell. POSIX gives a sourced file no way to learn its own path, so the script tries
- * several shell-specific candidates, and takes the first file that contains the script's title line.
+ * Returns a user's `env` script, for any POSIX shell. POSIX gives a sourced file no way to learn its own path, so the
+ * script tries several shell-specific candidates, and takes the first file that contains the script's title line.
  */
 export function userEnvironment(record: ClusterRecord, { folder }: User): string {
   const title = `# etcdctl settings: ${folder} of ${record.settings.name}`;

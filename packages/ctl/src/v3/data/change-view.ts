@@ -1,4 +1,7 @@
-/** Formats the change to one key for `diff`, `import` and `rollback`. Every result ends with a line feed, and is safe for a terminal. */
+/**
+ * Formats the change to one key for `diff`, `import` and `rollback`. Every result ends with a line feed, and is safe
+ * for a terminal.
+ */
 import {
   actionOf,
   aroundChanges,
@@ -22,7 +25,10 @@ export function changeLine(change: KeyChange): string {
   return `${signs[actionOf(change)]} ${goQuote(change.key)} ${valuesOf(change)}\n`;
 }
 
-/** Returns a line-by-line diff of the two values if they are decoded or are multi-line text. Otherwise returns `changeLine`. */
+/**
+ * Returns a line-by-line diff of the two values if they are decoded or are multi-line text. Otherwise returns
+ * `changeLine`.
+ */
 export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
   const { key, current, target } = change;
   const [before, after] = [current, target].map(
@@ -50,7 +56,8 @@ export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
     return `  ${lineSigns[line.kind]} ${terminalText(bytesOf(line.text), { isMultiline: true })}\n`;
   });
 
-  // The diff of a masked Kubernetes Secret shows only changes to its metadata, so add a note that the masked data may differ too.
+  // The diff of a masked Kubernetes Secret shows only changes to its metadata, so add a note that the masked data may
+  // differ too.
   const isMasked = decoder !== undefined && hasBoth && `${before}${after}`.includes("<masked>");
   return heading + body.join("") + (isMasked ? "    (the masked data may differ too)\n" : "");
 }

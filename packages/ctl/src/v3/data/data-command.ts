@@ -6,7 +6,10 @@ import { helpTitles } from "../help-titles.ts";
 import type { Session } from "../session.ts";
 import { isDenied } from "../sources/cluster-source.ts";
 
-/** Wraps a command with the output format check and error handling. If it has a `usageExitCode`, every failure exits with that code. */
+/**
+ * Wraps a command with the output format check and error handling. If it has a `usageExitCode`, every failure exits
+ * with that code.
+ */
 export function dataCommand(command: Command<Session> & { run(session: Session): Promise<void> }): Command<Session> {
   return {
     ...command,

@@ -75,8 +75,8 @@ function sourceNames({ args }: Session): Sides<SourceName> {
 }
 
 /**
- * Opens both sources and passes them to `use`. A file is opened before a cluster, because connecting needs a key that the user may
- * read, and the file provides one.
+ * Opens both sources and passes them to `use`. A file is opened before a cluster, because connecting needs a key that
+ * the user may read, and the file provides one.
  */
 function withSides(
   session: Session,
@@ -95,7 +95,10 @@ function withSides(
   });
 }
 
-/** Pairs the keys of both sides. Without `prefix`, if just one side is a file, only its export prefix or its own keys are compared. */
+/**
+ * Pairs the keys of both sides. Without `prefix`, if just one side is a file, only its export prefix or its own keys
+ * are compared.
+ */
 function pairsOf({ before, after }: Sides<Source>, prefix: Uint8Array | undefined): AsyncIterable<KeyChange> {
   const onlyFile = before.file && after.file ? undefined : (before.file ?? after.file);
   const scope = prefix ?? (onlyFile === undefined ? emptyPrefix : onlyFile.header?.prefix);

@@ -66,7 +66,10 @@ async function checkReplaceable(shell: Shell, path: string): Promise<void> {
   }
 }
 
-/** Throws an ExitError if an empty export would replace a non-empty file. This guards against a mistyped prefix or endpoint. */
+/**
+ * Throws an ExitError if an empty export would replace a non-empty file. This guards against a mistyped prefix or
+ * endpoint.
+ */
 async function checkNotEmptying(
   shell: Shell,
   { source, prefix, path }: { source: Source; prefix: Uint8Array; path: string },
@@ -78,7 +81,9 @@ async function checkNotEmptying(
   throw new ExitError(exitCodes.error, `${problem}, so ${path} was left as it is; ${advice}`);
 }
 
-/** Returns whether the file at `path` has content. A missing file, an empty file and an export without keys have none. */
+/**
+ * Returns whether the file at `path` has content. A missing file, an empty file and an export without keys have none.
+ */
 async function hasContent(shell: Shell, path: string): Promise<boolean> {
   const existing = await shell.openInput?.(path).catch(() => undefined);
   if (existing === undefined) return false;
@@ -125,8 +130,8 @@ async function exportSource(
 }
 
 /**
- * Returns the prefix whose keys the export contains completely, or undefined if there is none. If the source is itself an export
- * file, the result is never wider than that file's prefix.
+ * Returns the prefix whose keys the export contains completely, or undefined if there is none. If the source is itself
+ * an export file, the result is never wider than that file's prefix.
  */
 function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undefined {
   if (file === undefined) return prefix;
@@ -138,7 +143,9 @@ function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undef
   throw new ExitError(exitCodes.error, "the file is an export of a different prefix");
 }
 
-/** Writes the export to `PATH.part` and then renames it to `path`, so that a failure leaves an earlier export intact. */
+/**
+ * Writes the export to `PATH.part` and then renames it to `path`, so that a failure leaves an earlier export intact.
+ */
 async function saveFile(
   shell: Shell,
   { path, pieces }: { path: string; pieces: AsyncIterable<string> },

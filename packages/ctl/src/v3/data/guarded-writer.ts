@@ -1,9 +1,9 @@
 /**
- * Writes changes in transactions. Each key is guarded by the revision at which it was read, so a concurrent write is never
- * overwritten. The server's limits are unknown: a batch that it refuses is split, and later batches are smaller.
+ * Writes changes in transactions. Each key is guarded by the revision at which it was read, so a concurrent write is
+ * never overwritten. The server's limits are unknown: a batch that it refuses is split, and later batches are smaller.
  *
- * The exception is a value so close to `--max-request-bytes` that it fits a put, but not a transaction. etcd cannot guard a put, so
- * the caller allows or refuses such a put in `beforeUnguardedPut`.
+ * The exception is a value so close to `--max-request-bytes` that it fits a put, but not a transaction. etcd cannot
+ * guard a put, so the caller allows or refuses such a put in `beforeUnguardedPut`.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import { guardRevision, type KeyChange, type KeyRecord } from "@etcd-ts/data";
@@ -12,16 +12,24 @@ import { goQuote } from "../../text/index.ts";
 import { isDenied } from "../sources/cluster-source.ts";
 import { isTooLarge } from "../sources/read-keys.ts";
 
-/** An upper bound on the bytes that wrapping a put in a guarded transaction adds to the request, excluding the second copy of the key. */
+/**
+ * An upper bound on the bytes that wrapping a put in a guarded transaction adds to the request, excluding the second
+ * copy of the key.
+ */
 const txnOverheadBytes = 48;
 
-/** The outcome of one change: it was written, or was skipped because another client changed the key or its lease has expired. */
+/**
+ * The outcome of one change: it was written, or was skipped because another client changed the key or its lease has
+ * expired.
+ */
 export type WriteOutcome = "written" | "conflicts" | "expired";
 
 interface WriterOptions {
   readonly timeoutMs: number;
   readonly onOutcome: (change: KeyChange, outcome: WriteOutcome) => void;
-  /** Called before a put that could overwrite a concurrent write, with a warning for the user. Throws to refuse the put. */
+  /**
+   * Called before a put that could overwrite a concurrent write, with a warning for the user. Throws to refuse the put.
+   */
   readonly beforeUnguardedPut: (change: KeyChange, warning: string) => void;
 }
 
@@ -44,7 +52,10 @@ export class GuardedWriter {
     this.#beforeUnguardedPut = beforeUnguardedPut;
   }
 
-  /** Writes a batch. After a conflict, an expired lease or a size error, bisects it to find the keys at fault. Rejects on other errors. */
+  /**
+   * Writes a batch. After a conflict, an expired lease or a size error, bisects it to find the keys at fault. Rejects
+   * on other errors.
+   */
   async write(batch: readonly KeyChange[]): Promise<void> {
     const outcome = batch.length > this.#batchKeysMax ? undefined : await this.writeAtomically(batch);
     if (outcome === "written") return;
@@ -72,7 +83,10 @@ export class GuardedWriter {
     }
   }
 
-  /** Returns true if a put of this key is certain to be too large. It probes with a transaction whose guard always fails. */
+  /**
+   * Returns true if a put of this key is certain to be too large. It probes with a transaction whose guard always
+   * fails.
+   */
   async isOversized(record: KeyRecord): Promise<boolean> {
     const { key } = record;
     const target = { ...record, lease: 0n, value: record.value.subarray(key.length + txnOverheadBytes) };
@@ -93,7 +107,10 @@ export class GuardedWriter {
     return this.#client.call(services.KV.Txn, request, this.#options);
   }
 
-  /** Writes a value that is too large for a transaction with a plain Put. Reads before and after the Put detect a concurrent write. */
+  /**
+   * Writes a value that is too large for a transaction with a plain Put. Reads before and after the Put detect a
+   * concurrent write.
+   */
   async #putAlone(change: KeyChange): Promise<void> {
     const { key, current, target } = change;
     const risk = "if this command is interrupted now, check the key's history for an overwritten write";

@@ -1,4 +1,7 @@
-/** Plans, writes and reports an import a few batches at a time, so that memory use does not grow with the number of keys. */
+/**
+ * Plans, writes and reports an import a few batches at a time, so that memory use does not grow with the number of
+ * keys.
+ */
 import { type EtcdClient, services } from "@etcd-ts/client";
 import { actionOf, batchChanges, type ChangeBatch, type ImportPolicy, type KeyChange, planImport } from "@etcd-ts/data";
 import { ExitError, exitCodes } from "../../ports/index.ts";
@@ -15,7 +18,9 @@ interface ImportParts extends Pick<ImportScope, "keyCount" | "largest"> {
   readonly policy: ImportPolicy;
 }
 
-/** Maximum number of batches that are written concurrently while later ones are planned. Batches have no keys in common. */
+/**
+ * Maximum number of batches that are written concurrently while later ones are planned. Batches have no keys in common.
+ */
 const batchesInFlightMax = 4;
 
 const failureReasons = {
@@ -51,7 +56,10 @@ export class ImportRun {
     });
   }
 
-  /** Writes the keys that differ between the cluster and the source, and prints a summary. Throws on an error or a write conflict. */
+  /**
+   * Writes the keys that differ between the cluster and the source, and prints a summary. Throws on an error or a write
+   * conflict.
+   */
   async apply(pairs: AsyncIterable<KeyChange>): Promise<void> {
     const { shell, flags } = this.#session;
     const counts = this.#counts;
@@ -140,7 +148,9 @@ export class ImportRun {
     return { ...change, target: { ...target, lease } };
   }
 
-  /** Writes all batches. Stops at the first error, but waits for the batches in flight, so that the counts are final. */
+  /**
+   * Writes all batches. Stops at the first error, but waits for the batches in flight, so that the counts are final.
+   */
   async #writeAll(batches: AsyncIterable<ChangeBatch>): Promise<void> {
     const inFlight: Promise<unknown>[] = [];
     const errors: unknown[] = [];
@@ -176,7 +186,10 @@ export class ImportRun {
     await this.#writer.write(changes);
   }
 
-  /** Throws if the file's largest value exceeds the request size limit, so that the import fails before any write, not halfway. */
+  /**
+   * Throws if the file's largest value exceeds the request size limit, so that the import fails before any write, not
+   * halfway.
+   */
   async #requireLargestFits(): Promise<void> {
     const { largest } = this.#parts;
     if (largest === undefined || !(await this.#writer.isOversized(largest))) return;
@@ -232,8 +245,8 @@ function conflictError(problem: string): ExitError {
 }
 
 /**
- * Returns the change without references to the buffer of the Range response that it came from, so that a queued batch does not
- * retain that buffer.
+ * Returns the change without references to the buffer of the Range response that it came from, so that a queued batch
+ * does not retain that buffer.
  */
 function withoutPage(change: KeyChange): KeyChange {
   if (change.current === undefined) return change;

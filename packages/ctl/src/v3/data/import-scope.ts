@@ -28,7 +28,10 @@ export interface ImportScope {
 
 const fail = (message: string) => new ExitError(exitCodes.error, message);
 
-/** Returns the prefixes in `--prefix` and `--dest-prefix`. Throws if they would let `--prune` delete more than the user meant. */
+/**
+ * Returns the prefixes in `--prefix` and `--dest-prefix`. Throws if they would let `--prune` delete more than the user
+ * meant.
+ */
 export function moveOf(flags: FlagValues): PrefixMove {
   const from = flags.text("prefix");
   const to = flags.isSet("dest-prefix") ? flags.text("dest-prefix") : from;
@@ -44,7 +47,10 @@ export function moveOf(flags: FlagValues): PrefixMove {
   return { from: bytesOf(from), to: bytesOf(to) };
 }
 
-/** Returns the keys to import. Throws if the source does not fit the prefixes, or cannot justify what `--prune` would delete. */
+/**
+ * Returns the keys to import. Throws if the source does not fit the prefixes, or cannot justify what `--prune` would
+ * delete.
+ */
 export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValues): Promise<ImportScope> {
   const { file } = source;
   const problem = flags.isOn("prune") && file !== undefined ? pruneProblem(file, move.from) : undefined;
@@ -73,7 +79,9 @@ function pruneAdvice({ file }: Source): string {
     : `to prune only what it covers, pass --prefix ${goQuote(exported)}`;
 }
 
-/** Throws if a source without keys under the prefix is probably a mistake, such as a failed dump or a mistyped prefix. */
+/**
+ * Throws if a source without keys under the prefix is probably a mistake, such as a failed dump or a mistyped prefix.
+ */
 function checkEmpty({ file }: Source, { from, to }: PrefixMove, flags: FlagValues): void {
   if (flags.isOn("allow-empty")) return;
 

@@ -1,4 +1,7 @@
-/** `etcdctl import`: checks the arguments and the whole source, and then passes its differences from the cluster to `ImportRun`. */
+/**
+ * `etcdctl import`: checks the arguments and the whole source, and then passes its differences from the cluster to
+ * `ImportRun`.
+ */
 import { type ImportPolicy, leasePolicies, pairKeys } from "@etcd-ts/data";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";

@@ -1,4 +1,7 @@
-/** `etcdctl ls`: lists the keys and folders directly below a prefix, treating a separator in key names as a path separator. */
+/**
+ * `etcdctl ls`: lists the keys and folders directly below a prefix, treating a separator in key names as a path
+ * separator.
+ */
 import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
@@ -66,8 +69,8 @@ function entryJson({ name, keyCount }: LevelEntry): string {
 }
 
 /**
- * Yields the keys and folders directly below a prefix, in key order. If the prefix `/app` matches only the folder `/app/`, yields
- * the entries of that folder instead.
+ * Yields the keys and folders directly below a prefix, in key order. If the prefix `/app` matches only the folder
+ * `/app/`, yields the entries of that folder instead.
  */
 export async function* listFolder(source: Source, { prefix, separator }: Level): AsyncGenerator<LevelEntry> {
   const entries = listLevel(source, { prefix, separator });
@@ -88,8 +91,8 @@ async function* listKeys(source: Source, { prefix }: Level): AsyncGenerator<Leve
 }
 
 /**
- * Reads the names in one pass, because Go's etcd counts to the end of the range for each new read. If a whole page lies in one
- * folder, that folder is counted by the server, and the rest of it is skipped.
+ * Reads the names in one pass, because Go's etcd counts to the end of the range for each new read. If a whole page lies
+ * in one folder, that folder is counted by the server, and the rest of it is skipped.
  */
 async function* listLevel(source: Source, { prefix, separator }: Level): AsyncGenerator<LevelEntry, undefined> {
   const separatorText = binaryText(separator);

@@ -1,7 +1,9 @@
 /** The text that `etcdctl doctor` prints. */
 import { type Diagnosis, describeHistory } from "@etcd-ts/server";
 
-/** Returns the lines of a diagnosis, each with its line feed: the verdict, the findings, the members and the remarks. */
+/**
+ * Returns the lines of a diagnosis, each with its line feed: the verdict, the findings, the members and the remarks.
+ */
 export function diagnosisLines(diagnosis: Diagnosis): string[] {
   const { status, summary, findings, members, unchecked, notes, histories = [] } = diagnosis;
   const hasQuorumFault = findings.some(({ check, severity }) => check === "quorum" && severity === "critical");
@@ -24,8 +26,8 @@ export function diagnosisLines(diagnosis: Diagnosis): string[] {
 }
 
 /**
- * Yields the lines of the findings. Each suggested command appears once, because some fail when they are repeated. An alternative
- * is a shell comment, so that pasting all lines does not run it.
+ * Yields the lines of the findings. Each suggested command appears once, because some fail when they are repeated. An
+ * alternative is a shell comment, so that pasting all lines does not run it.
  */
 function* findingLines(findings: Diagnosis["findings"]): Iterable<string> {
   const printed = new Set<string>();
@@ -58,7 +60,10 @@ function memberLine({ name, id, role, version, ownVersion, generation }: Diagnos
   return `member ${name} (${id}): ${facts.filter(Boolean).join(", ")}`;
 }
 
-/** Replaces control characters with spaces, so that names and errors from the members cannot move the cursor or forge a line. */
+/**
+ * Replaces control characters with spaces, so that names and errors from the members cannot move the cursor or forge a
+ * line.
+ */
 function printable(line: string): string {
   return `${line.replace(/\p{Cc}/gu, " ")}\n`;
 }

@@ -75,8 +75,8 @@ async function diagnoseCluster(session: Session, skipped: readonly string[]): Pr
 
   try {
     const first = await examineEndpoints(session);
-    // Confirm an apparent split brain with a second examination, because a leader change during the first examination also shows two
-    // leaders.
+    // Confirm an apparent split brain with a second examination, because a leader change during the first examination
+    // also shows two leaders.
     const results = findSplit(first) === undefined ? first : await examineEndpoints(session);
     return diagnoseEndpoints(results, { skipped, certificateWarningMs, requiresSecurity, access });
   } catch (error) {

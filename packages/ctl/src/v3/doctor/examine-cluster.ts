@@ -1,6 +1,7 @@
 /**
- * Collects the facts for `etcdctl doctor` at every given endpoint. A member that has the Doctor service reports on all others over the
- * peer port, so one endpoint is enough. Members that are missing from its report are probed at their client URLs.
+ * Collects the facts for `etcdctl doctor` at every given endpoint. A member that has the Doctor service reports on all
+ * others over the peer port, so one endpoint is enough. Members that are missing from its report are probed at their
+ * client URLs.
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
@@ -12,7 +13,10 @@ import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
 /** Thrown when the cluster cannot be examined at all. */
 export class NoExaminationError extends Error {
   override readonly name = "NoExaminationError";
-  /** The status that `doctor` reports: `unknown` if the caller is at fault, as with a wrong password, and otherwise `critical`. */
+  /**
+   * The status that `doctor` reports: `unknown` if the caller is at fault, as with a wrong password, and otherwise
+   * `critical`.
+   */
   readonly status: "critical" | "unknown";
 
   constructor(status: "critical" | "unknown", message: string) {
@@ -34,8 +38,8 @@ const callersFaults: readonly number[] = [
 ];
 
 /**
- * Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members are running, but none accepts the
- * login.
+ * Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members are running, but none
+ * accepts the login.
  */
 export async function examineEndpoints(session: Session): Promise<EndpointResult[]> {
   // Create the client first, so that invalid flags fail here and are not reported as an unreachable endpoint.
@@ -68,8 +72,8 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
 }
 
 /**
- * Returns the reason why a server is waiting for an operator, and its quarantine. Both are unset if it is not waiting. A waiting
- * server does not serve gRPC, so this reads `/readyz`.
+ * Returns the reason why a server is waiting for an operator, and its quarantine. Both are unset if it is not waiting.
+ * A waiting server does not serve gRPC, so this reads `/readyz`.
  */
 async function waitingAt(session: Session, endpoint: string): Promise<Pick<EndpointResult, "waiting" | "quarantine">> {
   const page = await timedPage(session, { endpoint, path: "/readyz" });
@@ -101,8 +105,8 @@ class Examiner {
   }
 
   /**
-   * Resolves with the state of the cluster as seen from one endpoint. A member's failure is reported in the result, and never
-   * causes a rejection.
+   * Resolves with the state of the cluster as seen from one endpoint. A member's failure is reported in the result, and
+   * never causes a rejection.
    */
   async resultAt(contact: Contact): Promise<EndpointResult> {
     const { endpoint } = contact;
@@ -131,8 +135,8 @@ class Examiner {
   }
 
   /**
-   * Calls Doctor.Examine at an endpoint. Resolves with undefined if the call fails, for example because the member has no Doctor
-   * service or the user lacks permission.
+   * Calls Doctor.Examine at an endpoint. Resolves with undefined if the call fails, for example because the member has
+   * no Doctor service or the user lacks permission.
    */
   async #examineAt(contact: Reached): Promise<Timed | undefined> {
     const { shell } = this.#session;
@@ -147,8 +151,8 @@ class Examiner {
   }
 
   /**
-   * Examines the cluster when Doctor.Examine returned no commit probe. Tests a commit from the client, and gets the members from
-   * any reachable Doctor service, or else from MemberList.
+   * Examines the cluster when Doctor.Examine returned no commit probe. Tests a commit from the client, and gets the
+   * members from any reachable Doctor service, or else from MemberList.
    */
   async #examineOlder(contact: Reached): Promise<Timed> {
     const commit = await probeCommit(contact);
@@ -169,7 +173,10 @@ class Examiner {
     return { examination: { members, commit, startedMs: nowMs, finishedMs: nowMs }, ahead: { minMs: 0, maxMs: 0 } };
   }
 
-  /** Returns the member with its report. If the examination has no report for the member, probes it through the standard API. */
+  /**
+   * Returns the member with its report. If the examination has no report for the member, probes it through the standard
+   * API.
+   */
   async #complete(
     member: doctorpb.ExaminedMember,
     { contact, timed }: { readonly contact: Reached; readonly timed: Timed },
@@ -182,15 +189,15 @@ class Examiner {
     const find = (list: readonly Contact[]) =>
       sameCluster(contact, list).find(({ status }) => status.header?.memberId === member.id);
     const given = find([contact, ...this.#given]);
-    // If the member is at another endpoint that the user gave, it is examined separately. Here, keep the error which shows that its
-    // peer port did not respond.
+    // If the member is at another endpoint that the user gave, it is examined separately. Here, keep the error which
+    // shows that its peer port did not respond.
     if (given !== undefined && given !== contact && member.error !== "") return member;
 
     const advertised = given === undefined ? await this.#contacts.of(member.clientUrls) : [];
     const target = given ?? find(advertised);
     if (target === undefined) {
-      // If any member has a report, the peer ports were queried, so keep that result: a member that responds on its peer port is up,
-      // even if its client URLs are unreachable from here.
+      // If any member has a report, the peer ports were queried, so keep that result: a member that responds on its
+      // peer port is up, even if its client URLs are unreachable from here.
       const isKnown = timed.examination.members.some(({ report }) => report !== undefined);
       return isKnown ? member : { ...member, error: absenceAt(advertised[0]) };
     }
@@ -207,8 +214,8 @@ function sameCluster({ status }: Reached, contacts: readonly Contact[]): Reached
 }
 
 /**
- * Tests whether the cluster can commit an entry, by listing the alarms, which goes through Raft. Resolves with undefined if the
- * member is a learner, or if the user may not make the call.
+ * Tests whether the cluster can commit an entry, by listing the alarms, which goes through Raft. Resolves with
+ * undefined if the member is a learner, or if the user may not make the call.
  */
 async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | undefined> {
   if (contact.status.isLearner) return undefined;
@@ -224,8 +231,8 @@ async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | und
 async function listMembers(contact: Reached): Promise<doctorpb.ExaminedMember[]> {
   const list = (linearizable: boolean) => contact.call(services.Cluster.MemberList, { linearizable });
 
-  // Prefer a linearizable list, because a follower may not have applied the latest membership change. Without a quorum, fall back to
-  // the member's local list.
+  // Prefer a linearizable list, because a follower may not have applied the latest membership change. Without a quorum,
+  // fall back to the member's local list.
   const { members } = await list(contact.status.leader !== 0n).catch(() => list(false));
   return members.map((one) => doctorpb.ExaminedMember.create(one)).sort((a, b) => a.name.localeCompare(b.name));
 }

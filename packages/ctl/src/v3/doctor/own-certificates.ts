@@ -1,4 +1,7 @@
-/** Adds the files in `--cert` and `--cacert` to a diagnosis. The members cannot check them, and rarely say why they reject one. */
+/**
+ * Adds the files in `--cert` and `--cacert` to a diagnosis. The members cannot check them, and rarely say why they
+ * reject one.
+ */
 import { type Diagnosis, shellWord } from "@etcd-ts/server";
 import type { Session } from "../session.ts";
 
@@ -6,7 +9,10 @@ type Finding = Diagnosis["findings"][number];
 
 const dayMs = 86_400_000;
 
-/** Returns the diagnosis with a finding for each of the command's own certificate files that has expired or expires soon. */
+/**
+ * Returns the diagnosis with a finding for each of the command's own certificate files that has expired or expires
+ * soon.
+ */
 export async function withOwnCertificates(session: Session, diagnosis: Diagnosis): Promise<Diagnosis> {
   const { flags, shell } = session;
   const { cert, cacert } = await session.cluster();

@@ -1,4 +1,7 @@
-/** Builds a member's report from the APIs that every etcd serves: Status, a linearizable read, `/version` and `/metrics`. */
+/**
+ * Builds a member's report from the APIs that every etcd serves: Status, a linearizable read, `/version` and
+ * `/metrics`.
+ */
 import { EtcdError, services } from "@etcd-ts/client";
 import { doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { type CheckName, catchUpMsMax } from "@etcd-ts/server";
@@ -19,8 +22,8 @@ export interface ProbeTarget {
 const pollMs = 100;
 
 /**
- * Resolves with the member's report and its clock's offset from the local clock. Checks that could not be performed are listed as
- * unchecked.
+ * Resolves with the member's report and its clock's offset from the local clock. Checks that could not be performed are
+ * listed as unchecked.
  */
 export async function probeMember(
   session: Session,
@@ -104,7 +107,10 @@ function listsMembers(contact: Reached): Promise<boolean> {
   );
 }
 
-/** Resolves with the backup status, or undefined if it is unknown. Go etcd has no continuous backup, so its status is empty. */
+/**
+ * Resolves with the backup status, or undefined if it is unknown. Go etcd has no continuous backup, so its status is
+ * empty.
+ */
 function backupOf(contact: Reached) {
   const method = services.Backup.Status;
   return contact
@@ -116,7 +122,10 @@ function isCode(error: unknown, code: number): boolean {
   return error instanceof EtcdError && error.grpc === code;
 }
 
-/** Fetches an HTTP page, and estimates the server's clock offset from the Date header. Resolves with undefined if the fetch fails. */
+/**
+ * Fetches an HTTP page, and estimates the server's clock offset from the Date header. Resolves with undefined if the
+ * fetch fails.
+ */
 export async function timedPage(
   session: Session,
   { endpoint, path }: { readonly endpoint: string; readonly path: string },
@@ -131,7 +140,10 @@ export async function timedPage(
   return page && { ...page, clock };
 }
 
-/** Returns the lower bound of the histogram bucket that holds the median duration of all WAL fsyncs since the member started. */
+/**
+ * Returns the lower bound of the histogram bucket that holds the median duration of all WAL fsyncs since the member
+ * started.
+ */
 function medianFsyncMs(samples: readonly Sample[]): number | undefined {
   const buckets = samples.filter(({ name }) => name === "etcd_disk_wal_fsync_duration_seconds_bucket");
   const total = buckets.at(-1)?.value;
@@ -152,7 +164,10 @@ function linksOf(samples: readonly Sample[]): doctorpb.PeerLink[] {
   });
 }
 
-/** Parses an alarm as Status lists it: `memberID:123 alarm:NOSPACE`. Unlike Status, the Alarm RPC needs a quorum and writes to the log. */
+/**
+ * Parses an alarm as Status lists it: `memberID:123 alarm:NOSPACE`. Unlike Status, the Alarm RPC needs a quorum and
+ * writes to the log.
+ */
 function alarmOf(text: string): doctorpb.ActiveAlarm[] {
   const name = /\balarm:\s*([A-Z]+)/.exec(text)?.[1];
   return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(text)?.[1] ?? 0) }];

@@ -7,11 +7,13 @@ export interface RollbackPlan {
   /** The changes that are skipped because the key's lease no longer exists. */
   readonly expired: KeyChange[];
   /**
-   * The changes that are skipped because the key is or was attached to a live lease. A client, such as a lock holder, may rely on
-   * such a key.
+   * The changes that are skipped because the key is or was attached to a live lease. A client, such as a lock holder,
+   * may rely on such a key.
    */
   readonly leased: KeyChange[];
-  /** A key that differs although it has not changed since the target revision, which proves that the histories differ. */
+  /**
+   * A key that differs although it has not changed since the target revision, which proves that the histories differ.
+   */
   contradiction: Uint8Array | undefined;
 }
 
@@ -52,7 +54,10 @@ export async function planRollback(sides: RollbackSides): Promise<RollbackPlan> 
   return plan;
 }
 
-/** Returns the ID of the key's current lease, or else of the lease that the change would attach it to; 0 if there is neither. */
+/**
+ * Returns the ID of the key's current lease, or else of the lease that the change would attach it to; 0 if there is
+ * neither.
+ */
 export function liveLeaseOf({ current, target }: KeyChange): bigint {
   return current?.lease || (target?.lease ?? 0n);
 }
@@ -62,7 +67,10 @@ function isSame(left: KeyRecord | undefined, right: KeyRecord | undefined): bool
   return left.lease === right.lease && compareBytes(left.value, right.value) === 0;
 }
 
-/** Returns a record with copies of the key and value, because the decoded ones keep their whole Range response in memory. */
+/**
+ * Returns a record with copies of the key and value, because the decoded ones keep their whole Range response in
+ * memory.
+ */
 function copyOf(kv: KeyRecord): KeyRecord {
   return { ...kv, key: Uint8Array.from(kv.key), value: Uint8Array.from(kv.value) };
 }

@@ -20,7 +20,10 @@ export interface RollbackReport {
   readonly conflicts: readonly KeyChange[];
 }
 
-/** Shows a rollback as a diff. Keys and values are quoted, so any bytes are safe for a terminal. JSON has the whole values. */
+/**
+ * Shows a rollback as a diff. Keys and values are quoted, so any bytes are safe for a terminal. JSON has the whole
+ * values.
+ */
 export function rollbackView(report: RollbackReport): View {
   const { isDryRun, toRevision, fromRevision, revision, changes, expired, leased, conflicts } = report;
   return {

@@ -1,6 +1,7 @@
 /**
- * `etcdctl rollback`: puts the keys of a prefix back as they were at a revision. It needs only etcd's KV and Lease calls, so
- * it works against any server. The whole difference is read before the first write, so a compaction cannot interrupt the writes.
+ * `etcdctl rollback`: puts the keys of a prefix back as they were at a revision. It needs only etcd's KV and Lease
+ * calls, so it works against any server. The whole difference is read before the first write, so a compaction cannot
+ * interrupt the writes.
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { batchChanges, compareBytes, hasPrefix, type KeyChange, type KeyRecord } from "@etcd-ts/data";
@@ -88,7 +89,10 @@ interface Comparison {
 
 type DatedPlan = RollbackPlan & { readonly fromRevision: number; readonly toRevision: number };
 
-/** Resolves with the response of an etcd-ts-only RPC, or with undefined if the server does not implement it or denies permission. */
+/**
+ * Resolves with the response of an etcd-ts-only RPC, or with undefined if the server does not implement it or denies
+ * permission.
+ */
 function ifServed<Response>(session: Session, call: Promise<Response>): Promise<Response | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof EtcdError && (error.code === "unimplemented" || error.code === "permissionDenied"))
@@ -103,7 +107,8 @@ async function readPlan(session: Session, { prefix, past }: Comparison): Promise
   const compare = (target: Source) => compareWithCluster(session, { prefix, target });
   if (!flags.isSet("from")) return withSource(session, choice, compare);
 
-  // Connect to the cluster first, so that a wrong endpoint or password fails before the backup is restored, which can take minutes.
+  // Connect to the cluster first, so that a wrong endpoint or password fails before the backup is restored, which can
+  // take minutes.
   const { clusterId } = await openCluster(session, { readableKey: prefix });
   if (flags.isOn("allow-unrelated")) return withSource(session, choice, compare);
 
@@ -150,7 +155,9 @@ async function compareWithCluster(
   return { ...plan, fromRevision: current.revision, toRevision: target.revision };
 }
 
-/** Throws an ExitError if the rollback would exceed a prefix quota. Only the quotas that the user may list are checked. */
+/**
+ * Throws an ExitError if the rollback would exceed a prefix quota. Only the quotas that the user may list are checked.
+ */
 async function requireRoom(session: Session, { changes }: RollbackPlan): Promise<void> {
   const { timeoutMs } = session;
   const listed = await ifServed(session, (await session.client()).call(services.Quota.QuotaList, {}, { timeoutMs }));
@@ -199,8 +206,8 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
 }
 
 /**
- * Returns the changes, ordered so that those which do not add data come first. As a result, no intermediate step uses more of any
- * quota than both the initial and the final state do.
+ * Returns the changes, ordered so that those which do not add data come first. As a result, no intermediate step uses
+ * more of any quota than both the initial and the final state do.
  */
 function shrinkingFirst(changes: readonly KeyChange[]): KeyChange[] {
   const grows = (change: KeyChange) => Number(growthOf.bytes(change) > 0);
@@ -208,9 +215,9 @@ function shrinkingFirst(changes: readonly KeyChange[]): KeyChange[] {
 }
 
 /**
- * Returns a description of the first quota that would reject one of the changes and so stop the rollback halfway, or undefined if
- * none would. It assumes that the changes are applied in the order of `shrinkingFirst`. A quota limits the number of keys below
- * its prefix, and the size of their keys and values.
+ * Returns a description of the first quota that would reject one of the changes and so stop the rollback halfway, or
+ * undefined if none would. It assumes that the changes are applied in the order of `shrinkingFirst`. A quota limits the
+ * number of keys below its prefix, and the size of their keys and values.
  */
 function exceededQuota(changes: readonly KeyChange[], quotas: readonly quotapb.PrefixQuota[]): string | undefined {
   for (const { prefix, maxKeys, maxBytes, usedKeys, usedBytes } of quotas) {

@@ -1,4 +1,7 @@
-/** Implements `Source` for a live cluster. It needs only Range, LeaseTimeToLive, MemberList (for kine) and permission to read the keys. */
+/**
+ * Implements `Source` for a live cluster. It needs only Range, LeaseTimeToLive, MemberList (for kine) and permission to
+ * read the keys.
+ */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../../ports/index.ts";
@@ -10,15 +13,18 @@ import type { Source } from "./source.ts";
 
 /** Selects a cluster and the revision to read. */
 export interface ClusterChoice {
-  /** A key that the user has permission to read, and that need not exist. A Range request for it returns the cluster's current revision. */
+  /**
+   * A key that the user has permission to read, and that need not exist. A Range request for it returns the cluster's
+   * current revision.
+   */
   readonly readableKey: Uint8Array;
   /** The endpoint to connect to. Default: the endpoints of the global flags. */
   readonly endpoint?: string | undefined;
   /** The revision to read. Default: the cluster's current revision. */
   readonly revision?: number | undefined;
   /**
-   * Whether each request reads the latest revision instead of a fixed one. Counting keys is faster at the latest revision. Ignored
-   * if `revision` is set.
+   * Whether each request reads the latest revision instead of a fixed one. Counting keys is faster at the latest
+   * revision. Ignored if `revision` is set.
    */
   readonly followsLatest?: boolean | undefined;
 }

@@ -1,8 +1,8 @@
 /**
- * Reads keys from kine, which emulates the part of etcd's API that Kubernetes uses. Its ranges need an upper bound, and older
- * releases list only whole folders and reject `keysOnly`. Its keys have no version numbers, and the ID of a lease is its TTL.
- * Keys arrive in the order of the database's collation, which on MySQL ignores case, so they are sorted in memory.
- * Source: pkg/server of k3s-io/kine 0.13 and 0.17.
+ * Reads keys from kine, which emulates the part of etcd's API that Kubernetes uses. Its ranges need an upper bound, and
+ * older releases list only whole folders and reject `keysOnly`. Its keys have no version numbers, and the ID of a lease
+ * is its TTL. Keys arrive in the order of the database's collation, which on MySQL ignores case, so they are sorted in
+ * memory. Source: pkg/server of k3s-io/kine 0.13 and 0.17.
  */
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import type { KeyValue } from "@etcd-ts/proto";
@@ -33,7 +33,10 @@ export function kineSource(readPage: ReadPage, revision: number): Source {
   };
 }
 
-/** Reads a page. MySQL has only ASCII keys, and refuses to compare them with another bound, so an open end is then replaced. */
+/**
+ * Reads a page. MySQL has only ASCII keys, and refuses to compare them with another bound, so an open end is then
+ * replaced.
+ */
 function readWithinAscii(readPage: ReadPage, request: Parameters<ReadPage>[0]): ReturnType<ReadPage> {
   return readPage(request).catch((error: Error) => {
     // Kine passes on only the driver's message. MySQL's has a number, which for this error differs between releases.
@@ -49,14 +52,15 @@ function listableRanges({ key, rangeEnd }: KeyRange): KeyRange[] {
   const enclosing = prefixRange(folder);
   if (folder.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(rangeEnd, enclosing.rangeEnd) <= 0) return [enclosing];
 
-  // The bounds are valid UTF-8, which SQL databases require. Older kine releases find keys only in the second of these ranges.
+  // The bounds are valid UTF-8, which SQL databases require. Older kine releases find keys only in the second of these
+  // ranges.
   const between = (from: string, to: string) => ({ key: bytesOf(from), rangeEnd: bytesOf(to) });
   return [between("\u0001", "/"), between("/", "0"), between("0", lastCharacter)];
 }
 
 /**
- * Yields the keys of a range, reading them page by page. Kine only approximates the start of a page in SQL, so the number of keys
- * read is checked against the count that kine reported.
+ * Yields the keys of a range, reading them page by page. Kine only approximates the start of a page in SQL, so the
+ * number of keys read is checked against the count that kine reported.
  */
 async function* readListed(readPage: ReadPage, range: KeyRange): AsyncGenerator<KeyValue> {
   let page = await readPage({ ...range, limit: pageKeys });
@@ -69,7 +73,8 @@ async function* readListed(readPage: ReadPage, range: KeyRange): AsyncGenerator<
     count += kvs.length;
     if (!page.more) break;
 
-    // Begin with the last key again, because a collation may have other keys between it and its successor in byte order.
+    // Begin with the last key again, because a collation may have other keys between it and its successor in byte
+    // order.
     const last = kvs.at(-1)!;
     page = await readPage({ ...range, key: last.key, limit: pageKeys });
     kvs = page.kvs.filter(({ modRevision }) => modRevision !== last.modRevision);

@@ -1,4 +1,7 @@
-/** Finds given keys in a source. If the source has an index, it reads few of the keys between them, and needs no permission for those. */
+/**
+ * Finds given keys in a source. If the source has an index, it reads few of the keys between them, and needs no
+ * permission for those.
+ */
 import {
   compareBytes,
   type KeyChange,
@@ -14,7 +17,10 @@ import { prefixRange, type Source, successorOf } from "./source.ts";
 
 const groupKeysMax = 1_024;
 
-/** Yields a `KeyChange` for each of the sorted `targets`. Its `current` is the source's record for the same key, if there is one. */
+/**
+ * Yields a `KeyChange` for each of the sorted `targets`. Its `current` is the source's record for the same key, if
+ * there is one.
+ */
 export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyRecord>): AsyncGenerator<KeyChange> {
   if (source.count === undefined) {
     for await (const pair of pairKeys(source.read(prefixRange(new Uint8Array())), targets)) if (pair.target) yield pair;

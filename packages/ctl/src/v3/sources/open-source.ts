@@ -20,7 +20,10 @@ export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableK
 
 type Use<Result> = (source: Source) => Promise<Result>;
 
-/** Returns the source that `--from` and the flag named `revisionFlag` select. The default is the cluster at its current revision. */
+/**
+ * Returns the source that `--from` and the flag named `revisionFlag` select. The default is the cluster at its current
+ * revision.
+ */
 export function sourceOfFlags({ flags }: Session, revisionFlag = "rev"): SourceName {
   const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
   const stray = sourceFlags.find(({ name }) => flags.isSet(name));
@@ -49,7 +52,9 @@ export async function withSource<Result>(session: Session, choice: SourceChoice,
   }
 }
 
-/** Warns if the source is an export whose prefix excludes `key`, so that an empty result is not mistaken for absence. */
+/**
+ * Warns if the source is an export whose prefix excludes `key`, so that an empty result is not mistaken for absence.
+ */
 export function warnIfNotExported({ shell }: Session, { source, key }: { source: Source; key: Uint8Array }): void {
   const prefix = source.file?.header?.prefix;
   if (prefix === undefined || hasPrefix(key, prefix)) return;
@@ -132,7 +137,10 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
   }
 }
 
-/** Returns a hint for the error message if the path looks like a revision, a cluster address or `FILE@REVISION`, and otherwise "". */
+/**
+ * Returns a hint for the error message if the path looks like a revision, a cluster address or `FILE@REVISION`, and
+ * otherwise "".
+ */
 function namingAdvice(path: string): string {
   if (/^(\d+|now)$/.test(path)) return `; for this cluster, pass @${path}`;
   if (/^[\w.-]+:\d+(@\d+)?$/.test(path)) return "; for another cluster, begin with http:// or https://";

@@ -1,4 +1,7 @@
-/** Evaluates the Range request of `get --from` against a source, with the filters, sorting and limit that a server would apply. */
+/**
+ * Evaluates the Range request of `get --from` against a source, with the filters, sorting and limit that a server would
+ * apply.
+ */
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import { KeyValue, RangeRequest, RangeResponse, ResponseHeader, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { Session } from "../session.ts";

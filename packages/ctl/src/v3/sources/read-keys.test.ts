@@ -46,7 +46,9 @@ function fakeEtcd(keys: readonly Uint8Array[], value = largeValue) {
   return { source, find, work };
 }
 
-/** Returns a fake of kine 0.13, which derives the folder to list from `rangeEnd`, and lists only the keys after `key`. */
+/**
+ * Returns a fake of kine 0.13, which derives the folder to list from `rangeEnd`, and lists only the keys after `key`.
+ */
 function fakeOldKine(kvs: readonly KeyValue[]): ReadPage {
   return async ({ key, rangeEnd, limit, keysOnly }) => {
     assert.ok(!keysOnly);

@@ -14,8 +14,8 @@ const windowPagesMax = 8;
 const skippedKeysMin = 512;
 
 /**
- * A subrange of keys to which Range requests are limited. It ends after all keys that have the same first `prefixLength` bytes as
- * the key that was read last when the window was created.
+ * A subrange of keys to which Range requests are limited. It ends after all keys that have the same first
+ * `prefixLength` bytes as the key that was read last when the window was created.
  */
 interface Window {
   readonly rangeEnd: Uint8Array;
@@ -25,9 +25,9 @@ interface Window {
 /**
  * Yields every key of the range in key order. Rejects with the error of a page, such as `compacted`.
  *
- * For each page, a server counts all keys up to the end of the requested range, which makes plain paging take quadratic time. So
- * while many keys remain, each request is limited to a narrower range (a `Window`). Windows are nested, and cover increasingly
- * long prefixes of the last key read.
+ * For each page, a server counts all keys up to the end of the requested range, which makes plain paging take quadratic
+ * time. So while many keys remain, each request is limited to a narrower range (a `Window`). Windows are nested, and
+ * cover increasingly long prefixes of the last key read.
  */
 export async function* readKeys(
   readPage: ReadPage,
@@ -74,8 +74,8 @@ export async function* readKeys(
 }
 
 /**
- * Returns a window narrower than `outer`, for the shortest prefix of `key` whose range ends before `outer` ends. Returns undefined
- * if there is no such prefix.
+ * Returns a window narrower than `outer`, for the shortest prefix of `key` whose range ends before `outer` ends.
+ * Returns undefined if there is no such prefix.
  */
 function narrowed(outer: Window, key: Uint8Array): Window | undefined {
   for (let prefixLength = outer.prefixLength + 1; prefixLength < key.length; prefixLength++) {
@@ -89,7 +89,8 @@ function narrowed(outer: Window, key: Uint8Array): Window | undefined {
 /** Returns whether a request or its response exceeded a size limit of the server, a proxy or the client. */
 export function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;
-  // gRPC's message-size errors contain the sizes, so they match no fixed etcd error text and may get only a generic code.
+  // gRPC's message-size errors contain the sizes, so they match no fixed etcd error text and may get only a generic
+  // code.
   const isGrpcLimit = error.code === "resourceExhausted" || error.code === "answerTooLarge";
   return isGrpcLimit || error.code === "requestTooLarge" || error.code === "tooManyOps";
 }

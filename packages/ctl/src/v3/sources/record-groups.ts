@@ -6,7 +6,10 @@ const groupBytesMax = 4 * 1024 * 1024;
 const concurrentLookupsMax = 128;
 const cachedLeasesMax = 65_536;
 
-/** Yields the records in order, in non-empty groups. A group ends when it has `countMax` records or reaches `groupBytesMax` bytes. */
+/**
+ * Yields the records in order, in non-empty groups. A group ends when it has `countMax` records or reaches
+ * `groupBytesMax` bytes.
+ */
 export async function* groupsOf(records: AsyncIterable<KeyRecord>, countMax: number): AsyncGenerator<KeyRecord[]> {
   let group: KeyRecord[] = [];
   let bytes = 0;

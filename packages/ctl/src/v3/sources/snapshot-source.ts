@@ -1,6 +1,6 @@
 /**
- * Reads keys from a snapshot file in place. The file is ordered by revision, so a read scans it once, and holds the names and
- * file positions of the keys in the range, but not their values.
+ * Reads keys from a snapshot file in place. The file is ordered by revision, so a read scans it once, and holds the
+ * names and file positions of the keys in the range, but not their values.
  */
 import { type BoltBucket, BoltFile } from "@etcd-ts/bbolt";
 import { binaryText, compareBytes } from "@etcd-ts/data";
@@ -10,7 +10,10 @@ import { bytesOf } from "../../text/index.ts";
 import { isInRange, type KeyRange, type Source } from "./source.ts";
 
 const checksumBytes = 32;
-/** The size of every database file is a multiple of this many bytes. A file of any other size is expected to end with a checksum. */
+/**
+ * The size of every database file is a multiple of this many bytes. A file of any other size is expected to end with a
+ * checksum.
+ */
 const blockBytes = 512;
 /** The size in bytes of a revision key in the backend. The key of a tombstone has one more byte. */
 const revisionBytes = 17;
@@ -96,7 +99,10 @@ async function revisionsOf(database: BoltFile, records: BoltBucket): Promise<{ f
   return { first, last };
 }
 
-/** Returns a map from each key of `range` that exists at `revision` to its record's file position. The map's keys sort in byte order. */
+/**
+ * Returns a map from each key of `range` that exists at `revision` to its record's file position. The map's keys sort
+ * in byte order.
+ */
 async function locateKeys(
   records: BoltBucket,
   { range, revision }: { range: KeyRange; revision: number },

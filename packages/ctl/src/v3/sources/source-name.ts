@@ -37,7 +37,10 @@ export interface SourceName {
   readonly timeMs?: number;
 }
 
-/** Parses the name of a source. A path is taken literally, so it may contain `@`. Throws an ExitError if the name is invalid. */
+/**
+ * Parses the name of a source. A path is taken literally, so it may contain `@`. Throws an ExitError if the name is
+ * invalid.
+ */
 export function parseSourceName(text: string): SourceName {
   const refuse = (advice: string) => new ExitError(exitCodes.badArgs, `invalid source ${goQuote(text)}: ${advice}`);
   if (text === "") throw refuse("name a file, a URL or @REVISION");

@@ -1,8 +1,14 @@
-/** Defines Source, a fixed set of keys: a cluster at a revision, a snapshot, a backup at a point in time, or a file of keys. */
+/**
+ * Defines Source, a fixed set of keys: a cluster at a revision, a snapshot, a backup at a point in time, or a file of
+ * keys.
+ */
 import { compareBytes, type KeyFile, type KeyRecord } from "@etcd-ts/data";
 import { prefixEnd } from "../../text/index.ts";
 
-/** A key range as in etcd's requests: an empty `rangeEnd` selects only `key`, and a single zero byte means no upper bound. */
+/**
+ * A key range as in etcd's requests: an empty `rangeEnd` selects only `key`, and a single zero byte means no upper
+ * bound.
+ */
 export interface KeyRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -13,8 +19,8 @@ export interface ReadOptions {
   /** Whether the values may be omitted. */
   readonly keysOnly: boolean;
   /**
-   * Called between two pages, with the first key of the page that was just read. It may name a range that begins at or before the
-   * last key read, and whose remaining keys are not wanted.
+   * Called between two pages, with the first key of the page that was just read. It may name a range that begins at or
+   * before the last key read, and whose remaining keys are not wanted.
    */
   readonly skip?: (pageStart: Uint8Array) => Promise<SkippedRange | undefined>;
 }

@@ -10,7 +10,10 @@ import { checkSize, readRecords, recordOverheadBytes } from "./read-records.ts";
 
 const previewKeys = 100;
 
-/** Shows the first names under a prefix. When the user confirms, reads the keys at one revision and downloads them as a file. */
+/**
+ * Shows the first names under a prefix. When the user confirms, reads the keys at one revision and downloads them as a
+ * file.
+ */
 export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString; readonly onClose: () => void }) {
   const { connection } = useApp();
   const range = prefixRange(prefix);

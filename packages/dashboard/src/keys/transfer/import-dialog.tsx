@@ -1,4 +1,6 @@
-/** The dialog that imports a file in any format that `etcdctl import` accepts. It shows each change before it is made. */
+/**
+ * The dialog that imports a file in any format that `etcdctl import` accepts. It shows each change before it is made.
+ */
 import { actionOf, type KeyChange, keyFileFormats } from "@etcd-ts/data";
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
@@ -19,7 +21,10 @@ interface ImportDialogOptions {
 
 const defaults: ImportChoices = { format: undefined, isNested: false, addsPrefix: false, prunes: false };
 
-/** Lets the user choose a file and confirm its changes. Closing the dialog stops an import after the current transaction. */
+/**
+ * Lets the user choose a file and confirm its changes. Closing the dialog stops an import after the current
+ * transaction.
+ */
 export function ImportDialog({ prefix, onEnded, onClose }: ImportDialogOptions) {
   const { connection } = useApp();
   const [file, setFile] = useState<File>();

@@ -83,8 +83,8 @@ interface WriteOptions {
 }
 
 /**
- * Writes the planned changes in batches. Stops before a batch in which a key has changed since the plan was made. The error
- * reports how many keys were written, and so does `onEnded`.
+ * Writes the planned changes in batches. Stops before a batch in which a key has changed since the plan was made. The
+ * error reports how many keys were written, and so does `onEnded`.
  */
 export async function writePlan(connection: Connection, { plan, signal, onEnded }: WriteOptions): Promise<void> {
   const { changes, fileName } = plan;

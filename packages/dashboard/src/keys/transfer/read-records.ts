@@ -4,7 +4,10 @@ import { type Connection, type KeyValue, KeyValues, RequestError } from "../../a
 import { type ByteString, fromArray, toArray } from "../../lib/byte-string.ts";
 import { formatBytes } from "../../lib/format.ts";
 
-/** Maximum number of bytes that an export or import holds in the browser's memory. `etcdctl` streams, and has no such limit. */
+/**
+ * Maximum number of bytes that an export or import holds in the browser's memory. `etcdctl` streams, and has no such
+ * limit.
+ */
 const transferBytesMax = 64 * 1024 * 1024;
 
 const pageKeys = 128;
@@ -28,7 +31,10 @@ export function checkSize(bytes: number): void {
   throw new TransferError(`The dashboard handles up to ${limit}. Choose a longer prefix, or use etcdctl.`);
 }
 
-/** Returns the records with keys in [`key`, `rangeEnd`). The read is linearizable, so a lagging member cannot return stale data. */
+/**
+ * Returns the records with keys in [`key`, `rangeEnd`). The read is linearizable, so a lagging member cannot return
+ * stale data.
+ */
 export async function readRecords(
   connection: Connection,
   {
@@ -59,7 +65,10 @@ export async function readRecords(
   }
 }
 
-/** Returns, in key order, the records of those `wanted` keys that exist. It reads few other keys, and needs no permission for them. */
+/**
+ * Returns, in key order, the records of those `wanted` keys that exist. It reads few other keys, and needs no
+ * permission for them.
+ */
 export async function readRecordsOf(
   connection: Connection,
   { wanted, signal }: { readonly wanted: readonly KeyRecord[]; readonly signal: AbortSignal },

@@ -16,7 +16,9 @@ export class SafetyViolation extends Error {
 interface Applied {
   fingerprint: string;
   term: number;
-  /** The lowest term in which any node was seen to apply this entry. The entry was committed in that term or earlier. */
+  /**
+   * The lowest term in which any node was seen to apply this entry. The entry was committed in that term or earlier.
+   */
   seenInTerm: number;
 }
 
@@ -84,8 +86,8 @@ export class SafetyChecker {
   }
 
   /**
-   * Checks leader completeness: once the first entry of a leader's own term is on its disk, every entry that was committed in an
-   * earlier term must be there too.
+   * Checks leader completeness: once the first entry of a leader's own term is on its disk, every entry that was
+   * committed in an earlier term must be there too.
    */
   #checkComplete(first: Entry, storage: MemoryStorage): void {
     if (this.#completeTerms.has(first.term)) return;

@@ -1,5 +1,6 @@
-// A simulated disk that loses unsynced writes in a crash. Writes are ordered, so syncing one makes all earlier ones durable. A
-// `Mutation` deliberately breaks a guarantee that Raft relies on, and the safety checker must detect the consequences.
+// A simulated disk that loses unsynced writes in a crash. Writes are ordered, so syncing one makes all earlier ones
+// durable. A `Mutation` deliberately breaks a guarantee that Raft relies on, and the safety checker must detect the
+// consequences.
 
 import { MemoryStorage, type StorageError } from "../../log/index.ts";
 import { type ConfState, type Entry, type HardState, noBytes, type Snapshot } from "../../types.ts";
@@ -27,8 +28,8 @@ export interface AppliedState {
 }
 
 /**
- * A log storage that creates its snapshot from the state machine on request. No snapshot is available while the applied index is
- * outside the log.
+ * A log storage that creates its snapshot from the state machine on request. No snapshot is available while the applied
+ * index is outside the log.
  */
 class LiveStorage extends MemoryStorage {
   state: (() => AppliedState) | undefined;

@@ -39,7 +39,10 @@ export class SimulatedNetwork {
     for (const message of queue) if (!this.#connects(message)) this.#onLost(message);
   }
 
-  /** Dequeues the oldest message. With `faulty`, it sometimes picks a random one, or leaves it queued to be delivered again. */
+  /**
+   * Dequeues the oldest message. With `faulty`, it sometimes picks a random one, or leaves it queued to be delivered
+   * again.
+   */
   take({ faulty }: { faulty: boolean }): Message | undefined {
     if (this.#queue.length === 0) return undefined;
     const at = faulty && this.#random.percent(30) ? this.#random.below(this.#queue.length) : 0;

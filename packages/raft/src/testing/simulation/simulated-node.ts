@@ -80,7 +80,9 @@ export class SimulatedNode {
     this.observe();
   }
 
-  /** Does some outstanding work, and crashes before step number `crash`. A number beyond the last step means no crash. */
+  /**
+   * Does some outstanding work, and crashes before step number `crash`. A number beyond the last step means no crash.
+   */
   work(crash: number): void {
     if (this.#raw.hasReady()) {
       const done = this.#around.config.asyncStorageWrites ? this.#queueReady(crash) : this.#doReady(crash);

@@ -1,5 +1,5 @@
-// The witnesses of one simulated group, and the witness configuration that the group's application replicates. Requests and responses
-// may be lost, delayed and reordered, and a request may take effect after it was reported as failed.
+// The witnesses of one simulated group, and the witness configuration that the group's application replicates. Requests
+// and responses may be lost, delayed and reordered, and a request may take effect after it was reported as failed.
 
 import { type ConfChange, ConfChangeType } from "../../conf-change/index.ts";
 import type { RawNode } from "../../raw-node.ts";
@@ -72,8 +72,8 @@ export class SimulatedWitness {
   }
 
   /**
-   * Advances one pending request by one step: it takes effect, its response is delivered, or it fails. A restarted node is a new
-   * `RawNode`, so it gets no old responses.
+   * Advances one pending request by one step: it takes effect, its response is delivered, or it fails. A restarted node
+   * is a new `RawNode`, so it gets no old responses.
    */
   advance({ faulty }: { faulty: boolean }): void {
     if (this.isIdle) return;

@@ -1,4 +1,5 @@
-// One simulation run: a group of nodes, and a random sequence of requests and faults. The seed determines the entire run.
+// One simulation run: a group of nodes, and a random sequence of requests and faults. The seed determines the entire
+// run.
 
 import {
   type ConfChangeSingle,
@@ -95,9 +96,9 @@ export class Simulation {
   }
 
   /**
-   * Ends all faults, and returns whether the group commits a new entry on all members within `rounds`. Also returns true if a node
-   * knows that it is not a voter while another still counts it: that node's vote may be needed, and it may refuse the
-   * vote because its log is longer. The README explains how to avoid this.
+   * Ends all faults, and returns whether the group commits a new entry on all members within `rounds`. Also returns
+   * true if a node knows that it is not a voter while another still counts it: that node's vote may be needed, and it
+   * may refuse the vote because its log is longer. The README explains how to avoid this.
    */
   recovers(rounds: number): boolean {
     this.#network.cut(new Set());
@@ -115,7 +116,10 @@ export class Simulation {
     return this.#nodes.some((out) => !out.counts(out.id) && this.#nodes.some((other) => other.counts(out.id)));
   }
 
-  /** Returns the initial snapshot, whose voters may be only some of the `count` nodes. The rest can join by a membership change. */
+  /**
+   * Returns the initial snapshot, whose voters may be only some of the `count` nodes. The rest can join by a membership
+   * change.
+   */
   #firstSnapshot(count: number): Snapshot {
     const drawn = this.#restless ? 3 : 1 + this.#random.below(count);
     const members = this.#witness === undefined ? drawn : Math.max(2, drawn - (drawn % 2));
@@ -160,8 +164,8 @@ export class Simulation {
   }
 
   /**
-   * Runs the extra actions of a schedule with a witness. They include more ticks and partitions, because the witness is needed
-   * only after a timeout.
+   * Runs the extra actions of a schedule with a witness. They include more ticks and partitions, because the witness is
+   * needed only after a timeout.
    */
   #actOnWitness(witness: SimulatedWitness): void {
     if (this.#random.percent(20)) witness.advance({ faulty: true });
@@ -213,8 +217,8 @@ export class Simulation {
   }
 
   /**
-   * Proposes a random membership change that is valid for the membership that the leader has applied, because applying an invalid
-   * change is fatal.
+   * Proposes a random membership change that is valid for the membership that the leader has applied, because applying
+   * an invalid change is fatal.
    */
   #changeMembership(): void {
     const leader = this.#nodes.find((node) => node.leads);
@@ -233,8 +237,8 @@ export class Simulation {
   }
 
   /**
-   * Proposes a change of a single node or of the witness, as a server does. Only these kinds of change can be committed with the
-   * witness.
+   * Proposes a change of a single node or of the witness, as a server does. Only these kinds of change can be committed
+   * with the witness.
    */
   #changeOne(leader: SimulatedNode, witness: SimulatedWitness): void {
     const { confState } = leader;
@@ -293,8 +297,8 @@ export class Simulation {
   }
 
   /**
-   * Delivers all messages and does all work, without faults, until the group is idle. The rounds are bounded, and reaching the bound
-   * is not an error.
+   * Delivers all messages and does all work, without faults, until the group is idle. The rounds are bounded, and
+   * reaching the bound is not an error.
    */
   #settle(): void {
     for (let i = 0; i < 400; i++) {

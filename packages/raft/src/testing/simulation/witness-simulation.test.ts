@@ -1,4 +1,5 @@
-// Checks Raft's safety properties on random schedules with a witness, snapshots, membership changes and crashes before an fsync.
+// Checks Raft's safety properties on random schedules with a witness, snapshots, membership changes and crashes before
+// an fsync.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

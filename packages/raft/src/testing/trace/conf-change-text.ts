@@ -1,5 +1,5 @@
-// Parses and formats membership changes in the notation of traces: `v1` makes node 1 a voter, `l2` makes node 2 a learner, `r3`
-// removes node 3, and `u4` updates node 4.
+// Parses and formats membership changes in the notation of traces: `v1` makes node 1 a voter, `l2` makes node 2 a
+// learner, `r3` removes node 3, and `u4` updates node 4.
 
 import { type ConfChangeSingle, ConfChangeType } from "../../conf-change/index.ts";
 

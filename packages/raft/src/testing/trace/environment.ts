@@ -11,7 +11,9 @@ export interface Recipient {
   drop: boolean;
 }
 
-/** The nodes, message queue and output of one trace. Nodes are numbered from 1, in the order in which they were added. */
+/**
+ * The nodes, message queue and output of one trace. Nodes are numbered from 1, in the order in which they were added.
+ */
 export class TraceEnvironment {
   readonly nodes: TraceNode[] = [];
   messages: Message[] = [];
@@ -24,12 +26,18 @@ export class TraceEnvironment {
     return node;
   }
 
-  /** Returns whether any queued message of `type` is addressed to the recipient. If `type` is undefined, every type matches. */
+  /**
+   * Returns whether any queued message of `type` is addressed to the recipient. If `type` is undefined, every type
+   * matches.
+   */
   hasMessages(recipient: Recipient, type?: number): boolean {
     return this.messages.some((message) => isFor(message, recipient, type));
   }
 
-  /** Removes and returns, in order, the queued messages of `type` for a recipient. If `type` is undefined, every type matches. */
+  /**
+   * Removes and returns, in order, the queued messages of `type` for a recipient. If `type` is undefined, every type
+   * matches.
+   */
   takeMessages(recipient: Recipient, type?: number): Message[] {
     const taken = this.messages.filter((message) => isFor(message, recipient, type));
     this.messages = this.messages.filter((message) => !isFor(message, recipient, type));
@@ -38,8 +46,8 @@ export class TraceEnvironment {
 }
 
 /**
- * Returns whether a message matches a recipient and a type. If the recipient's messages are to be dropped, its local messages do
- * not match, so that they are never dropped.
+ * Returns whether a message matches a recipient and a type. If the recipient's messages are to be dropped, its local
+ * messages do not match, so that they are never dropped.
  */
 function isFor(message: Message, { id, drop }: Recipient, type: number | undefined): boolean {
   const inside = message.from === message.to || isStorageThread(message.from) || isStorageThread(message.to);

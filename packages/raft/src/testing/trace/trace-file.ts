@@ -1,6 +1,7 @@
-// Trace files: readable scripts of commands and what they print. A case is a line with a command and its arguments, optional input
-// lines, a line `----`, and the expected output up to a blank line. `#` starts a comment line; a line that ends in a backslash
-// continues in the next; output that contains blank lines is enclosed in pairs of `----` lines.
+// Trace files: readable scripts of commands and what they print. A case is a line with a command and its arguments,
+// optional input lines, a line `----`, and the expected output up to a blank line. `#` starts a comment line; a line
+// that ends in a backslash continues in the next; output that contains blank lines is enclosed in pairs of `----`
+// lines.
 
 /** One argument of a command: `key`, `key=value` or `key=(a,b)`. */
 export interface TraceArgument {

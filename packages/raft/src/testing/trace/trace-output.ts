@@ -1,6 +1,9 @@
 // Collects the output of a trace command. Blocks can be indented, and everything except errors can be silenced.
 
-/** The log levels, most verbose first. Traces contain no log lines, so only `NONE`, which silences the output, has an effect. */
+/**
+ * The log levels, most verbose first. Traces contain no log lines, so only `NONE`, which silences the output, has an
+ * effect.
+ */
 export const levelNames = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"];
 
 /** Collects the output of the current command. */

@@ -1,4 +1,7 @@
-/** Provides folder stores with file system calls that can be abandoned if they hang. All stores of a process share one `FolderProcess`. */
+/**
+ * Provides folder stores with file system calls that can be abandoned if they hang. All stores of a process share one
+ * `FolderProcess`.
+ */
 import * as fs from "node:fs";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { createOwnerCalls } from "../os/owner-calls.ts";
@@ -6,12 +9,15 @@ import { isGuardingOwners } from "../os/owner-guard.ts";
 import { createFolderCalls, type FolderCalls, type FolderRequest } from "./folder-calls.ts";
 import { FolderProcess } from "./folder-process.ts";
 
-/** The maximum number of child processes. A limit is needed, because a hung mount can keep even a killed one from exiting. */
+/**
+ * The maximum number of child processes. A limit is needed, because a hung mount can keep even a killed one from
+ * exiting.
+ */
 const processesMax = 16;
 const localCalls = createFolderCalls(fs, createOwnerCalls(fs));
 /**
- * Limits the concurrency of in-process file system calls, which are used if no child can be started, as in a sandbox. The limit
- * keeps two of libuv's four threads free for the WAL.
+ * Limits the concurrency of in-process file system calls, which are used if no child can be started, as in a sandbox.
+ * The limit keeps two of libuv's four threads free for the WAL.
  */
 const localTurns = new Semaphore({ runningMax: 2, waitingMax: 64, tooMany: () => new Error("it does not respond") });
 const creating: readonly (keyof FolderCalls)[] = ["writeFile", "makeFolder"];
@@ -19,7 +25,10 @@ const changing: readonly (keyof FolderCalls)[] = [...creating, "rename", "unlink
 /** The child processes that may still be running, newest last. */
 let processes: FolderProcess[] = [];
 
-/** Returns file system calls that reject once `signal` aborts. The caller must keep the event loop alive while a call is in flight. */
+/**
+ * Returns file system calls that reject once `signal` aborts. The caller must keep the event loop alive while a call is
+ * in flight.
+ */
 export function folderCallsUntil(signal: AbortSignal): FolderCalls {
   const names = Object.keys(localCalls) as (keyof FolderCalls)[];
   const run = isGuardingOwners() ? guardedCall : call;

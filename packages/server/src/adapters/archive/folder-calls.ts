@@ -1,13 +1,17 @@
 /**
- * The file system calls of folder stores, and the main function of the child process that runs them (see `folder-process.ts`).
+ * The file system calls of folder stores, and the main function of the child process that runs them (see
+ * `folder-process.ts`).
  *
- * The child receives the source text of `createFolderCalls` and `serveFolderCalls`, because the commands are bundled into single
- * files. These two functions must therefore refer to nothing but their parameters and globals.
+ * The child receives the source text of `createFolderCalls` and `serveFolderCalls`, because the commands are bundled
+ * into single files. These two functions must therefore refer to nothing but their parameters and globals.
  */
 import type * as NodeFs from "node:fs";
 import type { OwnerCalls } from "../os/owner-calls.ts";
 
-/** File system calls whose arguments and results can be sent between processes. They reject with the `code` of Node's error. */
+/**
+ * File system calls whose arguments and results can be sent between processes. They reject with the `code` of Node's
+ * error.
+ */
 export interface FolderCalls extends OwnerCalls {
   stat(path: string): Promise<Pick<NodeFs.Stats, "size" | "dev" | "mtimeMs">>;
   /** Returns the names of a folder's entries. The names of subfolders end in `/`. */
@@ -85,15 +89,16 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: O
 }
 
 /**
- * Main function of the child process: sends `"started"`, then runs the file system calls that the parent requests, until the
- * parent disconnects.
+ * Main function of the child process: sends `"started"`, then runs the file system calls that the parent requests,
+ * until the parent disconnects.
  */
 export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
   process.title = "etcd-folder-io";
   // Exit by SIGKILL, because a normal exit would wait for hung calls.
   process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
   process.on("uncaughtException", () => process.kill(process.pid, "SIGKILL"));
-  // Ignore signals: systemd sends them to every process of a service, but the parent's graceful shutdown still needs this child.
+  // Ignore signals: systemd sends them to every process of a service, but the parent's graceful shutdown still needs
+  // this child.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"]) process.on(signal, () => {});
 
   // Close inherited files: holding LMDB's file open would keep its disk space in use after a defragmentation.

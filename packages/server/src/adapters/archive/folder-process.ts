@@ -1,7 +1,8 @@
 /**
- * A child process that runs the system calls of folder stores. A call on a hung network mount cannot be cancelled. In the member's
- * own process, such a call would take a thread from the pool that the WAL needs, and would block the exit, because Node joins its
- * threads on exit. In the child the call can be abandoned, and a child with many abandoned calls is killed.
+ * A child process that runs the system calls of folder stores. A call on a hung network mount cannot be cancelled. In
+ * the member's own process, such a call would take a thread from the pool that the WAL needs, and would block the exit,
+ * because Node joins its threads on exit. In the child the call can be abandoned, and a child with many abandoned calls
+ * is killed.
  */
 import type { ChildProcess } from "node:child_process";
 import { createOwnerCalls } from "../os/owner-calls.ts";
@@ -12,8 +13,8 @@ const abandonedMax = threadCount / 2;
 const idleMs = 60_000;
 
 /**
- * Manages one child process that runs file system calls, and tracks its in-flight calls. The child does not keep the parent's
- * event loop alive.
+ * Manages one child process that runs file system calls, and tracks its in-flight calls. The child does not keep the
+ * parent's event loop alive.
  */
 export class FolderProcess {
   /** Resolves with whether the child could be started. */
@@ -36,8 +37,8 @@ export class FolderProcess {
   }
 
   /**
-   * Runs a file system call in the child process; `started` must have resolved to true. Rejects when the signal aborts, but the
-   * call may still take effect later.
+   * Runs a file system call in the child process; `started` must have resolved to true. Rejects when the signal aborts,
+   * but the call may still take effect later.
    */
   call(request: Omit<FolderRequest, "id">, signal: AbortSignal): Promise<unknown> {
     return new Promise((resolve, reject) => {
@@ -83,7 +84,8 @@ export class FolderProcess {
         this.hasExited = true;
         for (const id of this.#awaited.keys()) this.#fail(id);
         resolve(false);
-        // A child that failed to start is not retired until its idle timeout, so that the start is not attempted again for every call.
+        // A child that failed to start is not retired until its idle timeout, so that the start is not attempted again
+        // for every call.
         void this.started.then((hasStarted) => hasStarted && this.#retire());
       });
       child.unref();

@@ -1,8 +1,8 @@
 /**
  * An object store in a folder. An object is written to a hidden temporary file, fsynced and renamed.
  *
- * Operations other than `folders` run one at a time, because a deletion removes empty folders. An operation that has timed out
- * makes no further file system calls.
+ * Operations other than `folders` run one at a time, because a deletion removes empty folders. An operation that has
+ * timed out makes no further file system calls.
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
@@ -14,7 +14,10 @@ import { folderCallsUntil, unlessMissing } from "./folder-access.ts";
 import { TimedOperations } from "./timed-operations.ts";
 
 const timeoutMs = 60_000;
-/** Timeout of `folders`. Each backup round starts with that small listing, so a short timeout reports a hung mount sooner. */
+/**
+ * Timeout of `folders`. Each backup round starts with that small listing, so a short timeout reports a hung mount
+ * sooner.
+ */
 const foldersTimeoutMs = 20_000;
 /** Free space that backups leave on the file system of the data directory: room for several WAL segments. */
 const reservedBytes = 512 * 1024 * 1024;
@@ -122,7 +125,9 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  /** Returns the sorted names in a folder. Subfolder names end in `/`, so that they sort like the objects inside them. */
+  /**
+   * Returns the sorted names in a folder. Subfolder names end in `/`, so that they sort like the objects inside them.
+   */
   async #namesIn(folder: string): Promise<string[]> {
     const names = await unlessMissing(this.#files.list(`${this.#root}/${folder}`));
     return names?.sort() ?? [];
@@ -143,8 +148,8 @@ export class FolderStore implements ObjectStore {
   }
 
   /**
-   * Keeps a heartbeat that root writes readable for the server, which owns the folders inside the archive. Other objects keep their
-   * owner, because they hold data to which the owner of a folder may have no right.
+   * Keeps a heartbeat that root writes readable for the server, which owns the folders inside the archive. Other
+   * objects keep their owner, because they hold data to which the owner of a folder may have no right.
    */
   async #keepOwner(path: string): Promise<void> {
     const folder = dirname(path);

@@ -1,4 +1,7 @@
-/** Tests FolderStore, SealedStore and key files. `npm run suite -- backup` also runs `objectStoreContract` against a real S3 server. */
+/**
+ * Tests FolderStore, SealedStore and key files. `npm run suite -- backup` also runs `objectStoreContract` against a
+ * real S3 server.
+ */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -7,16 +7,21 @@ import { readKeyFiles } from "./read-key-file.ts";
 /** The location of an archive and its encryption key. */
 export interface ArchiveAccess {
   readonly url: string;
-  /** The path of the key file, or several paths separated by commas. The first key encrypts, and every key can decrypt. */
+  /**
+   * The path of the key file, or several paths separated by commas. The first key encrypts, and every key can decrypt.
+   */
   readonly keyFile?: string | undefined;
   /**
-   * The data directory of the member that writes to the archive. A folder archive on the same file system stops writing before
-   * that file system is full.
+   * The data directory of the member that writes to the archive. A folder archive on the same file system stops writing
+   * before that file system is full.
    */
   readonly dataDir?: string | undefined;
 }
 
-/** Opens an archive without contacting the destination. The caller closes it. Rejects if the URL or the key file is invalid. */
+/**
+ * Opens an archive without contacting the destination. The caller closes it. Rejects if the URL or the key file is
+ * invalid.
+ */
 export async function openArchive({ url, keyFile, dataDir }: ArchiveAccess): Promise<ObjectStore> {
   const location = parseArchiveUrl(url);
   const keys = keyFile === undefined ? { keys: [] } : await readKeyFiles(keyFile);

@@ -7,8 +7,8 @@ const keyBytesMax = 16_384;
 const advice = 'create one with "openssl rand -hex 32"';
 
 /**
- * Reads the encryption keys from a comma-separated list of files. A pipe is read only once; regular files are read again on each
- * reload.
+ * Reads the encryption keys from a comma-separated list of files. A pipe is read only once; regular files are read
+ * again on each reload.
  */
 export async function readKeyFiles(list: string): Promise<ArchiveKeys> {
   const statOf = (path: string) => stat(path).catch(() => undefined);
@@ -26,9 +26,9 @@ export async function readKeyFiles(list: string): Promise<ArchiveKeys> {
 }
 
 /**
- * Returns the key material of a file. That is the whole content, except for ASCII text: there CRLF becomes LF, and a byte order mark and
- * surrounding whitespace are removed, so that the key stays the same after an editor or a secret manager has saved it. Throws if
- * the file is unreadable, too short or too long.
+ * Returns the key material of a file. That is the whole content, except for ASCII text: there CRLF becomes LF, and a
+ * byte order mark and surrounding whitespace are removed, so that the key stays the same after an editor or a secret
+ * manager has saved it. Throws if the file is unreadable, too short or too long.
  */
 export async function readKeyFile(path: string): Promise<Uint8Array> {
   const bytes = await readStart(path).catch((error: Error) => {

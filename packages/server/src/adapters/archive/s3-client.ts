@@ -23,7 +23,8 @@ export async function s3ConfigOf(
   location: S3Location,
   credentials: S3ClientConfig["credentials"],
 ): Promise<S3ClientConfig> {
-  // Disable the SDK's notice about its future Node.js support, which it would print in the middle of the structured log.
+  // Disable the SDK's notice about its future Node.js support, which it would print in the middle of the structured
+  // log.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const endpoint =
     location.endpoint ?? (process.env["AWS_ENDPOINT_URL_S3"] || process.env["AWS_ENDPOINT_URL"] || undefined);
@@ -48,14 +49,20 @@ export async function s3ConfigOf(
   };
 }
 
-/** Returns the PutObject parameters of an upload: the body, its checksum, and the server-side encryption that the location requests. */
+/**
+ * Returns the PutObject parameters of an upload: the body, its checksum, and the server-side encryption that the
+ * location requests.
+ */
 export function putRequest({ sse, kmsKeyId }: S3Location, bytes: Uint8Array): Partial<PutObjectCommandInput> {
   // Buckets with Object Lock require a checksum, and Content-MD5 is the one that every S3 server supports.
   const ContentMD5 = createHash("md5").update(bytes).digest("base64");
   return { Body: bytes, ContentMD5, ServerSideEncryption: sse, SSEKMSKeyId: kmsKeyId };
 }
 
-/** Describes a failure. The text of a server's error is left out, because it can quote the access key or the session token. */
+/**
+ * Describes a failure. The text of a server's error is left out, because it can quote the access key or the session
+ * token.
+ */
 export function describeS3Failure(error: Error): string {
   const status = (error as Partial<S3ServiceException>).$metadata?.httpStatusCode;
   if (error instanceof S3ServiceException) return `${error.name} (HTTP ${status})`;
@@ -67,9 +74,9 @@ export function describeS3Failure(error: Error): string {
 }
 
 /**
- * Makes an HTTP agent close any connection on which an upload was rejected. MinIO closes such a connection a little later, without
- * sending `Connection: close`. If several conditional writes had lost their races, the dead connections in the pool would use up
- * the retries of the next request.
+ * Makes an HTTP agent close any connection on which an upload was rejected. MinIO closes such a connection a little
+ * later, without sending `Connection: close`. If several conditional writes had lost their races, the dead connections
+ * in the pool would use up the retries of the next request.
  */
 function closingAfterRejectedUploads<Kind extends Agent>(agent: Kind): Kind {
   const hooks = agent as unknown as AgentHooks;
@@ -92,7 +99,10 @@ function setting(name: string, variables: readonly string[]): Promise<string | u
   })();
 }
 
-/** Returns the PEM bundle named by `AWS_CA_BUNDLE` or the profile, if any. As in the AWS CLI, it replaces the default CAs. */
+/**
+ * Returns the PEM bundle named by `AWS_CA_BUNDLE` or the profile, if any. As in the AWS CLI, it replaces the default
+ * CAs.
+ */
 async function readCaBundle(): Promise<string | undefined> {
   const path = await setting("ca_bundle", ["AWS_CA_BUNDLE"]);
   if (path === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * An S3 client that picks up rotated credentials. The SDK reads the AWS credentials and configuration files once per process, and
- * keeps credentials that have no expiry for the life of a client. The SDK's client is therefore replaced when the files change or
- * the server denies access.
+ * An S3 client that picks up rotated credentials. The SDK reads the AWS credentials and configuration files once per
+ * process, and keeps credentials that have no expiry for the life of a client. The SDK's client is therefore replaced
+ * when the files change or the server denies access.
  */
 import { S3Client, type S3ClientConfig, type S3ServiceException } from "@aws-sdk/client-s3";
 import { loadSharedConfigFiles } from "@smithy/core/config";
@@ -9,8 +9,8 @@ import type { S3Location } from "../../features/backup/archive/index.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
 /**
- * Minimum interval between routine reads of the AWS configuration files. It is also the minimum interval between replacements of
- * the client after access was denied.
+ * Minimum interval between routine reads of the AWS configuration files. It is also the minimum interval between
+ * replacements of the client after access was denied.
  */
 const reloadIntervalMs = 10_000;
 /** Names of access-denied errors that have neither HTTP status 401 nor 403. */
@@ -25,7 +25,10 @@ export class S3Connection {
   #readMs = performance.now();
   #replacedMs = Number.NEGATIVE_INFINITY;
 
-  /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. Rejects like `s3ConfigOf`. */
+  /**
+   * Creates a client without contacting the server. `credentials` replace the AWS credential chain. Rejects like
+   * `s3ConfigOf`.
+   */
   static async open(location: S3Location, credentials?: S3ClientConfig["credentials"]): Promise<S3Connection> {
     const files = await readAwsFiles();
     return new S3Connection(await s3ConfigOf(location, credentials), files);

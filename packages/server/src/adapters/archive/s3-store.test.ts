@@ -1,4 +1,7 @@
-/** Tests S3Store against a mock server and a mock proxy on loopback. `npm run suite -- backup` tests it against a real S3 server. */
+/**
+ * Tests S3Store against a mock server and a mock proxy on loopback. `npm run suite -- backup` tests it against a real
+ * S3 server.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * An object store in an S3 bucket. It uses only PutObject, GetObject, ListObjectsV2 and DeleteObject, without the new checksum headers
- * and conditional requests that S3-compatible servers often lack. This module is loaded only for an `s3://` URL.
+ * An object store in an S3 bucket. It uses only PutObject, GetObject, ListObjectsV2 and DeleteObject, without the new
+ * checksum headers and conditional requests that S3-compatible servers often lack. This module is loaded only for an
+ * `s3://` URL.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -21,7 +22,10 @@ import { TimedOperations } from "./timed-operations.ts";
 
 /** Timeout of a whole operation, including its retries. */
 const timeoutMs = 120_000;
-/** The backoff delays before a download is retried. The SDK retries only until the response begins, and for well under a second. */
+/**
+ * The backoff delays before a download is retried. The SDK retries only until the response begins, and for well under a
+ * second.
+ */
 const backoffsMs = [100, 400, 1_000, 2_500];
 const transientCodes: ReadonlySet<unknown> = new Set(["ECONNRESET", "ECONNREFUSED", "EPIPE", "EAI_AGAIN"]);
 
@@ -31,7 +35,10 @@ export class S3Store implements ObjectStore {
   readonly #location: S3Location;
   readonly #connection: S3Connection;
   readonly #operations: TimedOperations;
-  /** Whether the server lists by name and honours `StartAfter`, which rclone does not. Undefined until the first truncated listing. */
+  /**
+   * Whether the server lists by name and honours `StartAfter`, which rclone does not. Undefined until the first
+   * truncated listing.
+   */
   #listsInOrder: boolean | undefined;
 
   /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. */
@@ -75,8 +82,8 @@ export class S3Store implements ObjectStore {
   async list(folder: string, { startAfter = "", limit }: ListOptions): Promise<ObjectInfo[]> {
     const found: ObjectInfo[] = [];
     if (this.#listsInOrder !== false) {
-      // Append "!", which sorts before every character of a name. The resulting marker names no object, so it is harmless on servers
-      // that list in another order.
+      // Append "!", which sorts before every character of a name. The resulting marker names no object, so it is
+      // harmless on servers that list in another order.
       const request = { MaxKeys: limit, ...(startAfter !== "" && { StartAfter: `${this.#object(startAfter).Key}!` }) };
       for await (const page of this.#pages(folder, request)) {
         found.push(...this.#objectsOf(page).filter(({ name }) => name > startAfter));
@@ -109,7 +116,10 @@ export class S3Store implements ObjectStore {
     this.#connection.close();
   }
 
-  /** Tests whether the server honours `StartAfter`: listing a non-empty folder from beyond its last name must return nothing. */
+  /**
+   * Tests whether the server honours `StartAfter`: listing a non-empty folder from beyond its last name must return
+   * nothing.
+   */
   async #honoursStartAfter(folder: string): Promise<boolean> {
     const { value } = await this.#pages(folder, { MaxKeys: 1, StartAfter: `${this.#object(folder).Key}~` }).next();
     return this.#objectsOf(value).length === 0;

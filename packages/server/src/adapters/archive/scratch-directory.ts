@@ -5,7 +5,10 @@ import { join } from "node:path";
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Runs `use` with a new private folder in `parent`, or in the system's temporary folder. Removes it afterwards, also on a signal. */
+/**
+ * Runs `use` with a new private folder in `parent`, or in the system's temporary folder. Removes it afterwards, also on
+ * a signal.
+ */
 export async function withScratchDirectory<Result>(
   parent: string | undefined,
   use: (path: string) => Promise<Result>,

@@ -4,13 +4,15 @@
  *   plain      | "etcdarc" | 1 | LZ4 block                                               | SHA-256 |
  *   encrypted  | "etcdarc" | 2 | 8 bytes key ID | 32 bytes salt | AES-256-GCM of the block | tag | SHA-256 |
  *
- * The SHA-256 covers the object's name and all bytes before it, so damage is told apart from a wrong key, and a renamed object is
- * rejected. Each object has its own AES key, derived by HKDF from the user's key and the salt, so a fixed nonce is safe. The name and
- * the header are authenticated too. With a key, plain objects are rejected: anybody with write access could have made them.
- * Heartbeats are always plain, because a reader without the key must understand them.
+ * The SHA-256 covers the object's name and all bytes before it, so damage is told apart from a wrong key, and a renamed
+ * object is rejected. Each object has its own AES key, derived by HKDF from the user's key and the salt, so a fixed
+ * nonce is safe. The name and the header are authenticated too. With a key, plain objects are rejected: anybody with
+ * write access could have made them. Heartbeats are always plain, because a reader without the key must understand
+ * them.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
-// Use the synchronous functions, because the asynchronous ones of lz4-napi 2.10 never free their native copy of the data.
+// Use the synchronous functions, because the asynchronous ones of lz4-napi 2.10 never free their native copy of the
+// data.
 import { compressSync, uncompressSync } from "lz4-napi";
 import { isHeartbeatName } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
@@ -33,7 +35,10 @@ export interface ArchiveKeys {
   reload?(): Promise<readonly Uint8Array[]>;
 }
 
-/** Wraps a store: `put` compresses, encrypts and checksums an object, and `get` reverses that. Listings report the stored sizes. */
+/**
+ * Wraps a store: `put` compresses, encrypts and checksums an object, and `get` reverses that. Listings report the
+ * stored sizes.
+ */
 export class SealedStore implements ObjectStore {
   readonly url: string;
   readonly fullUrl: string | undefined;

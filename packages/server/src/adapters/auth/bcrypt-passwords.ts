@@ -18,8 +18,8 @@ export class BcryptPasswords {
 
   /** Resolves to true if the password matches the hash. A malformed hash matches no password. */
   async matches(password: string, stored: string): Promise<boolean> {
-    // Load the library outside the try block, so that a failure to load it (for lack of a file descriptor, for example) is not
-    // reported as a wrong password.
+    // Load the library outside the try block, so that a failure to load it (for lack of a file descriptor, for example)
+    // is not reported as a wrong password.
     const { verify } = nativeLibrary("@node-rs/bcrypt");
     try {
       return await verify(password, stored);

@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import { PasswordChecks } from "./password-checks.ts";
 
-/** Returns PasswordChecks over a fake hasher whose checks complete only in `finish`. A password matches a hash with the same text. */
+/**
+ * Returns PasswordChecks over a fake hasher whose checks complete only in `finish`. A password matches a hash with the
+ * same text.
+ */
 function fixture() {
   const running: (() => void)[] = [];
   let started = 0;

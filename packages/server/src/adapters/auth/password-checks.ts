@@ -76,7 +76,8 @@ export class PasswordChecks implements Passwords {
     };
     const result = this.#inTurn(check);
     this.#checks.set(digest, { result, wanted });
-    // Remove the entry on a rejection: a check that a full queue rejected never ran, so it did not remove its own entry.
+    // Remove the entry on a rejection: a check that a full queue rejected never ran, so it did not remove its own
+    // entry.
     result.catch(() => this.#checks.delete(digest));
     return result;
   }

@@ -1,4 +1,7 @@
-/** Reads a password from a file, and accepts the encodings and line endings that editors, shells and secret managers write. */
+/**
+ * Reads a password from a file, and accepts the encodings and line endings that editors, shells and secret managers
+ * write.
+ */
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 
@@ -7,8 +10,8 @@ export const passwordBytesMax = 72;
 const fileBytesMax = 4096;
 
 /**
- * Returns the one line of a file or pipe, without its byte order mark and line ending. Spaces belong to the password. Rejects if there is
- * no usable password, with an error that never quotes the content.
+ * Returns the one line of a file or pipe, without its byte order mark and line ending. Spaces belong to the password.
+ * Rejects if there is no usable password, with an error that never quotes the content.
  */
 export async function readPasswordFile(path: string): Promise<string> {
   const bytes = await buffer(createReadStream(path, { end: fileBytesMax }));

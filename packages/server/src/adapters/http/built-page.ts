@@ -9,8 +9,8 @@ import { fileURLToPath } from "node:url";
 import type { PageFile, PageFiles } from "../../ports/index.ts";
 
 /**
- * The directories that may hold the built dashboard. They are relative to this module's location when it is in the bundled
- * executable, in a bundled library chunk, and compiled in a source checkout, respectively.
+ * The directories that may hold the built dashboard. They are relative to this module's location when it is in the
+ * bundled executable, in a bundled library chunk, and compiled in a source checkout, respectively.
  */
 const places = ["./dashboard/", "../dashboard/", "../../../../../dist/dashboard/"];
 const encodings: Readonly<Record<string, string>> = { ".br": "br", ".gz": "gzip" };

@@ -45,7 +45,10 @@ function dial(port: number): Socket {
   return socket;
 }
 
-/** Sends a request line, and resolves with the listener's greeting, or with an empty string if the connection was closed. */
+/**
+ * Sends a request line, and resolves with the listener's greeting, or with an empty string if the connection was
+ * closed.
+ */
 function greeting(socket: Socket): Promise<string> {
   socket.write("GET / HTTP/1.1\r\n");
   return new Promise((resolve) => {
@@ -63,7 +66,8 @@ test("close() leaves open a connection that was already passed to the HTTP serve
     sockets.push(socket);
     assert.equal(await greeting(socket), "hello");
     await listener.close();
-    // A new connection fails now. If close() had also closed `socket`, that would be visible by the time of this failure.
+    // A new connection fails now. If close() had also closed `socket`, that would be visible by the time of this
+    // failure.
     assert.equal(await greeting(dial(port)), "");
     assert.equal(socket.destroyed || socket.readableEnded, false);
     socket.destroy();

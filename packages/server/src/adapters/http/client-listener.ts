@@ -1,4 +1,6 @@
-/** Listens on one address, with or without TLS, and passes each connection to an I/O thread or serves it on this one. */
+/**
+ * Listens on one address, with or without TLS, and passes each connection to an I/O thread or serves it on this one.
+ */
 import { createServer, type Server, type Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
@@ -30,7 +32,10 @@ export interface ClientListenerOptions {
   readonly targets: ConnectionTargets;
   /** Handlers for plaintext connections on a TLS address. If omitted, such connections are rejected. */
   readonly plainTargets?: ConnectionTargets | undefined;
-  /** The I/O threads to which TCP connections are handed, if any. They must use the same gRPC server as `targets.onHttp2`. */
+  /**
+   * The I/O threads to which TCP connections are handed, if any. They must use the same gRPC server as
+   * `targets.onHttp2`.
+   */
   readonly ioThreads?: IoThreads | undefined;
   /** Connection limit, shared by all listeners of the same kind. */
   readonly limit: ConnectionGate;
@@ -55,8 +60,8 @@ export class ClientListener {
       plainTargets: options.plainTargets && this.#registering(options.plainTargets),
     });
     const rejections = new RejectionLog(options);
-    // Pause new sockets if there are I/O threads, because only a socket that has not begun to read can be transferred to another
-    // thread.
+    // Pause new sockets if there are I/O threads, because only a socket that has not begun to read can be transferred
+    // to another thread.
     this.#server = createServer({ ...socketOptions, pauseOnConnect: options.ioThreads !== undefined }, (socket) => {
       if (this.#transfer(socket)) return;
       if (options.limit.admit(socket)) this.#router.accept(socket);
@@ -65,8 +70,8 @@ export class ClientListener {
   }
 
   /**
-   * Wraps `targets` so that each HTTP/2 connection served on this thread is registered with `ioThreads`, which may later move the
-   * client to an I/O thread.
+   * Wraps `targets` so that each HTTP/2 connection served on this thread is registered with `ioThreads`, which may
+   * later move the client to an I/O thread.
    */
   #registering(targets: ConnectionTargets): RouterTargets {
     const { ioThreads, where } = this.#options;
@@ -81,7 +86,10 @@ export class ClientListener {
     };
   }
 
-  /** Tries to transfer the socket to an I/O thread, and returns whether that succeeded. Node cannot transfer Unix sockets. */
+  /**
+   * Tries to transfer the socket to an I/O thread, and returns whether that succeeded. Node cannot transfer Unix
+   * sockets.
+   */
   #transfer(socket: Socket): boolean {
     const { ioThreads, limit, where } = this.#options;
     if (ioThreads === undefined || "path" in where || !(limit instanceof ConnectionLimit)) return false;

@@ -1,6 +1,6 @@
 /**
- * Performs the TLS handshake on accepted sockets, and then dispatches each socket by protocol, because HTTP/2 and HTTP/1.1 share
- * the port. Both steps have timeouts. The router runs on the main thread or on an I/O thread.
+ * Performs the TLS handshake on accepted sockets, and then dispatches each socket by protocol, because HTTP/2 and
+ * HTTP/1.1 share the port. Both steps have timeouts. The router runs on the main thread or on an I/O thread.
  */
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
@@ -8,7 +8,10 @@ import { routeSocket } from "@etcd-ts/wire/node";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 
-/** A router's connection handlers, one per protocol. `raw` is the accepted socket, and `socket` is the one that carries plaintext. */
+/**
+ * A router's connection handlers, one per protocol. `raw` is the accepted socket, and `socket` is the one that carries
+ * plaintext.
+ */
 export interface RouterTargets {
   readonly onHttp1: (socket: Socket, raw: Socket) => void;
   readonly onHttp2: (stream: ByteStream, sockets: { socket: Socket; raw: Socket }) => void;
@@ -90,8 +93,9 @@ export class ConnectionRouter {
 }
 
 /**
- * Returns true for a TCP connection that was reset before its remote address was read. Its requests are still readable, and the audit log,
- * rate limits and origin checks would mistake them for requests on a Unix socket. Node caches the address once it has been read.
+ * Returns true for a TCP connection that was reset before its remote address was read. Its requests are still readable,
+ * and the audit log, rate limits and origin checks would mistake them for requests on a Unix socket. Node caches the
+ * address once it has been read.
  */
 function hasLostAddress(socket: Socket): boolean {
   return socket.remoteAddress === undefined && socket.localAddress !== undefined;

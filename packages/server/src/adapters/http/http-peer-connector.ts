@@ -225,7 +225,8 @@ export class HttpPeerConnector implements PeerConnector {
       headers,
       timeout: this.#connecting.connectTimeoutMs,
     };
-    // Connection pools are keyed by host name, so a request to one specific IP address of the host needs its own connection.
+    // Connection pools are keyed by host name, so a request to one specific IP address of the host needs its own
+    // connection.
     const { address, isAlone = address !== undefined } = options;
     if (address !== undefined) common.lookup = (_host, ...rest) => this.#hosts.lookup(address, ...rest);
     const outgoing = isSecure(parsed.value)

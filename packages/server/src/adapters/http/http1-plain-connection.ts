@@ -42,7 +42,10 @@ export interface PlainConnectionParts {
   ended(): void;
   /** Returns true if the connection must close after the next response. */
   closing(): boolean;
-  /** Called when the connection must be handed over to `node:http`, which also receives the bytes that were already read. */
+  /**
+   * Called when the connection must be handed over to `node:http`, which also receives the bytes that were already
+   * read.
+   */
   onOther(): void;
 }
 
@@ -182,9 +185,9 @@ export class Http1PlainConnection {
   }
 
   /**
-   * Buffers output until after this event loop turn, so that adjacent pieces (such as the last chunk and the terminator) share one
-   * write. Back-to-back writes to many clients also cost less than writes that are interleaved with other work, because the client
-   * processes go to sleep between such writes.
+   * Buffers output until after this event loop turn, so that adjacent pieces (such as the last chunk and the
+   * terminator) share one write. Back-to-back writes to many clients also cost less than writes that are interleaved
+   * with other work, because the client processes go to sleep between such writes.
    */
   #join(piece: string | Uint8Array): void {
     if (this.#out.length === 0) this.#parts.clock.afterTurn(this.#flush);

@@ -170,7 +170,10 @@ const requestText = fc
     return text;
   });
 
-/** Returns the request without whitespace after the Content-Length value. RFC 9112 allows a tab there, but Node's parser rejects it. */
+/**
+ * Returns the request without whitespace after the Content-Length value. RFC 9112 allows a tab there, but Node's parser
+ * rejects it.
+ */
 function withoutTabs(text: string): string {
   return text.replace(/^(content-length:[\t ]*\d+)[\t ]+\r$/im, "$1\r");
 }

@@ -9,14 +9,17 @@ import type { Socket } from "node:net";
 import { readHeaderLines } from "./http1-header-lines.ts";
 import { type Http1Headers, Http1Request } from "./http1-request.ts";
 
-/** Maximum size of a request head on the fast path. Larger heads are left to `node:http`, which enforces the header size limit. */
+/**
+ * Maximum size of a request head on the fast path. Larger heads are left to `node:http`, which enforces the header size
+ * limit.
+ */
 const headBytesMax = 8 * 1024;
 const headEnd = "\r\n\r\n";
 const requestLine = /^(GET|PUT|POST|DELETE) (\/[\w\-.~!$&'()*+,;=:@%/]*)(?:\?([\w\-.~!$&'()*+,;=:@%/?]*))? HTTP\/1\.1$/;
 const lengthForm = /^\d{1,9}$/;
 /**
- * The headers that make a request leave the fast path: those that affect message framing or connection handling, and those that
- * Node represents differently.
+ * The headers that make a request leave the fast path: those that affect message framing or connection handling, and
+ * those that Node represents differently.
  */
 const specialHeaders: ReadonlySet<string> = new Set([
   ...["transfer-encoding", "trailer", "te", "upgrade", "expect", "http2-settings"],

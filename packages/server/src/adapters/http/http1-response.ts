@@ -42,16 +42,16 @@ interface KeptLine {
 }
 
 /**
- * Map from a header name to its last cached line. Most headers have the same value in every response, and a hit skips validation and
- * concatenation.
+ * Map from a header name to its last cached line. Most headers have the same value in every response, and a hit skips
+ * validation and concatenation.
  */
 const keptLines = new Map<string, KeptLine>();
 const keptLinesMax = 64;
 /** Maximum length of a cached header value. */
 const keptValueMax = 256;
 /**
- * Number of cache misses after which a header's cached line is replaced. This way, a header that changes with every response is
- * rarely cached.
+ * Number of cache misses after which a header's cached line is replaced. This way, a header that changes with every
+ * response is rarely cached.
  */
 const missesMax = 100;
 

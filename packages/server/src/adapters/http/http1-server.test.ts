@@ -57,7 +57,10 @@ function send(
   });
 }
 
-/** Sends `bytes` on a new TCP connection. When the connection closes, `closed` resolves to everything that the server sent. */
+/**
+ * Sends `bytes` on a new TCP connection. When the connection closes, `closed` resolves to everything that the server
+ * sent.
+ */
 function raw(port: number, bytes: string): { socket: Socket; closed: Promise<string> } {
   const socket = connect(port, "127.0.0.1", () => socket.write(bytes));
   cleanups.push(() => socket.destroy());

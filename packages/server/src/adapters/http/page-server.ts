@@ -9,16 +9,25 @@ import { Http2Pages } from "./http2-pages.ts";
 
 /** Options and dependencies of a `PageServer`. */
 export interface PageServerOptions extends Http1ServerOptions {
-  /** The server for gRPC calls. The caller must drain it to close the HTTP/2 connections. If omitted, only HTTP is served. */
+  /**
+   * The server for gRPC calls. The caller must drain it to close the HTTP/2 connections. If omitted, only HTTP is
+   * served.
+   */
   readonly grpc?: GrpcServer;
 }
 
-/** Serves HTTP/1.1, HTTP/2 and gRPC on accepted connections. The caller must `unshift` any bytes that it has already read from a socket. */
+/**
+ * Serves HTTP/1.1, HTTP/2 and gRPC on accepted connections. The caller must `unshift` any bytes that it has already
+ * read from a socket.
+ */
 export class PageServer {
   readonly #http1: Http1Server;
   readonly http2: Http2Pages;
   readonly #grpc: GrpcServer;
-  /** The same server as `#grpc` if this object created it, and therefore must drain it. Undefined if the caller supplied the server. */
+  /**
+   * The same server as `#grpc` if this object created it, and therefore must drain it. Undefined if the caller supplied
+   * the server.
+   */
   readonly #own: GrpcServer | undefined;
 
   constructor({ grpc, ...options }: PageServerOptions) {

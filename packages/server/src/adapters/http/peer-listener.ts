@@ -25,8 +25,8 @@ const headersTimeoutMs = 30_000;
 const silenceTimeoutMs = 30_000;
 const uploadTimeoutMs = 120_000;
 /**
- * Maximum size in bytes of a request body. A posted Raft message holds at most one append: half a megabyte of entries, or one
- * large request.
+ * Maximum size in bytes of a request body. A posted Raft message holds at most one append: half a megabyte of entries,
+ * or one large request.
  */
 const bodyBytesMax = 64 * 1024 * 1024;
 
@@ -160,7 +160,8 @@ export class PeerListener {
       if (this.#endpoint === undefined) return answer(response, starting);
       if (request.path.startsWith("/raft/stream/")) return this.#stream(this.#endpoint, { request, message, response });
       if (request.path === "/raft/snapshot" && request.method === "POST") {
-        // A snapshot upload needs a longer timeout, because the snapshot is fsynced between its last byte and the response.
+        // A snapshot upload needs a longer timeout, because the snapshot is fsynced between its last byte and the
+        // response.
         message.socket.setTimeout(uploadTimeoutMs);
         this.#mark(socket, "pinned");
         return answer(response, await upload(this.#endpoint, request, message));
@@ -205,7 +206,10 @@ const tooLarge = text(413, "request body too large");
 const notAllowed = text(405, "Method Not Allowed");
 const failed = text(500, "Internal Server Error");
 
-/** Passes an upload to the endpoint, then discards any unread bytes, which would block the sender's retry on the same connection. */
+/**
+ * Passes an upload to the endpoint, then discards any unread bytes, which would block the sender's retry on the same
+ * connection.
+ */
 async function upload(
   endpoint: PeerEndpoint,
   request: ArrivedRequest,

@@ -33,7 +33,10 @@ const roomBytesMin = 16 * 1024;
 /** The request that opens a stream. */
 export interface PlainStreamRequest {
   readonly where: Partial<TcpNetConnectOpts & IpcNetConnectOpts>;
-  /** TLS settings, with which the server is verified before anything is written. If omitted, the connection is plaintext. */
+  /**
+   * TLS settings, with which the server is verified before anything is written. If omitted, the connection is
+   * plaintext.
+   */
   readonly tls?: PeerTlsMaterial | undefined;
   /** Value of the `Host` header. */
   readonly host: string;
@@ -42,7 +45,10 @@ export interface PlainStreamRequest {
   readonly silenceMs: number;
 }
 
-/** The callbacks of a plain stream. For an unsupported response, only `onUnusual` is called, and the response is discarded. */
+/**
+ * The callbacks of a plain stream. For an unsupported response, only `onUnusual` is called, and the response is
+ * discarded.
+ */
 export interface PlainStreamEvents extends StreamEvents {
   onUnusual(): void;
 }

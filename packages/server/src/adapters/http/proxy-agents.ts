@@ -20,7 +20,10 @@ export interface AgentHooks {
   createConnection(options: Destination, done: (error: Error | null, socket?: Duplex) => void): Duplex | undefined;
 }
 
-/** Returns a `ProxyChoice` based on `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, in upper or lower case. Throws on an invalid proxy. */
+/**
+ * Returns a `ProxyChoice` based on `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, in upper or lower case. Throws on an
+ * invalid proxy.
+ */
 export function proxyOfEnvironment(env: NodeJS.ProcessEnv): ProxyChoice {
   const read = (name: string) => (env[name] || env[name.toLowerCase()] || "").trim();
   const [secure, plain] = [read("HTTPS_PROXY"), read("HTTP_PROXY")].map((text) => text && parseProxy(text));
@@ -34,7 +37,10 @@ export function proxyOfEnvironment(env: NodeJS.ProcessEnv): ProxyChoice {
   };
 }
 
-/** Returns whether a URL matches an entry of `NO_PROXY`: `*`, a CIDR block, or an address or a domain with an optional port. */
+/**
+ * Returns whether a URL matches an entry of `NO_PROXY`: `*`, a CIDR block, or an address or a domain with an optional
+ * port.
+ */
 function matches(exception: string, { hostname, port, protocol }: URL): boolean {
   const host = withoutBrackets(hostname);
   if (exception === "*" || exception === host) return true;

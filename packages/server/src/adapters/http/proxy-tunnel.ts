@@ -5,7 +5,9 @@ import { unescape as percentDecoded } from "node:querystring";
 
 const connectTimeoutMs = 30_000;
 
-/** Parses `http://host:port` or `host:port`, with optional credentials. Throws on anything else, including `https://`. */
+/**
+ * Parses `http://host:port` or `host:port`, with optional credentials. Throws on anything else, including `https://`.
+ */
 export function parseProxy(text: string): URL {
   const written = /^[a-z0-9]+:\/\//i.test(text) ? text : `http://${text}`;
   const quoted = JSON.stringify(text.replace(/[^/]*:(?!\/\/).*@/s, ""));

@@ -1,20 +1,26 @@
 /**
- * Writes a peer stream as a chunked response body. This module frames the chunks itself, because Node passes a chunk's size, data
- * and CRLF to the socket separately, and only at the end of the event loop turn. The rest of that turn may include a WAL fsync,
- * which should run in parallel with the peer's fsync.
+ * Writes a peer stream as a chunked response body. This module frames the chunks itself, because Node passes a chunk's
+ * size, data and CRLF to the socket separately, and only at the end of the event loop turn. The rest of that turn may
+ * include a WAL fsync, which should run in parallel with the peer's fsync.
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { DirectWriter } from "@etcd-ts/wire/node";
 import type { StreamSink } from "../../ports/index.ts";
 
-/** Maximum size of a chunk that is copied into one array. For a larger chunk, a vectored write costs less than the allocation. */
+/**
+ * Maximum size of a chunk that is copied into one array. For a larger chunk, a vectored write costs less than the
+ * allocation.
+ */
 const copiedBytesMax = 16 * 1024;
 
 /** Writes the body of a response whose headers have been sent. */
 export class ResponseSink implements StreamSink {
   readonly #response: ServerResponse;
-  /** The response's socket and its writer, set on the first write. A response has no socket until earlier pipelined requests finish. */
+  /**
+   * The response's socket and its writer, set on the first write. A response has no socket until earlier pipelined
+   * requests finish.
+   */
   #way: { readonly socket: Socket; readonly writer: DirectWriter } | undefined;
 
   constructor(response: ServerResponse) {

@@ -1,8 +1,8 @@
 /**
  * Queues the messages that a WebSocket receives, and applies the size and time limits of request bodies to them.
  *
- * Bounds: the socket is paused while a message is unread, so the queue holds the messages of one read. A large message needs room in
- * the upload pool, and must arrive within the body timeout.
+ * Bounds: the socket is paused while a message is unread, so the queue holds the messages of one read. A large message
+ * needs room in the upload pool, and must arrive within the body timeout.
  */
 import type { Duplex } from "node:stream";
 import type { UploadPool, UploadReservation } from "@etcd-ts/wire";
@@ -40,8 +40,8 @@ export class WebSocketInbox implements AsyncIterable<Uint8Array> {
   attach(webSocket: WebSocket, socket: Duplex): void {
     this.#webSocket = webSocket;
 
-    // The `ws` library reports only complete messages. So count each chunk before `ws` parses it, and afterwards check the size of the
-    // message that is still incomplete.
+    // The `ws` library reports only complete messages. So count each chunk before `ws` parses it, and afterwards check
+    // the size of the message that is still incomplete.
     socket.prependListener("data", (chunk: Buffer) => this.#count(chunk.length));
     socket.on("data", () => this.#limitUpload(socket));
     for (const event of ["ping", "pong"])

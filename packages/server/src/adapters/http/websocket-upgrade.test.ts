@@ -15,7 +15,10 @@ async function* echo({ webSocket }: HttpRequest): AsyncGenerator<Uint8Array> {
   for await (const message of webSocket!) yield Buffer.concat([message, Buffer.from("\n")]);
 }
 
-/** Connects a client to an echo server. `dropped` resolves to the number of bytes that the server had read when its socket closed. */
+/**
+ * Connects a client to an echo server. `dropped` resolves to the number of bytes that the server had read when its
+ * socket closed.
+ */
 async function connect(t: TestContext, options: Partial<Http1ServerOptions>) {
   const handler = (request: HttpRequest) => ({ status: 101, headers: {}, body: echo(request) });
   const http = new Http1Server({ handler, clock, log: silentLogger, webSocketPaths: /^/, ...options });

@@ -1,6 +1,6 @@
 /**
- * Serves a WebSocket to an `HttpHandler`, through the library `ws`. The handshake reaches the handler as a request, and so passes the
- * same checks as any other. `HttpRequest.webSocket` describes the contract.
+ * Serves a WebSocket to an `HttpHandler`, through the library `ws`. The handshake reaches the handler as a request, and
+ * so passes the same checks as any other. `HttpRequest.webSocket` describes the contract.
  */
 import { IncomingMessage, STATUS_CODES } from "node:http";
 import { createRequire } from "node:module";
@@ -24,9 +24,9 @@ export interface UpgradeOptions extends InboxOptions {
 }
 
 /**
- * Returns an `IncomingMessage` subclass that makes `node:http` emit `upgrade` only for WebSocket handshakes on `paths`. Other
- * upgrade offers, such as the `h2c` offer of curl and Java, must stay ordinary requests with a body. A subclass is needed because
- * Node 20 has no `shouldUpgradeCallback`.
+ * Returns an `IncomingMessage` subclass that makes `node:http` emit `upgrade` only for WebSocket handshakes on `paths`.
+ * Other upgrade offers, such as the `h2c` offer of curl and Java, must stay ordinary requests with a body. A subclass
+ * is needed because Node 20 has no `shouldUpgradeCallback`.
  */
 export function requestClassFor(paths: RegExp): typeof IncomingMessage {
   // A WeakSet replaces a private field, because the base constructor assigns `upgrade` before private fields exist.
@@ -51,7 +51,9 @@ function isHandshake({ method, url = "/", headers, headersDistinct }: IncomingMe
   return !hasBody && headersDistinct["host"]?.length === 1 && paths.test(splitTarget(url).path);
 }
 
-/** Responds to a handshake, and resolves when the response has ended. If it rejects, the caller must destroy the socket. */
+/**
+ * Responds to a handshake, and resolves when the response has ended. If it rejects, the caller must destroy the socket.
+ */
 export async function serveWebSocket(message: IncomingMessage, options: UpgradeOptions): Promise<void> {
   const { socket, url = "/" } = message;
   const inbox = new WebSocketInbox(options);
@@ -92,7 +94,10 @@ function encodeRefusal({ status, headers, commonHeaders, body }: HttpResponse): 
   return [`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...lines, "", body].join("\r\n");
 }
 
-/** Returns the accepted WebSocket, or undefined if the handshake is malformed or the client has left (`ws` then closes the socket). */
+/**
+ * Returns the accepted WebSocket, or undefined if the handshake is malformed or the client has left (`ws` then closes
+ * the socket).
+ */
 function completeHandshake(
   message: IncomingMessage,
   { head, limits, protocol }: UpgradeOptions & { readonly protocol: string | undefined },
@@ -105,8 +110,8 @@ function completeHandshake(
     maxPayload: limits.bodyBytesMax,
   });
 
-  // Pass only the chosen subprotocol to `ws`, because `ws` selects the first one offered, and rejects some that etcd accepts, such as
-  // `Bearer TOKEN`.
+  // Pass only the chosen subprotocol to `ws`, because `ws` selects the first one offered, and rejects some that etcd
+  // accepts, such as `Bearer TOKEN`.
   message.headers = { ...message.headers, "sec-websocket-protocol": protocol };
 
   let accepted: WebSocket | undefined;
@@ -116,7 +121,10 @@ function completeHandshake(
   return accepted;
 }
 
-/** Responds to pings with at most one pong in flight. Of the pings that arrive meanwhile, only the last gets one (RFC 6455, 5.5.3). */
+/**
+ * Responds to pings with at most one pong in flight. Of the pings that arrive meanwhile, only the last gets one (RFC
+ * 6455, 5.5.3).
+ */
 function respondToPings(webSocket: WebSocket): void {
   let lastPing: Buffer | undefined;
 
@@ -133,7 +141,10 @@ function respondToPings(webSocket: WebSocket): void {
   });
 }
 
-/** Sends each line as a text message, with backpressure. Disconnects a client that does not read within the write timeout. */
+/**
+ * Sends each line as a text message, with backpressure. Disconnects a client that does not read within the write
+ * timeout.
+ */
 async function sendLines(
   webSocket: WebSocket,
   { body, clock, limits }: UpgradeOptions & { readonly body: AsyncIterable<Uint8Array> },

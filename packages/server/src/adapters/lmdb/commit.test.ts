@@ -4,7 +4,10 @@ import { type Commit, committed } from "./commit.ts";
 
 const listFault = "MDB_BAD_TXN: Transaction must abort: reserved freelist had a data entry with zero-size, last id 7";
 
-/** Returns a commit promise like lmdb's: it resolves if there is no fault, and otherwise rejects with the fault in `commitError`. */
+/**
+ * Returns a commit promise like lmdb's: it resolves if there is no fault, and otherwise rejects with the fault in
+ * `commitError`.
+ */
 function commitOf(fault: string | undefined): Commit {
   if (fault === undefined) return Promise.resolve(true);
   const commitError = Promise.reject(new Error(fault));
@@ -12,7 +15,10 @@ function commitOf(fault: string | undefined): Commit {
   return Promise.reject(Object.assign(new Error("Commit failed (see commitError for details)"), { commitError }));
 }
 
-/** Runs a commit whose nth attempt fails with `faults[n]`, if set. Returns the number of attempts and the final fault, if any. */
+/**
+ * Runs a commit whose nth attempt fails with `faults[n]`, if set. Returns the number of attempts and the final fault,
+ * if any.
+ */
 async function tried(faults: (string | undefined)[]): Promise<{ writes: number; cause: string | undefined }> {
   let writes = 0;
   try {

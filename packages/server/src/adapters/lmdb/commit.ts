@@ -1,9 +1,10 @@
 /**
  * Waits until the writes queued for LMDB are durable. A failed commit is aborted: nothing of it is in the file.
  *
- * One kind of failure is a bug in lmdb, not a disk error. lmdb caches its free list and writes only what changed. When the first
- * record of that list is neither written nor present, it reads an uninitialized size, and gives up if that is 0 ("reserved freelist had a
- * data entry with zero-size", MDB_BAD_TXN, in `mdb_freelist_save`). The abort clears the cache, so the same writes are retried once.
+ * One kind of failure is a bug in lmdb, not a disk error. lmdb caches its free list and writes only what changed. When
+ * the first record of that list is neither written nor present, it reads an uninitialized size, and gives up if that is
+ * 0 ("reserved freelist had a data entry with zero-size", MDB_BAD_TXN, in `mdb_freelist_save`). The abort clears the
+ * cache, so the same writes are retried once.
  */
 import type { Histogram, Metrics } from "../../ports/index.ts";
 
@@ -18,7 +19,9 @@ export interface CommitTimes {
   readonly writeSeconds: Histogram;
 }
 
-/** Declares the metrics for the steps of a commit. LMDB has no separate rebalancing step, so that series stays empty. */
+/**
+ * Declares the metrics for the steps of a commit. LMDB has no separate rebalancing step, so that series stays empty.
+ */
 export function declareCommitTimes(metrics: Metrics): CommitTimes {
   const step = (name: string) =>
     metrics.histogram({
@@ -40,8 +43,8 @@ export async function committed(write: () => ReadonlySet<Commit>, times?: Commit
 }
 
 /**
- * Calls `write`, waits for its commits, and returns the error of a failed one, or undefined. It awaits every commit, because an
- * unhandled rejection would end the process.
+ * Calls `write`, waits for its commits, and returns the error of a failed one, or undefined. It awaits every commit,
+ * because an unhandled rejection would end the process.
  */
 async function failureOf(write: () => ReadonlySet<Commit>, times: CommitTimes | undefined): Promise<unknown> {
   const startedMs = performance.now();

@@ -1,26 +1,32 @@
 /**
  * Compresses record payloads. The format is the uncompressed size in 4 bytes, little endian, followed by one LZ4 block
- * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). The lz4-napi library is used only to compress. Its decompressor
- * allocates a buffer for each call, so it takes 1.5 times as long as this module's `decompress`, which decodes into the reader's
- * buffer.
+ * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). The lz4-napi library is used only to compress. Its
+ * decompressor allocates a buffer for each call, so it takes 1.5 times as long as this module's `decompress`, which
+ * decodes into the reader's buffer.
  */
 import { nativeLibrary } from "../os/native-libraries.ts";
 
 /**
- * The store size from which writes are compressed. In a smaller store, compression would save little space, and would slow down
- * every range request (ADR 0019).
+ * The store size from which writes are compressed. In a smaller store, compression would save little space, and would
+ * slow down every range request (ADR 0019).
  */
 export const compressionFromBytes = 256 * 1024 * 1024;
 /** Maximum size in bytes of a payload that is compressed; a larger one would block the event loop on every read. */
 export const compressedBytesMax = 64 * 1024;
-/** Number of spare bytes that the buffers of `decompress` need, because it reads and writes past the end of its input and output. */
+/**
+ * Number of spare bytes that the buffers of `decompress` need, because it reads and writes past the end of its input
+ * and output.
+ */
 export const slackBytes = 8;
 
 const compressedBytesMin = 512;
 const ratioMax = 0.8;
 const sizeBytes = 4;
 const matchBytesMin = 4;
-/** Sample size and threshold of `looksRandom`. 64 sampled bytes have about 57 distinct values in random data, and about 30 in text. */
+/**
+ * Sample size and threshold of `looksRandom`. 64 sampled bytes have about 57 distinct values in random data, and about
+ * 30 in text.
+ */
 const sample = { bytes: 64, distinctMax: 48 } as const;
 const seen = new Uint8Array(256);
 
@@ -30,7 +36,10 @@ export interface Workspace {
   readonly view: DataView;
 }
 
-/** Returns the compressed form of a payload; undefined if it is too small, too large or looks random, saves too little, or fails. */
+/**
+ * Returns the compressed form of a payload; undefined if it is too small, too large or looks random, saves too little,
+ * or fails.
+ */
 export function compress(payload: Uint8Array): Uint8Array | undefined {
   if (payload.length < compressedBytesMin || payload.length > compressedBytesMax || looksRandom(payload)) {
     return undefined;
@@ -41,12 +50,16 @@ export function compress(payload: Uint8Array): Uint8Array | undefined {
     const compressed = nativeLibrary("lz4-napi").compressSync(bytes);
     return compressed.length <= ratioMax * payload.length ? compressed : undefined;
   } catch {
-    // Loading the library can fail for lack of a free file descriptor. Compression only saves space, so that must not fail a commit.
+    // Loading the library can fail for lack of a free file descriptor. Compression only saves space, so that must not
+    // fail a commit.
     return undefined;
   }
 }
 
-/** Returns whether a payload looks encrypted or already compressed. The check takes a fiftieth of the time of trying to compress it. */
+/**
+ * Returns whether a payload looks encrypted or already compressed. The check takes a fiftieth of the time of trying to
+ * compress it.
+ */
 function looksRandom(payload: Uint8Array): boolean {
   const step = Math.floor(payload.length / sample.bytes);
   let distinct = 0;
@@ -60,8 +73,8 @@ function looksRandom(payload: Uint8Array): boolean {
 }
 
 /**
- * Decompresses the first `size` bytes of `source` into `target` from `offset` on, and returns the end offset in `target`. The input must
- * be a verified result of `compress`.
+ * Decompresses the first `size` bytes of `source` into `target` from `offset` on, and returns the end offset in
+ * `target`. The input must be a verified result of `compress`.
  */
 export function decompress(
   source: Workspace,

@@ -1,6 +1,6 @@
 /**
- * Tests corrupt LMDB data files. Each store must either throw StoreCorruptionError, or hold exactly one of its last two commits
- * and accept further writes. A crash inside LMDB kills this process, which fails this test file.
+ * Tests corrupt LMDB data files. Each store must either throw StoreCorruptionError, or hold exactly one of its last two
+ * commits and accept further writes. A crash inside LMDB kills this process, which fails this test file.
  * The environment variable DAMAGE_ROUNDS multiplies the number of random cases.
  */
 import assert from "node:assert/strict";
@@ -47,7 +47,8 @@ async function outcomeOf(file: Uint8Array, what: string): Promise<Outcome> {
   let backend: LmdbBackend | undefined;
   let content: string;
   try {
-    // Every second store is opened with `alwaysLarge`, which defers the check of overflow pages until after it is opened and read.
+    // Every second store is opened with `alwaysLarge`, which defers the check of overflow pages until after it is
+    // opened and read.
     backend = LmdbBackend.open(path, undefined, opened++ % 2 === 0 ? alwaysLarge : undefined);
     content = contentOf(backend);
     backend.delete(buckets.key, Uint8Array.of(1));
@@ -107,7 +108,10 @@ test("a truncated data file throws StoreCorruptionError, unless only unneeded pa
     await outcomeOf(last.file.subarray(0, -pages * pageBytes), `${pages} pages short`);
 });
 
-/** Returns the data file after the last commit, with the pages that `isLost` selects reverted to their content before that commit. */
+/**
+ * Returns the data file after the last commit, with the pages that `isLost` selects reverted to their content before
+ * that commit.
+ */
 function withLostPages(isLost: (page: number) => boolean): Buffer {
   const file = Buffer.from(last.file);
   for (let at = 0; at < file.length; at += pageBytes) {

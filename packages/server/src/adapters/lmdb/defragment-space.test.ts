@@ -23,7 +23,8 @@ test("a defragmentation aborts before its copy uses the space that commits need"
   const put = (key: number) => backend.put(buckets.key, Uint8Array.of(1, key), new Uint8Array(mebibyte));
   for (let key = 0; key < 4; key++) put(key);
   await backend.commit();
-  // Simulate a disk that has room when the copy starts, but afterwards too little for both the copy and the next commit.
+  // Simulate a disk that has room when the copy starts, but afterwards too little for both the copy and the next
+  // commit.
   const freeMebibytes = () => (readdirSync(path).includes("partial.2") ? 23 : 1024);
   t.mock.method(promises, "statfs", async () => ({ bavail: freeMebibytes(), bsize: mebibyte }));
   syncBuiltinESMExports();

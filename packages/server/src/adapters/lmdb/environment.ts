@@ -2,8 +2,8 @@
  * One open LMDB environment: a directory with a data file that has been verified or has just been written.
  *
  * Commits use LMDB's standard protocol: write the pages, fdatasync, then write the meta page synchronously. lmdb's
- * `overlappingSync` option is off, because it publishes a transaction before its fsync and syncs again on close, which corrupts
- * the file if the first fsync has failed.
+ * `overlappingSync` option is off, because it publishes a transaction before its fsync and syncs again on close, which
+ * corrupts the file if the first fsync has failed.
  */
 
 import { closeSync, openSync } from "node:fs";
@@ -17,7 +17,10 @@ import { withRealImmediate } from "../os/real-timers.ts";
 import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";
 
-/** One LMDB database. The type is redeclared because lmdb's own types leave out the options of `getBinaryFast` and `put`. */
+/**
+ * One LMDB database. The type is redeclared because lmdb's own types leave out the options of `getBinaryFast` and
+ * `put`.
+ */
 type Bytes = Omit<Database<Uint8Array, Uint8Array>, "getBinaryFast" | "put"> & {
   put(key: Uint8Array, value: Uint8Array, options?: { readonly append: boolean }): Promise<boolean>;
   getBinaryFast(key: Uint8Array, options?: { readonly transaction?: Transaction }): Uint8Array | undefined;
@@ -30,8 +33,8 @@ export interface Environment {
   readonly root: Root;
   readonly databases: ReadonlyMap<string, Bytes>;
   /**
-   * Map from a bucket to a second handle to its main database. Scans use that handle because it does not copy values: see
-   * `openLending`.
+   * Map from a bucket to a second handle to its main database. Scans use that handle because it does not copy values:
+   * see `openLending`.
    */
   readonly lending: ReadonlyMap<string, Database<Uint8Array, Uint8Array>>;
   /** Path of the data file, for error messages. */
@@ -53,11 +56,14 @@ let lmdb: typeof import("lmdb") | undefined;
 const encodings = { keyEncoding: "binary", encoding: "binary" } as const;
 /** Number of file descriptors that LMDB needs: it opens its lock file once and its data file twice. */
 const descriptorsNeeded = 3;
-/** Maximum number of LMDB read transactions. Each open view can take one, and the callers' limits add up to more than the default 126. */
+/**
+ * Maximum number of LMDB read transactions. Each open view can take one, and the callers' limits add up to more than
+ * the default 126.
+ */
 const maxReaders = 1024;
 /**
- * Maximum numbers of free list entries that lmdb keeps in memory. It searches them linearly for each page: with its defaults of
- * 50,000 and 75,000, a put took 300 µs instead of 18 µs after a large compaction.
+ * Maximum numbers of free list entries that lmdb keeps in memory. It searches them linearly for each page: with its
+ * defaults of 50,000 and 75,000, a put took 300 µs instead of 18 µs after a large compaction.
  */
 const freeListLimits = { maxFreeSpaceToLoad: 8000, maxFreeSpaceToRetain: 12_000 } as const;
 /** Disk space that must stay free in addition to the bytes of a write, for branch pages and for other writers. */
@@ -78,7 +84,10 @@ export function pagesOf(stats: TreeStats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
 }
 
-/** Returns the manifest as of a read transaction, by default the latest commit. Throws `StoreCorruptionError` when it is damaged. */
+/**
+ * Returns the manifest as of a read transaction, by default the latest commit. Throws `StoreCorruptionError` when it is
+ * damaged.
+ */
 export function manifestOf({ databases, file }: Environment, within: { transaction?: Transaction } = {}): Manifest {
   const found = databases.get(manifestDatabase)!.getBinaryFast(manifestKey, within);
   const manifest = decodeManifest(found && new Uint8Array(found.buffer, found.byteOffset, found.length));
@@ -119,8 +128,8 @@ export function openEnvironment(directory: string): Environment {
 }
 
 /**
- * Throws the system error (EMFILE, EACCES, EROFS) if LMDB would be unable to open its files. This check comes first because the
- * lmdb library crashes when an open fails.
+ * Throws the system error (EMFILE, EACCES, EROFS) if LMDB would be unable to open its files. This check comes first
+ * because the lmdb library crashes when an open fails.
  */
 function assertOpenable(directory: string): void {
   const descriptors: number[] = [];
@@ -142,8 +151,9 @@ export async function assertSpace(
 }
 
 /**
- * Opens a second, read-only handle for scans. The keys and values that it returns are views of lmdb's buffers, which are valid
- * only until the next entry is read, and cost a fifth as much as copies. Opening the handle takes LMDB's write lock.
+ * Opens a second, read-only handle for scans. The keys and values that it returns are views of lmdb's buffers, which
+ * are valid only until the next entry is read, and cost a fifth as much as copies. Opening the handle takes LMDB's
+ * write lock.
  */
 function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): Database<Uint8Array, Uint8Array> {
   const keys = new Lender();
@@ -160,15 +170,16 @@ function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): 
       encode: () => {
         throw new Error("a read-only handle is written to");
       },
-      // `source` is a buffer that is larger than the value, whatever `source.length` says, so take only the first `length` bytes.
+      // `source` is a buffer that is larger than the value, whatever `source.length` says, so take only the first
+      // `length` bytes.
       decode: (source: Uint8Array, length: number) => values.view(source, 0, length),
     },
   } as DatabaseOptions);
 }
 
 /**
- * Creates views of a buffer. It reuses the previous view if the buffer, offset and length are the same, since neighbouring entries
- * often have the same size.
+ * Creates views of a buffer. It reuses the previous view if the buffer, offset and length are the same, since
+ * neighbouring entries often have the same size.
  */
 class Lender {
   #source: Uint8Array | undefined;

@@ -1,13 +1,16 @@
 /**
- * Reads records of the "key" bucket from a store's file, on any thread. The reader shares no state with LMDB, so its thread may
- * end at any time.
+ * Reads records of the "key" bucket from a store's file, on any thread. The reader shares no state with LMDB, so its
+ * thread may end at any time.
  */
 import { buckets } from "../../ports/index.ts";
 import { FileLookup } from "./file/index.ts";
 import { decodeValue } from "./record-decoder.ts";
 import { bodyDatabases, pageBytes } from "./record-format.ts";
 
-/** Reads records as of the commit that was newest at the first read. `SharedStore` keeps that commit's pages from being reused. */
+/**
+ * Reads records as of the commit that was newest at the first read. `SharedStore` keeps that commit's pages from being
+ * reused.
+ */
 export class FileRecords {
   readonly #path: string;
   #lookup: FileLookup | undefined;
@@ -18,8 +21,8 @@ export class FileRecords {
   }
 
   /**
-   * Returns a record whose checksum is verified. The result is valid until the next read. Returns undefined on any failure. The
-   * store's owner must then read the record through LMDB, which reveals whether the store is corrupt.
+   * Returns a record whose checksum is verified. The result is valid until the next read. Returns undefined on any
+   * failure. The store's owner must then read the record through LMDB, which reveals whether the store is corrupt.
    */
   read(key: Uint8Array): Uint8Array | undefined {
     try {

@@ -111,7 +111,8 @@ test("a commit of very many records is atomic for views and across a crash", asy
     const isCommitted = view.get(buckets.meta, keyOf(0)) !== undefined;
     assert.equal(countKeys(view), isCommitted ? count : 1);
     assert.equal(view.get(buckets.key, keyOf(5)) !== undefined, isCommitted);
-    // Copy the file as a crash would leave it. The open view prevents LMDB from reusing pages while the file is being read.
+    // Copy the file as a crash would leave it. The open view prevents LMDB from reusing pages while the file is being
+    // read.
     const file = crashes.length === 0 && !isCommitted ? readFileSync(path) : undefined;
     if (file?.includes("uncommittedFrom") === true && file.length > 500_000) crashes.push(file);
     view.close();

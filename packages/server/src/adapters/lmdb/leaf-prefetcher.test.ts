@@ -13,7 +13,10 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 import { pageBytes } from "./record-format.ts";
 import { generationPath } from "./store-directory.ts";
 
-/** Number of records in each store. It gives a B+ tree of three levels, so that the leaves are under several branch pages. */
+/**
+ * Number of records in each store. It gives a B+ tree of three levels, so that the leaves are under several branch
+ * pages.
+ */
 const records = 10_000;
 const random = new SeededRandom(1);
 const noise = Uint8Array.from({ length: 4096 }, () => random.below(256));
@@ -31,7 +34,10 @@ async function storeOf(t: TestContext, valueBytes: number) {
   return { backend, file: dataFileOf(generationPath(path, 1)) };
 }
 
-/** Scans without values, 100 keys at a time. Counts the keys visited before their leaf was read, the reads, and the distinct pages. */
+/**
+ * Scans without values, 100 keys at a time. Counts the keys visited before their leaf was read, the reads, and the
+ * distinct pages.
+ */
 function scanOutlines(t: TestContext, backend: LmdbBackend) {
   const { read } = PageFile.prototype;
   const loadedKeys = new Set<string>();

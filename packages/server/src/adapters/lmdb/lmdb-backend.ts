@@ -1,6 +1,7 @@
 /**
- * The backend on LMDB, in stored format 2 (ADR 0015). A commit is usually one transaction on LMDB's write thread: the event
- * loop encodes and queues the writes, and that thread updates the tree and syncs the file. A power cut loses at most the commit in flight.
+ * The backend on LMDB, in stored format 2 (ADR 0015). A commit is usually one transaction on LMDB's write thread: the
+ * event loop encodes and queues the writes, and that thread updates the tree and syncs the file. A power cut loses at
+ * most the commit in flight.
  *
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
@@ -48,8 +49,8 @@ const everything: SliceRange = { start: new Uint8Array(0), limit: Number.POSITIV
 const scanSliceEntries = 1000;
 const checkRetryMs = 1000;
 /**
- * File size from which a store received from the leader is compressed. The threshold is low, because a copy that is larger than
- * the leader's store could exceed the quota.
+ * File size from which a store received from the leader is compressed. The threshold is low, because a copy that is
+ * larger than the leader's store could exceed the quota.
  */
 const receivedCompressionFromBytes = 32 * 1024 * 1024;
 
@@ -58,14 +59,14 @@ export type StoreThresholds = VerifyOptions & StoreFileOptions;
 const defaultThresholds: StoreThresholds = { largeFromBytes: 64 * 1024 * 1024, compressionFromBytes };
 
 /**
- * A backend that stores its data with LMDB in a dedicated directory. `LmdbBackend.open` acquires the directory, and `close`
- * releases it.
+ * A backend that stores its data with LMDB in a dedicated directory. `LmdbBackend.open` acquires the directory, and
+ * `close` releases it.
  */
 export class LmdbBackend implements Backend {
   /**
-   * Number of bytes of the file that are exempt from the quota. LMDB copies each changed page and keeps the old one for two more
-   * commits, so even a nearly empty store has about twenty pages. The exemption matters only for quotas of a few pages, which
-   * people set to try out the NOSPACE alarm.
+   * Number of bytes of the file that are exempt from the quota. LMDB copies each changed page and keeps the old one for
+   * two more commits, so even a nearly empty store has about twenty pages. The exemption matters only for quotas of a
+   * few pages, which people set to try out the NOSPACE alarm.
    */
   readonly spareBytes = 64 * 1024;
   readonly replacements: Replacements;
@@ -78,7 +79,10 @@ export class LmdbBackend implements Backend {
   readonly #thresholds: StoreThresholds;
   readonly #times: CommitTimes | undefined;
   #overlay = new BackendOverlay();
-  /** One promise per open view, which resolves when the view is closed. An environment stays open until its views are closed. */
+  /**
+   * One promise per open view, which resolves when the view is closed. An environment stays open until its views are
+   * closed.
+   */
   readonly #views = new Set<Promise<void>>();
   /** One promise per replaced environment, which resolves when its views are closed and its files are removed. */
   readonly #retired = new Set<Promise<void>>();
@@ -89,7 +93,9 @@ export class LmdbBackend implements Backend {
   #environment: Environment;
   #reader: RecordReader;
   #corruption: StoreCorruptionError | undefined;
-  /** The error that blocks all further commits: a commit failed, or it is unknown which generation a restart would open. */
+  /**
+   * The error that blocks all further commits: a commit failed, or it is unknown which generation a restart would open.
+   */
   #failure: Error | undefined;
   #closed = false;
   #sizeBytes: number | undefined;
@@ -102,13 +108,16 @@ export class LmdbBackend implements Backend {
   /** The background check of a large store's overflow pages; undefined when none is running. */
   #check: { readonly done: Promise<void>; readonly stop: AbortController } | undefined;
 
-  /** Opens the store in a directory, creating or migrating it as needed. Throws `StoreCorruptionError` if the store is corrupt. */
+  /**
+   * Opens the store in a directory, creating or migrating it as needed. Throws `StoreCorruptionError` if the store is
+   * corrupt.
+   */
   static open(path: string, times?: CommitTimes, thresholds = defaultThresholds): LmdbBackend {
     const backend = new LmdbBackend(path, times, thresholds);
     try {
       removeUncommitted(backend.#environment);
-      // Scan the small buckets to verify them, because a corrupt key would otherwise look like a missing one. The two large buckets
-      // are scanned by their owners at every start.
+      // Scan the small buckets to verify them, because a corrupt key would otherwise look like a missing one. The two
+      // large buckets are scanned by their owners at every start.
       for (const bucket of allBuckets)
         if (bucket !== buckets.key && bucket !== buckets.v2) backend.scan(bucket, () => {});
     } catch (error) {
@@ -166,8 +175,8 @@ export class LmdbBackend implements Backend {
     const stats = statsOf(this.#environment.root);
     let pages = metaPages + pagesOf(stats) + pagesOf(stats.free);
     for (const database of this.#environment.databases.values()) pages += pagesOf(statsOf(database));
-    // Cap the result at the file size, because the page counts may already include the commit in flight, whereas the cached size does
-    // not.
+    // Cap the result at the file size, because the page counts may already include the commit in flight, whereas the
+    // cached size does not.
     return Math.min(this.sizeBytes, pages * pageBytes);
   }
 
@@ -190,8 +199,8 @@ export class LmdbBackend implements Backend {
 
   scan(bucket: Bucket, visit: VisitEntry, options: Pick<SliceRange, "omitsValues"> = {}): void {
     this.#assertReadable();
-    // A small store ignores `omitsValues` and reads the values anyway, so that corruption is detected at startup instead of by a later
-    // request.
+    // A small store ignores `omitsValues` and reads the values anyway, so that corruption is detected at startup
+    // instead of by a later request.
     const omitsValues = options.omitsValues === true && this.sizeBytes >= this.#thresholds.largeFromBytes;
     if (!this.#overlay.holds(bucket)) return void this.#reader.scan(bucket, { ...everything, omitsValues }, visit);
     for (let { start } = everything; ; ) {
@@ -264,7 +273,10 @@ export class LmdbBackend implements Backend {
     };
   }
 
-  /** Copies the records into a new file while commits continue. Commits wait only for the last few changes and the file swap. */
+  /**
+   * Copies the records into a new file while commits continue. Commits wait only for the last few changes and the file
+   * swap.
+   */
   defragment(): Promise<void> {
     const { signal } = this.#interruption;
     return this.#exchange(async () => {
@@ -333,7 +345,10 @@ export class LmdbBackend implements Backend {
     this.#interruption = new AbortController();
   }
 
-  /** Queues `work`, which replaces the data file. Resolves when `work` is done and, if no view is open, the old file is removed. */
+  /**
+   * Queues `work`, which replaces the data file. Resolves when `work` is done and, if no view is open, the old file is
+   * removed.
+   */
   #exchange(work: () => Promise<void>): Promise<void> {
     const done = this.#lastExchange.then(async () => {
       await Promise.all(this.#retired);
@@ -346,8 +361,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Calls `write` to create the next generation of the store's directory, and `swap` to activate it. Removes the new directory if
-   * either fails.
+   * Calls `write` to create the next generation of the store's directory, and `swap` to activate it. Removes the new
+   * directory if either fails.
    */
   async #withNextGeneration(
     write: (directory: string) => Promise<void>,
@@ -365,8 +380,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Opens the LMDB environment in `directory` and passes it to the `swap` callback. Closes it afterwards, unless `swap` has made
-   * it the active one.
+   * Opens the LMDB environment in `directory` and passes it to the `swap` callback. Closes it afterwards, unless `swap`
+   * has made it the active one.
    */
   async #withEnvironment(directory: string, swap: (environment: Environment) => Promise<void>): Promise<void> {
     const environment = openEnvironment(directory);
@@ -378,8 +393,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Renames a synced store to the next generation and switches reads to it, then calls `onSwapped`. The caller must block commits. Every
-   * step that can fail for lack of disk space or file descriptors comes before the rename.
+   * Renames a synced store to the next generation and switches reads to it, then calls `onSwapped`. The caller must
+   * block commits. Every step that can fail for lack of disk space or file descriptors comes before the rename.
    */
   async #swap(
     next: Environment,
@@ -407,8 +422,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Closes and removes an environment once its views are closed. Commits do not wait for the removal, but the next defragmentation
-   * or replacement (`#exchange`) does.
+   * Closes and removes an environment once its views are closed. Commits do not wait for the removal, but the next
+   * defragmentation or replacement (`#exchange`) does.
    */
   #retire(environment: Environment, path: string): void {
     const gone = Promise.all([...this.#views, this.#check?.done])
@@ -418,8 +433,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Runs the check of the overflow pages to completion. Retries after failures that are unrelated to the file's content, such as
-   * running out of file descriptors.
+   * Runs the check of the overflow pages to completion. Retries after failures that are unrelated to the file's
+   * content, such as running out of file descriptors.
    */
   async #runCheck(check: OverflowCheck, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

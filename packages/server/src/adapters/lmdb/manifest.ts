@@ -1,6 +1,7 @@
 /**
- * The manifest of a store: one record, written with every commit, that holds the sum of all record checksums for each bucket. A record's
- * own checksum shows that it is intact. The sums show that no record is missing or stale, as after a write that the disk lost.
+ * The manifest of a store: one record, written with every commit, that holds the sum of all record checksums for each
+ * bucket. A record's own checksum shows that it is intact. The sums show that no record is missing or stale, as after a
+ * write that the disk lost.
  *
  *   | CRC-32C of the rest, 4 bytes little endian | JSON: { "format": 2, "sums": { BUCKET: sum modulo 2^32, … }, "uncommittedFrom": HEX } |
  */
@@ -14,7 +15,10 @@ export type ChecksumSums = Record<Bucket, number>;
 /** The content of the manifest. */
 export interface Manifest {
   readonly sums: ChecksumSums;
-  /** The first key in bucket "key" that is not committed yet. Set only while a commit is written in several transactions. */
+  /**
+   * The first key in bucket "key" that is not committed yet. Set only while a commit is written in several
+   * transactions.
+   */
   readonly uncommittedFrom?: Uint8Array | undefined;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Defragments a store online: copies it into a new file with full pages while commits continue. A cursor moves through the latest
- * commit, bucket by bucket, so that no long read transaction keeps the old file from reusing pages. Keys that a commit changes
- * behind the cursor are recorded and copied again. The "key" bucket is copied last, because new records are appended to it, and
- * the cursor reaches them by itself.
+ * Defragments a store online: copies it into a new file with full pages while commits continue. A cursor moves through
+ * the latest commit, bucket by bucket, so that no long read transaction keeps the old file from reusing pages. Keys
+ * that a commit changes behind the cursor are recorded and copied again. The "key" bucket is copied last, because new
+ * records are appended to it, and the cursor reaches them by itself.
  */
 
 import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";
@@ -23,13 +23,13 @@ const workMsMax = 3;
 /** Approximate size of each transaction that copies changed keys. */
 const batchBytes = 1024 * 1024;
 /**
- * Thresholds for the last round, which follows `catchUp` and blocks commits. It starts when at most `keys` keys are left to copy, or once
- * `after` rounds have run.
+ * Thresholds for the last round, which follows `catchUp` and blocks commits. It starts when at most `keys` keys are
+ * left to copy, or once `after` rounds have run.
  */
 const lastRound = { keys: 1000, after: 8 } as const;
 /**
- * Lower and upper bounds of the extra disk space that the copy leaves free, because a commit that finds the disk full stops the
- * member. The amount grows with the size of the copy.
+ * Lower and upper bounds of the extra disk space that the copy leaves free, because a commit that finds the disk full
+ * stops the member. The amount grows with the size of the copy.
  */
 const headroom = { bytesMin: 8 * 1024 * 1024, bytesMax: 80 * 1024 * 1024 } as const;
 
@@ -45,7 +45,10 @@ export interface CopySource {
 /** Copies a store that is in use. Call `writeFile`, then `catchUp`, and finally `copyChanges` with commits blocked. */
 export class OnlineCopy {
   readonly #source: CopySource;
-  /** Map from each bucket that the copy has reached to the next key to copy. The value is undefined once the bucket is finished. */
+  /**
+   * Map from each bucket that the copy has reached to the next key to copy. The value is undefined once the bucket is
+   * finished.
+   */
   readonly #cursors = new Map<Bucket, Uint8Array | undefined>();
   #changed = new Map<Bucket, SortedBytesMap<true>>();
   #headroomBytes: number = headroom.bytesMin;
@@ -54,7 +57,10 @@ export class OnlineCopy {
     this.#source = source;
   }
 
-  /** Records which of the already copied keys were changed by a commit, whose writes are in `layer`. Call it after each commit. */
+  /**
+   * Records which of the already copied keys were changed by a commit, whose writes are in `layer`. Call it after each
+   * commit.
+   */
   committed(layer: Layer): void {
     for (const [bucket, end] of this.#cursors) {
       const keys = this.#changed.get(bucket) ?? new SortedBytesMap();

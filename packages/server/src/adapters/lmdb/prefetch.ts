@@ -1,12 +1,12 @@
 /**
- * Decides when to load pages one by one, before LMDB reads them. On a page fault in LMDB's memory map, the kernel reads the whole
- * readahead window, often hundreds of KiB. A page that is already cached causes no such read. Readahead stays on because full
- * scans need it, and two kinds of reads avoid it by prefetching:
+ * Decides when to load pages one by one, before LMDB reads them. On a page fault in LMDB's memory map, the kernel reads
+ * the whole readahead window, often hundreds of KiB. A page that is already cached causes no such read. Readahead stays
+ * on because full scans need it, and two kinds of reads avoid it by prefetching:
  *
- * - `ColdReads`: a range request reads records from all over the file. If the file is not cached, readahead would transfer a
- *   hundred times the size of those records.
- * - `LeafPrefetcher`: in a scan of the record heads, readahead would also transfer the bodies between them. With 5,000,000 values
- *   of 4 KiB, that is 21 GB for 0.6 GB of leaves.
+ * - `ColdReads`: a range request reads records from all over the file. If the file is not cached, readahead would
+ *   transfer a hundred times the size of those records.
+ * - `LeafPrefetcher`: in a scan of the record heads, readahead would also transfer the bodies between them. With
+ *   5,000,000 values of 4 KiB, that is 21 GB for 0.6 GB of leaves.
  */
 import { totalmem } from "node:os";
 import { compareBytes } from "../../lib/bytes.ts";
@@ -18,10 +18,16 @@ import { bodyDatabases, pageBytes } from "./record-format.ts";
 
 /** Duration above which a read is assumed to have waited for the disk. */
 const slowMs = 0.1;
-/** Number of consecutive fast reads after which prefetching stops. Prefetching a cached page costs several times as much as the read. */
+/**
+ * Number of consecutive fast reads after which prefetching stops. Prefetching a cached page costs several times as much
+ * as the read.
+ */
 const fastReadsMax = 32;
 const readsPerSizeCheck = 1024;
-/** Minimum ratio of body pages to head pages for prefetching leaves. Below it, the kernel's readahead is cheaper than single reads. */
+/**
+ * Minimum ratio of body pages to head pages for prefetching leaves. Below it, the kernel's readahead is cheaper than
+ * single reads.
+ */
 const bodyPagesPerHeadPageMin = 8;
 let memoryBytes: number | undefined;
 
@@ -32,7 +38,10 @@ export interface ColdReadsParts {
   nowMs(): number;
 }
 
-/** Returns whether a file is too large to stay cached. For a smaller one, readahead is the fastest way to fill the cache. */
+/**
+ * Returns whether a file is too large to stay cached. For a smaller one, readahead is the fastest way to fill the
+ * cache.
+ */
 export function exceedsCache(fileBytes: number): boolean {
   memoryBytes ??= Math.min(containerMemoryBytes(), totalmem());
   return fileBytes > memoryBytes / 2;
@@ -64,7 +73,10 @@ export class ColdReads {
   }
 }
 
-/** Loads the leaf pages of one bucket's main database (the record heads) into the page cache, just before a scan reaches them. */
+/**
+ * Loads the leaf pages of one bucket's main database (the record heads) into the page cache, just before a scan reaches
+ * them.
+ */
 export class LeafPrefetcher {
   readonly #environment: Environment;
   readonly #bucket: Bucket;
@@ -76,7 +88,10 @@ export class LeafPrefetcher {
     this.#bucket = bucket;
   }
 
-  /** Loads the leaves from `start` on, unless they are loaded. Call it before a scan, and before each further slice of the scan. */
+  /**
+   * Loads the leaves from `start` on, unless they are loaded. Call it before a scan, and before each further slice of
+   * the scan.
+   */
   begin(start: Uint8Array): void {
     if (this.#loaded === undefined || compareBytes(start, this.#loaded.start) < 0) this.#load(start);
     else this.reach(start);

@@ -1,4 +1,7 @@
-/** Manages the received stores that wait in the store directory until they are installed. See `Replacements` and `store-directory.ts`. */
+/**
+ * Manages the received stores that wait in the store directory until they are installed. See `Replacements` and
+ * `store-directory.ts`.
+ */
 import { mkdir, readdir, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { type BackendPair, StoreCorruptionError } from "../../ports/index.ts";
@@ -44,7 +47,10 @@ export class ReceivedStores {
       .map((name) => name.slice(prefix.length));
   }
 
-  /** Verifies a store, unless this process wrote it, and returns its directory. Throws `StoreCorruptionError` if verification fails. */
+  /**
+   * Verifies a store, unless this process wrote it, and returns its directory. Throws `StoreCorruptionError` if
+   * verification fails.
+   */
   verified(name: string): string {
     const directory = this.#pathOf(name);
     if (this.#written.delete(name)) return directory;

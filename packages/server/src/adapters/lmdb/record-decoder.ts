@@ -1,6 +1,6 @@
 /**
- * Verifies stored records and assembles their values: see `record-format.ts`. Like lmdb, it reuses its buffers, so a result is valid until
- * the next read from any store. The decoding functions return undefined for a damaged record.
+ * Verifies stored records and assembles their values: see `record-format.ts`. Like lmdb, it reuses its buffers, so a
+ * result is valid until the next read from any store. The decoding functions return undefined for a damaged record.
  */
 import type { Bucket } from "../../ports/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";
@@ -18,8 +18,8 @@ import {
 } from "./record-format.ts";
 
 /**
- * The shared buffer in which values are assembled. A value that does not fit gets a buffer of its own. The shared buffer's pages
- * take no memory until they are used.
+ * The shared buffer in which values are assembled. A value that does not fit gets a buffer of its own. The shared
+ * buffer's pages take no memory until they are used.
  */
 const assembled = workspaceOf(2 * 1024 * 1024);
 const compressed = workspaceOf(compressedBytesMax + slackBytes);
@@ -44,8 +44,8 @@ export function decodeValue(head: Uint8Array, source: RecordSource): Uint8Array 
 }
 
 /**
- * For a record in an outlined layout, returns its outline (the KeyValue without its value) without reading the body. For any other
- * record, returns the whole value.
+ * For a record in an outlined layout, returns its outline (the KeyValue without its value) without reading the body.
+ * For any other record, returns the whole value.
  */
 export function decodeOutline(head: Uint8Array, source: RecordSource): Uint8Array | undefined {
   const layout = layoutOf(head);

@@ -8,7 +8,10 @@ import { checksumOf, headerBytes, layouts, outlinedHead, pageBytes, type StoredR
 const slabBytes = 64 * 1024;
 /** The maximum size of a key plus its value that LMDB stores in a leaf page, and not in overflow pages. */
 const inlineBytesMax = nodeBytesMax(pageBytes) - nodeHeadBytes;
-/** Maximum size of an outline (a KeyValue without its value). A record with a larger outline uses the `whole` or `split` layout. */
+/**
+ * Maximum size of an outline (a KeyValue without its value). A record with a larger outline uses the `whole` or `split`
+ * layout.
+ */
 const outlineBytesMax = 1024;
 /** Protobuf tags of mvccpb.KeyValue: the key, the value, and the revisions and version between them. */
 const tags = { key: 0x0a, value: 0x2a, numbers: [0x10, 0x18, 0x20] } as const;
@@ -29,7 +32,8 @@ export class RecordEncoder {
     const bodyBytes = fitsLeaf
       ? 0
       : bodyBytesOf(value.length, { inlineBytes, tailBytesMax: inlineBytes - headerBytes });
-    // If the body would hold the entire value, store the value in the head: that takes the same space, and saves a lookup.
+    // If the body would hold the entire value, store the value in the head: that takes the same space, and saves a
+    // lookup.
     const isWhole = fitsLeaf || bodyBytes === value.length;
     const tail = isWhole ? value : value.subarray(bodyBytes);
     const head = this.#allocate(headerBytes + tail.length);
@@ -39,7 +43,10 @@ export class RecordEncoder {
     return { head, body: isWhole ? undefined : value.subarray(0, bodyBytes) };
   }
 
-  /** Encodes a KeyValue in an outlined layout. Returns undefined if it has no value, too long an outline, or is small and uncompressed. */
+  /**
+   * Encodes a KeyValue in an outlined layout. Returns undefined if it has no value, too long an outline, or is small
+   * and uncompressed.
+   */
   #outlined(key: Uint8Array, value: Uint8Array): StoredRecord | undefined {
     const field = valueFieldOf(value);
     if (field === undefined || value.length - (field.end - field.start) > outlineBytesMax) return undefined;
@@ -78,8 +85,8 @@ export class RecordEncoder {
 }
 
 /**
- * Returns how many of a value's `bytes` go into the body: as many as fill whole overflow pages or, for a smaller value, half a
- * leaf page. If the rest (the tail) would be too long for the head, all bytes go into the body.
+ * Returns how many of a value's `bytes` go into the body: as many as fill whole overflow pages or, for a smaller value,
+ * half a leaf page. If the rest (the tail) would be too long for the head, all bytes go into the body.
  */
 function bodyBytesOf(bytes: number, room: { readonly inlineBytes: number; readonly tailBytesMax: number }): number {
   const fullPages = Math.floor((pageHeadBytes + bytes) / pageBytes);
@@ -88,8 +95,8 @@ function bodyBytesOf(bytes: number, room: { readonly inlineBytes: number; readon
 }
 
 /**
- * Returns the byte range of the value field in an encoded KeyValue, including its tag and length. Returns undefined if the bytes
- * are not a KeyValue with that field.
+ * Returns the byte range of the value field in an encoded KeyValue, including its tag and length. Returns undefined if
+ * the bytes are not a KeyValue with that field.
  */
 function valueFieldOf(record: Uint8Array): { start: number; end: number; valueBytes: number } | undefined {
   let at = 0;

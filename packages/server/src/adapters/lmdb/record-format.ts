@@ -1,17 +1,20 @@
 /**
- * Records of stored format 2. Each bucket has two LMDB databases with the same keys: BUCKET holds the heads, and BUCKET.body the bodies.
- * LMDB gives a value of more than half a page whole pages of its own, so one of 4.1 KiB would take 8 KiB. A body therefore fills its pages
- * exactly, and the rest, the tail, shares a leaf page with other heads. Numbers are little endian.
+ * Records of stored format 2. Each bucket has two LMDB databases with the same keys: BUCKET holds the heads, and
+ * BUCKET.body the bodies. LMDB gives a value of more than half a page whole pages of its own, so one of 4.1 KiB would
+ * take 8 KiB. A body therefore fills its pages exactly, and the rest, the tail, shares a leaf page with other heads.
+ * Numbers are little endian.
  *
  *   whole      head: | checksum 4 | layout 1 | value |
  *   split      head: | checksum 4 | layout 1 | tail of the value |
- *   outlined   head: | checksum 4 | layout 1 | payload checksum 4 | value size 4 | outline size 2 | payload offset 2 | outline | tail |
+ *   outlined   head: | checksum 4 | layout 1 | payload checksum 4 | value size 4 | outline size 2 | payload offset 2 |
+ *              outline | tail |
  *
- * Only bucket "key" has outlined records. The payload is the value field of the mvccpb.KeyValue, as it is or compressed, and the outline is
- * the rest of that message. A restart reads only outlines (ADR 0019).
+ * Only bucket "key" has outlined records. The payload is the value field of the mvccpb.KeyValue, as it is or
+ * compressed, and the outline is the rest of that message. A restart reads only outlines (ADR 0019).
  *
- * The checksum is the CRC-32C of the bucket's name, the key's length, the key and the value; in an outlined record, the head from the layout
- * to the end of the outline takes the place of the value. The payload checksum is that of the payload as it is stored.
+ * The checksum is the CRC-32C of the bucket's name, the key's length, the key and the value; in an outlined record, the
+ * head from the layout to the end of the outline takes the place of the value. The payload checksum is that of the
+ * payload as it is stored.
  */
 import { type Bucket, buckets } from "../../ports/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";
@@ -30,8 +33,8 @@ export const outlinedHead = {
   outline: 17,
 } as const;
 /**
- * Values of a head's layout byte. The last three are the outlined layouts, which store the KeyValue's value apart from its other
- * fields. A `compressedInline` record has no body.
+ * Values of a head's layout byte. The last three are the outlined layouts, which store the KeyValue's value apart from
+ * its other fields. A `compressedInline` record has no body.
  */
 export const layouts = { whole: 1, split: 2, outlined: 3, compressed: 4, compressedInline: 5 } as const;
 /** All buckets, in no particular order. */
@@ -70,8 +73,8 @@ export function uint32At(head: Uint8Array, at: number): number {
 }
 
 /**
- * Returns the size of the KeyValue's value, which the outline in this head omits. Returns 0 if the record's layout is not an
- * outlined one.
+ * Returns the size of the KeyValue's value, which the outline in this head omits. Returns 0 if the record's layout is
+ * not an outlined one.
  */
 export function omittedBytesOf(head: Uint8Array): number {
   return layoutOf(head)! >= layouts.outlined ? uint32At(head, outlinedHead.valueSize) : 0;

@@ -1,6 +1,7 @@
 /**
- * Reads committed records and verifies the checksum of each, so that a damaged record is never returned. Reads share buffers that the next
- * read overwrites: `peek` and the scans expose views of those buffers, whereas `get` and `slice` return copies.
+ * Reads committed records and verifies the checksum of each, so that a damaged record is never returned. Reads share
+ * buffers that the next read overwrites: `peek` and the scans expose views of those buffers, whereas `get` and `slice`
+ * return copies.
  */
 import type { Transaction } from "lmdb";
 import { compareBytes, successor } from "../../lib/bytes.ts";
@@ -19,7 +20,10 @@ import {
   type StoredRecord,
 } from "./record-format.ts";
 
-/** Size of a slab, the buffer that small copies share. It is small because one referenced value keeps its whole slab alive. */
+/**
+ * Size of a slab, the buffer that small copies share. It is small because one referenced value keeps its whole slab
+ * alive.
+ */
 const slabBytes = 4 * 1024;
 const slabValueBytesMax = 1024;
 const firstKey = Uint8Array.of(0);
@@ -86,7 +90,10 @@ export class RecordReader {
     return entries;
   }
 
-  /** Visits entries in key order. Returns the key to resume from if a limit was reached, or undefined at the end of the range. */
+  /**
+   * Visits entries in key order. Returns the key to resume from if a limit was reached, or undefined at the end of the
+   * range.
+   */
   scan(bucket: Bucket, range: SliceRange, visit: VisitEntry): Uint8Array | undefined {
     const decode = range.omitsValues === true ? decodeOutline : decodeValue;
     const prefetcher = decode === decodeOutline && bucket === buckets.key ? this.#keyLeaves : undefined;
@@ -104,8 +111,8 @@ export class RecordReader {
   }
 
   /**
-   * Verifies each record in a range and visits it in its stored form (head and body). The visitor may keep the key. Returns the
-   * key to resume from, as `scan` does.
+   * Verifies each record in a range and visits it in its stored form (head and body). The visitor may keep the key.
+   * Returns the key to resume from, as `scan` does.
    */
   scanStored(
     bucket: Bucket,
@@ -122,8 +129,8 @@ export class RecordReader {
   }
 
   /**
-   * Calls `read` with the key and head record of each entry in a range. `read` must return the key in a form that stays valid, and
-   * the number of bytes to count toward `bytesMax`. Returns the key to continue from if a limit was reached.
+   * Calls `read` with the key and head record of each entry in a range. `read` must return the key in a form that stays
+   * valid, and the number of bytes to count toward `bytesMax`. Returns the key to continue from if a limit was reached.
    */
   #scanHeads(
     bucket: Bucket,
@@ -184,8 +191,8 @@ function copied(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns a plain `Uint8Array` view of exactly `buffer.length` bytes. This is needed because lmdb's shared buffer is larger than
- * its `length` says, and because callers must not receive a `Buffer`.
+ * Returns a plain `Uint8Array` view of exactly `buffer.length` bytes. This is needed because lmdb's shared buffer is
+ * larger than its `length` says, and because callers must not receive a `Buffer`.
  */
 function plain(buffer: Uint8Array): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);

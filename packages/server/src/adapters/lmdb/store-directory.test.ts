@@ -1,4 +1,7 @@
-/** Tests the migration from storage format 1. The tests write their own format 1 stores, in the way that older releases did. */
+/**
+ * Tests the migration from storage format 1. The tests write their own format 1 stores, in the way that older releases
+ * did.
+ */
 import assert from "node:assert/strict";
 import fs, { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { createRequire, syncBuiltinESMExports } from "node:module";

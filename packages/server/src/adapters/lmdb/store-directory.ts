@@ -6,10 +6,11 @@
  *   received.NAME/       a complete store that waits to be installed, such as a snapshot from the leader.
  *   incoming.N/          such a store while it is being written or removed.
  *   live.N/data.mdb      a store of format 1. It is only read, and removed once a store of format 2 is durable.
- *   live.999999999       a plain file. Releases with format 1 take it for their newest generation and fail to start, where they would
- *                        otherwise begin with an empty store.
+ *   live.999999999       a plain file. Releases with format 1 take it for their newest generation and fail to start,
+ *                        where they would otherwise begin with an empty store.
  *
- * The rename is the only step that changes which data is current, so a crash at any point leaves the old or the new store whole.
+ * The rename is the only step that changes which data is current, so a crash at any point leaves the old or the new
+ * store whole.
  */
 import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -47,8 +48,8 @@ export function beginGeneration(path: string, generation: number): string {
 }
 
 /**
- * Makes the directory hold one verified store of format 2, and returns its generation. A missing store is created, and one of format 1 is
- * migrated. Throws `StoreCorruptionError`, with nothing changed, when the store is damaged.
+ * Makes the directory hold one verified store of format 2, and returns its generation. A missing store is created, and
+ * one of format 1 is migrated. Throws `StoreCorruptionError`, with nothing changed, when the store is damaged.
  */
 export function prepareStore(path: string, options: VerifyOptions): PreparedStore {
   mkdirSync(path, { recursive: true, mode: 0o700 });
@@ -69,8 +70,8 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
     const verified = verifyStore(current, options);
     if (verified.isWritable) pendingCheck = verified.pendingCheck;
     else writeGeneration(path, ++generation, (file) => copyRecords(current, file));
-    // A killed process may have renamed the current generation without syncing the directory. Sync it before the older generation is
-    // removed.
+    // A killed process may have renamed the current generation without syncing the directory. Sync it before the older
+    // generation is removed.
     if (verified.isWritable && names.length > 2) syncDirectory(path);
   }
   for (const name of names) {
@@ -95,7 +96,8 @@ function writeGeneration(path: string, generation: number, write: (file: string)
     renameSync(partial, generationPath(path, generation));
   } catch (error) {
     rmSync(partial, { recursive: true, force: true });
-    // The format 1 store remains the current one, so remove the guard file to let the older release start on that store.
+    // The format 1 store remains the current one, so remove the guard file to let the older release start on that
+    // store.
     if (generation === 1) rmSync(join(path, guardName), { force: true });
     if (error instanceof StoreCorruptionError) throw error;
     throw new Error(`could not write ${dataFileOf(partial)}; the existing data is unchanged`, { cause: error });
@@ -108,7 +110,10 @@ function writeEmpty(file: string): void {
   writeDataFileSync(file, builder.pages, () => builder.seal());
 }
 
-/** Migrates a store from format 1, whose values have no header, by copying its state as of the last synced transaction into a new file. */
+/**
+ * Migrates a store from format 1, whose values have no header, by copying its state as of the last synced transaction
+ * into a new file.
+ */
 function migrate(directory: string, file: string): void {
   const builder = new StoreFileBuilder();
   DataFileReader.with(dataFileOf(directory), { overlappingSync: true }, (reader) =>

@@ -1,6 +1,6 @@
 /**
- * File operations on whole stores that are safe in a running member. None of them blocks the event loop, or keeps the disk busy
- * for long.
+ * File operations on whole stores that are safe in a running member. None of them blocks the event loop, or keeps the
+ * disk busy for long.
  */
 import { open, rm } from "node:fs/promises";
 import { dataFileOf } from "./environment.ts";
@@ -24,9 +24,9 @@ export async function syncPath(path: string): Promise<void> {
 }
 
 /**
- * Removes a store that is no longer read, and calls `close` just before deleting its directory. Never rejects, because the next
- * startup removes any leftovers. A large file is first truncated in steps: freeing it all at once would delay the WAL's fsyncs,
- * and unmapping it would block the event loop.
+ * Removes a store that is no longer read, and calls `close` just before deleting its directory. Never rejects, because
+ * the next startup removes any leftovers. A large file is first truncated in steps: freeing it all at once would delay
+ * the WAL's fsyncs, and unmapping it would block the event loop.
  */
 export async function removeStore(directory: string, close?: () => Promise<void> | undefined): Promise<void> {
   await shrink(dataFileOf(directory)).catch(() => {});

@@ -1,6 +1,6 @@
 /**
- * Verifies a data file before LMDB maps it: the structure of every tree, and that each bucket has exactly the records that the manifest
- * accounts for. It reads every branch and leaf page. Values are verified when they are read.
+ * Verifies a data file before LMDB maps it: the structure of every tree, and that each bucket has exactly the records
+ * that the manifest accounts for. It reads every branch and leaf page. Values are verified when they are read.
  */
 import { statSync } from "node:fs";
 import { buckets } from "../../ports/index.ts";
@@ -10,15 +10,18 @@ import { allBuckets, bodyDatabases, headerBytes, storedChecksum } from "./record
 
 /** Settings of the verification of a store file. */
 export interface VerifyOptions {
-  /** Minimum file size at which the check of the "key" bucket's overflow pages is deferred, and returned as `pendingCheck`. */
+  /**
+   * Minimum file size at which the check of the "key" bucket's overflow pages is deferred, and returned as
+   * `pendingCheck`.
+   */
   readonly largeFromBytes: number;
 }
 
 /** The result of successfully verifying a data file, from which no record is missing. */
 export interface Verified {
   /**
-   * Whether LMDB can write to the file. False if the records are intact but the free list or meta pages are corrupt; copying the
-   * records into a new file repairs that.
+   * Whether LMDB can write to the file. False if the records are intact but the free list or meta pages are corrupt;
+   * copying the records into a new file repairs that.
    */
   readonly isWritable: boolean;
   readonly pendingCheck: OverflowCheck | undefined;

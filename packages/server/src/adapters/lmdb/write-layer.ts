@@ -1,8 +1,9 @@
 /**
- * Commits a layer of staged writes: the records, and the manifest that accounts for them. This takes one LMDB transaction, unless
- * the layer appends very many records to the "key" bucket. Queueing all of those at once would block the event loop and take
- * hundreds of bytes per record. They are therefore written first, in separate transactions, and marked as uncommitted in the
- * manifest. Views skip uncommitted records, and they are removed after a crash.
+ * Commits a layer of staged writes: the records, and the manifest that accounts for them. This takes one LMDB
+ * transaction, unless the layer appends very many records to the "key" bucket. Queueing all of those at once would
+ * block the event loop and take hundreds of bytes per record. They are therefore written first, in separate
+ * transactions, and marked as uncommitted in the manifest. Views skip uncommitted records, and they are removed after a
+ * crash.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { compareBytes, successor } from "../../lib/bytes.ts";
@@ -18,11 +19,14 @@ const firstKey: Uint8Array = new Uint8Array(0);
 const encoder = new RecordEncoder();
 const append = { append: true };
 const appendBytesMin = 512;
-/** Maximum number and total size of the records that one transaction appends. Queueing that many blocks the event loop for about 30 ms. */
+/**
+ * Maximum number and total size of the records that one transaction appends. Queueing that many blocks the event loop
+ * for about 30 ms.
+ */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
 /**
- * Maximum number of entries in each transaction after the first. It is small because these transactions run back to back for
- * seconds, and a lease renewal needs several event loop turns between them.
+ * Maximum number of entries in each transaction after the first. It is small because these transactions run back to
+ * back for seconds, and a lease renewal needs several event loop turns between them.
  */
 const furtherEntriesMax = 4096;
 const loadSliceMs = 5;
@@ -34,8 +38,8 @@ export interface WriteOptions {
 }
 
 /**
- * Commits a layer and resolves when it is durable. If the promise rejects, no part of the layer is committed. No other write may
- * be in flight.
+ * Commits a layer and resolves when it is durable. If the promise rejects, no part of the layer is committed. No other
+ * write may be in flight.
  */
 export async function writeLayer(environment: Environment, layer: Layer, options: WriteOptions = {}): Promise<void> {
   if (layer.size === 0) return;
@@ -45,9 +49,9 @@ export async function writeLayer(environment: Environment, layer: Layer, options
       write(transaction);
       return transaction.finish(uncommittedFrom);
     }, options.times);
-  // Work around a crash in lmdb, which occurs when the first commit that frees pages frees more than about 250, as a compaction does:
-  // lmdb then looks for the last entry of an empty free list (`mdb_cursor_last` in `mdb_page_alloc`). Committing only the manifest
-  // first puts an entry into that list.
+  // Work around a crash in lmdb, which occurs when the first commit that frees pages frees more than about 250, as a
+  // compaction does: lmdb then looks for the last entry of an empty free list (`mdb_cursor_last` in `mdb_page_alloc`).
+  // Committing only the manifest first puts an entry into that list.
   if (pagesOf(statsOf(environment.root).free) === 0) await committed(() => new Transaction(environment, {}).finish());
   const keys = layer.get(buckets.key);
   const appendedFrom = firstAppendedKey(environment);
@@ -67,7 +71,10 @@ export async function writeLayer(environment: Environment, layer: Layer, options
   });
 }
 
-/** Returns whether a layer's writes to the "key" bucket are all appends, and therefore free none of that bucket's values. */
+/**
+ * Returns whether a layer's writes to the "key" bucket are all appends, and therefore free none of that bucket's
+ * values.
+ */
 export function onlyAppendsKeys(environment: Environment, layer: Layer): boolean {
   let isAppending = true;
   layer.get(buckets.key)?.scan({ start: firstKey, end: firstAppendedKey(environment) }, () => {
@@ -77,7 +84,10 @@ export function onlyAppendsKeys(environment: Environment, layer: Layer): boolean
   return isAppending;
 }
 
-/** Removes the records of a commit that a crash interrupted, if there are any. The removal is durable when the function returns. */
+/**
+ * Removes the records of a commit that a crash interrupted, if there are any. The removal is durable when the function
+ * returns.
+ */
 export function removeUncommitted(environment: Environment): void {
   const heads = environment.databases.get(buckets.key)!;
   for (let from = manifestOf(environment).uncommittedFrom; from !== undefined; ) {
@@ -108,9 +118,9 @@ function firstAppendedKey(environment: Environment): Uint8Array {
 }
 
 /**
- * Preloads into the page cache the heads of the "key" bucket that a commit deletes or replaces, yielding every few milliseconds. This
- * is needed because the commit reads all their checksums in one event loop turn, and a compaction deletes old records, thousands
- * of which may have to be read from disk.
+ * Preloads into the page cache the heads of the "key" bucket that a commit deletes or replaces, yielding every few
+ * milliseconds. This is needed because the commit reads all their checksums in one event loop turn, and a compaction
+ * deletes old records, thousands of which may have to be read from disk.
  */
 async function loadReplacedHeads({ databases }: Environment, writes: Writes, end: Uint8Array): Promise<void> {
   const heads = databases.get(buckets.key)!;
@@ -127,7 +137,10 @@ async function loadReplacedHeads({ databases }: Environment, writes: Writes, end
   }
 }
 
-/** Returns the first key that does not fit into a transaction that begins at `start`, or undefined if all remaining keys fit. */
+/**
+ * Returns the first key that does not fit into a transaction that begins at `start`, or undefined if all remaining keys
+ * fit.
+ */
 function endOfBatch(writes: Writes, start: Uint8Array, entriesMax: number): Uint8Array | undefined {
   let entries = 0;
   let bytes = 0;
@@ -193,8 +206,8 @@ class Transaction {
 
 /**
  * Returns the `append` option for an appended value of medium size, and otherwise undefined.
- * Without `append`, LMDB moves an entry out of a full page when it splits it, which wastes up to half of the page for large entries. With
- * `append`, lmdb allocates a promise for the put, which is not worthwhile for small entries.
+ * Without `append`, LMDB moves an entry out of a full page when it splits it, which wastes up to half of the page for
+ * large entries. With `append`, lmdb allocates a promise for the put, which is not worthwhile for small entries.
  */
 function putOptions(value: Uint8Array, isAppended: boolean): typeof append | undefined {
   return isAppended && value.length >= appendBytesMin && value.length < pageBytes / 2 ? append : undefined;

@@ -1,4 +1,7 @@
-/** Writes a complete data file of format 2 in one pass, for a new store, a snapshot, a restore, a migration or a defragmentation. */
+/**
+ * Writes a complete data file of format 2 in one pass, for a new store, a snapshot, a restore, a migration or a
+ * defragmentation.
+ */
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
 import { ended } from "../../lib/ended.ts";
 import {
@@ -39,7 +42,10 @@ export class StoreFileBuilder {
     this.#compressionFromBytes = options.compressionFromBytes;
   }
 
-  /** Adds a record, and retains the key's buffer. Returns false if the key is out of order, and throws if it is empty or too long. */
+  /**
+   * Adds a record, and retains the key's buffer. Returns false if the key is out of order, and throws if it is empty or
+   * too long.
+   */
   add(bucket: Bucket, { key, value }: BackendEntry): boolean {
     checkKey(bucket, key);
     if (!this.pages.tree(bucket).accepts(key)) return false;
@@ -48,7 +54,9 @@ export class StoreFileBuilder {
     return true;
   }
 
-  /** Adds an encoded record, and retains the key's buffer. The key must sort after all keys added to the bucket so far. */
+  /**
+   * Adds an encoded record, and retains the key's buffer. The key must sort after all keys added to the bucket so far.
+   */
   addStored(bucket: Bucket, key: Uint8Array, { head, body }: StoredRecord): void {
     this.pages.tree(bucket).add(key, head);
     if (body !== undefined) this.pages.tree(bodyDatabases[bucket]).add(key, body);
@@ -66,7 +74,10 @@ function checkKey(bucket: Bucket, key: Uint8Array): void {
   throw new Error(`bucket "${bucket}" has a key of ${key.length} bytes; the store takes 1 to ${backendKeyBytesMax}`);
 }
 
-/** Writes and syncs a data file before it returns. `fill` adds the entries, and calls `flush` often enough to bound memory. */
+/**
+ * Writes and syncs a data file before it returns. `fill` adds the entries, and calls `flush` often enough to bound
+ * memory.
+ */
 export function writeDataFileSync(path: string, pages: DataFileBuilder, fill: (flush: () => void) => void): void {
   const descriptor = openSync(path, "w", 0o600);
   const write = (bytes: Uint8Array, position: number) => {
@@ -93,8 +104,9 @@ export function writeDataFileSync(path: string, pages: DataFileBuilder, fill: (f
 }
 
 /**
- * Writes a data file into an empty directory; the caller syncs it. Each bucket's pairs should arrive in key order: the first one that does
- * not, and all after it, take the slower path through LMDB. A later pair replaces an earlier one with the same key.
+ * Writes a data file into an empty directory; the caller syncs it. Each bucket's pairs should arrive in key order: the
+ * first one that does not, and all after it, take the slower path through LMDB. A later pair replaces an earlier one
+ * with the same key.
  */
 export async function writeStoreFile(
   directory: string,
@@ -120,8 +132,8 @@ export async function writeStoreFile(
 }
 
 /**
- * Writes the builder's pages to a data file in an empty directory. Calls `addMore` repeatedly to add records, until it resolves to
- * false. The caller must sync the file.
+ * Writes the builder's pages to a data file in an empty directory. Calls `addMore` repeatedly to add records, until it
+ * resolves to false. The caller must sync the file.
  */
 export async function buildStoreFile(
   directory: string,

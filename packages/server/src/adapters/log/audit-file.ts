@@ -1,9 +1,10 @@
 /**
- * The audit log's destination. A regular file is rotated by size, and fsynced in the background a second after a write, and when it
- * is rotated or closed. Anything else (standard output, a pipe, a device) is only written to.
+ * The audit log's destination. A regular file is rotated by size, and fsynced in the background a second after a write,
+ * and when it is rotated or closed. Anything else (standard output, a pipe, a device) is only written to.
  *
- * Another program may move, delete or truncate the file at any time. The path is checked before each write, so that lines go to the
- * current file, and after each write. Lines that are missing from the rotated copy are written again, or else counted as lost.
+ * Another program may move, delete or truncate the file at any time. The path is checked before each write, so that
+ * lines go to the current file, and after each write. Lines that are missing from the rotated copy are written again,
+ * or else counted as lost.
  */
 import {
   closeSync,
@@ -27,8 +28,8 @@ const standardOutput = 1;
 const newline = 0x0a;
 const syncDelayMs = 1_000;
 /**
- * Delay before a missing log file is recreated. logrotate creates a new file right after it renames the old one, and would move
- * aside a file that we had created first.
+ * Delay before a missing log file is recreated. logrotate creates a new file right after it renames the old one, and
+ * would move aside a file that we had created first.
  */
 const creationDelayMs = 50;
 /** The time allowed for a compressor such as gzip to delete a rotated file, after it has read all of it. */
@@ -59,8 +60,8 @@ export class AuditFile implements AuditSink {
   /** The timer of the delayed fsync. It is set by a write, and cleared when the fsync starts. */
   #syncTimer: NodeJS.Timeout | undefined;
   /**
-   * Promise chain that serializes fsyncs, the recovery of lines lost to rotation, and the closing of descriptors, so that no
-   * descriptor is closed while it is in use.
+   * Promise chain that serializes fsyncs, the recovery of lines lost to rotation, and the closing of descriptors, so
+   * that no descriptor is closed while it is in use.
    */
   #syncing: Promise<void> = Promise.resolve();
   #queue: Buffer[] = [];
@@ -84,8 +85,8 @@ export class AuditFile implements AuditSink {
   }
 
   append(lines: string): void {
-    // Bypass `#rotating` while earlier lines are still queued: lines that cannot be written must not count towards rotation, which
-    // deletes old files.
+    // Bypass `#rotating` while earlier lines are still queued: lines that cannot be written must not count towards
+    // rotation, which deletes old files.
     if (this.#rotating === undefined || this.#queuedBytes > 0) this.#enqueue(lines);
     else this.#rotating.write(lines);
     this.retry();
@@ -157,7 +158,8 @@ export class AuditFile implements AuditSink {
     const bytes = this.#queue[0]!;
     const count = writeSync(descriptor, bytes);
     if (this.#rotating !== undefined) this.#scheduleSync();
-    // When the disk fills up, a line may be written only in part. Remove that part, because the rest may go to another file.
+    // When the disk fills up, a line may be written only in part. Remove that part, because the rest may go to another
+    // file.
     const isCut = count < bytes.length && this.#rotating !== undefined;
     const kept = isCut ? bytes.subarray(0, count).lastIndexOf(newline) + 1 : count;
     if (kept < count) ftruncateSync(descriptor, fstatSync(descriptor).size - (count - kept));
@@ -168,7 +170,10 @@ export class AuditFile implements AuditSink {
     if (isCut) throw new Error("no space left for the file");
   }
 
-  /** Reopens the path if the file was replaced, and recovers lines if it was truncated. Throws if there is no file to write to yet. */
+  /**
+   * Reopens the path if the file was replaced, and recovers lines if it was truncated. Throws if there is no file to
+   * write to yet.
+   */
   #followPath(): void {
     const found = statSync(this.#path, { throwIfNoEntry: false });
     if (found === undefined) {
@@ -227,7 +232,10 @@ export class AuditFile implements AuditSink {
   }
 }
 
-/** Opens a file for appending, and adds a newline if a power failure cut off the last line. A regular file is opened for reading too. */
+/**
+ * Opens a file for appending, and adds a newline if a power failure cut off the last line. A regular file is opened for
+ * reading too.
+ */
 function openForLines(path: string): number {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isFile() === false) return openSync(path, "a");

@@ -1,4 +1,6 @@
-/** Finds and reads the files that a log was rotated into, by the member or by logrotate, plain or compressed with gzip. */
+/**
+ * Finds and reads the files that a log was rotated into, by the member or by logrotate, plain or compressed with gzip.
+ */
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline, type Readable } from "node:stream";
@@ -6,11 +8,14 @@ import { constants, createGunzip } from "node:zlib";
 
 const gzipSuffix = ".gz";
 const readBytes = 256 * 1024;
-/** Matches a rotation suffix after the whole file name: `audit.log.1`, or `audit.log-20260131` with logrotate's `dateext`. */
+/**
+ * Matches a rotation suffix after the whole file name: `audit.log.1`, or `audit.log-20260131` with logrotate's
+ * `dateext`.
+ */
 const afterName = /^[._-]\d[\d._T-]*(\.backup)?$/;
 /**
- * Matches a rotation suffix that precedes the file extension: the member's own timestamp, or the number or date that logrotate
- * inserts with its `extension` option.
+ * Matches a rotation suffix that precedes the file extension: the member's own timestamp, or the number or date that
+ * logrotate inserts with its `extension` option.
  */
 const beforeExtension = /^(\.\d+|-\d{4}[\d.T-]{4,})$/;
 
@@ -38,7 +43,10 @@ export async function rotatedFilesOf(path: string): Promise<string[]> {
   return files.sort((a, b) => b.changedMs - a.changedMs || (a.file < b.file ? 1 : -1)).map(({ file }) => file);
 }
 
-/** Yields the text of the file at `path`, or else of `path.gz`, in chunks of whole lines. Yields nothing if neither exists. */
+/**
+ * Yields the text of the file at `path`, or else of `path.gz`, in chunks of whole lines. Yields nothing if neither
+ * exists.
+ */
 export async function* piecesOf(path: string): AsyncGenerator<string> {
   const stream = await openText(path);
   if (stream === undefined) return;

@@ -84,8 +84,8 @@ export class RotatingFile implements LogTarget {
   }
 
   /**
-   * Renames the file and opens a new one. Lines that were buffered because the disk is full are not flushed first, because pino's
-   * `flushSync` would retry them forever. They go to the new file instead.
+   * Renames the file and opens a new one. Lines that were buffered because the disk is full are not flushed first,
+   * because pino's `flushSync` would retry them forever. They go to the new file instead.
    */
   #switchFile(): void {
     // The file may have been deleted to free space.
@@ -147,7 +147,10 @@ export class RotatingFile implements LogTarget {
   }
 }
 
-/** Creates a log file and its directory, unless the file exists. Only its owner may read it, because logs contain key names. */
+/**
+ * Creates a log file and its directory, unless the file exists. Only its owner may read it, because logs contain key
+ * names.
+ */
 export function createLogFile(path: string): void {
   if (existsSync(path)) return;
 
@@ -155,7 +158,10 @@ export function createLogFile(path: string): void {
   closeSync(openSync(path, "a", 0o600));
 }
 
-/** Creates a file with the mode and owner of `model`, as far as this process may set them. Leaves an existing file alone. */
+/**
+ * Creates a file with the mode and owner of `model`, as far as this process may set them. Leaves an existing file
+ * alone.
+ */
 function createLike(path: string, model: string): void {
   if (existsSync(path)) return;
 

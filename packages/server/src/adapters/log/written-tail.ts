@@ -1,15 +1,21 @@
 /**
- * Remembers the end of a log file, to find the lines that a copy of the file lacks. logrotate copies or compresses a file without a
- * lock, and then truncates or deletes it, which destroys what was written in between.
+ * Remembers the end of a log file, to find the lines that a copy of the file lacks. logrotate copies or compresses a
+ * file without a lock, and then truncates or deletes it, which destroys what was written in between.
  */
 import { readSync } from "node:fs";
 import { piecesOf, rotatedFilesOf } from "./rotated-files.ts";
 
 const newline = 0x0a;
 const keptBytes = 2 * 1024 * 1024;
-/** Number of leading bytes that are compared to recognize a copy of the file. They include the first line's time and member. */
+/**
+ * Number of leading bytes that are compared to recognize a copy of the file. They include the first line's time and
+ * member.
+ */
 const headBytes = 64;
-/** Maximum number of rotated files that are searched for the copy. The copy is the newest file, unless more rotations have followed. */
+/**
+ * Maximum number of rotated files that are searched for the copy. The copy is the newest file, unless more rotations
+ * have followed.
+ */
 const candidatesMax = 4;
 
 /** Describes the lines that a rotation has destroyed. */
@@ -17,13 +23,15 @@ export interface Loss {
   /** The lines that are missing from the rotated copy but are still in memory, so that they can be written again. */
   readonly lines: Buffer;
   /**
-   * Estimated number of lost lines that cannot be written again. If no rotated copy is found, this counts the lines in memory that may
-   * be lost.
+   * Estimated number of lost lines that cannot be written again. If no rotated copy is found, this counts the lines in
+   * memory that may be lost.
    */
   readonly lostCount: number;
 }
 
-/** Tracks one log file: its size, its first bytes, and the last 2 MiB or so of the lines that this process wrote to it. */
+/**
+ * Tracks one log file: its size, its first bytes, and the last 2 MiB or so of the lines that this process wrote to it.
+ */
 export class WrittenTail {
   #sizeBytes: number;
   #head: Buffer;
@@ -53,8 +61,8 @@ export class WrittenTail {
   }
 
   /**
-   * Returns the lines that are missing from the rotated copy of `path`, and the number of lines that cannot be recovered. If no
-   * copy is found, the lines in memory that follow offset `safeBytes` count as lost.
+   * Returns the lines that are missing from the rotated copy of `path`, and the number of lines that cannot be
+   * recovered. If no copy is found, the lines in memory that follow offset `safeBytes` count as lost.
    */
   async lossIn(path: string, safeBytes: number): Promise<Loss> {
     const copiedBytes = await this.#sizeOfCopy(path).catch(() => undefined);

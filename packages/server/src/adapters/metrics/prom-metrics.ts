@@ -32,8 +32,8 @@ type FamilyType = "counter" | "gauge" | "histogram";
 interface Series extends ReadableSeries {
   readonly labels: Labels;
   /**
-   * The counter, gauge or histogram that is returned when this series is declared. Declaring the same series again returns the
-   * same object. For a series of `gaugeOf` or `counterOf`, this is its `read` function.
+   * The counter, gauge or histogram that is returned when this series is declared. Declaring the same series again
+   * returns the same object. For a series of `gaugeOf` or `counterOf`, this is its `read` function.
    */
   readonly handle: unknown;
   /** Returns the samples of this series under `name`, as newline-terminated lines. */
@@ -48,7 +48,9 @@ export class PromMetrics implements Metrics, MetricsReader {
   /** The `Content-Type` of the output of `text()`. */
   readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
   readonly #families = new Map<string, Family>();
-  /** Callbacks that declare series which have no observations yet. They are deferred until just before the first scrape. */
+  /**
+   * Callbacks that declare series which have no observations yet. They are deferred until just before the first scrape.
+   */
   readonly #later: (() => void)[] = [];
   readonly #withProcess: boolean;
   readonly #olderNames: OlderNames;
@@ -90,7 +92,10 @@ export class PromMetrics implements Metrics, MetricsReader {
     return texts.join("\n");
   }
 
-  /** Returns prom-client's metrics as text, or a comment line if prom-client cannot read the files that it collects them from. */
+  /**
+   * Returns prom-client's metrics as text, or a comment line if prom-client cannot read the files that it collects them
+   * from.
+   */
   async #processText(): Promise<string> {
     try {
       return await this.#loadRegistry().metrics();
@@ -100,8 +105,8 @@ export class PromMetrics implements Metrics, MetricsReader {
   }
 
   /**
-   * Starts monitoring the event loop and the garbage collector; every scrape calls this method too. Does not throw if file
-   * descriptors are exhausted.
+   * Starts monitoring the event loop and the garbage collector; every scrape calls this method too. Does not throw if
+   * file descriptors are exhausted.
    */
   observeProcess(): void {
     this.#isObserving = true;

@@ -1,6 +1,6 @@
 /**
- * Reads the resident set size (RSS) of this process without throwing. Node opens a file to read it, and throws if no file
- * descriptor is free.
+ * Reads the resident set size (RSS) of this process without throwing. Node opens a file to read it, and throws if no
+ * file descriptor is free.
  */
 
 let lastBytes = 0;

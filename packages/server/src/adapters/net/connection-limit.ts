@@ -1,7 +1,7 @@
 /**
- * Divides the process's file descriptors among its listeners, so that leaked connections cannot use up the descriptors needed for
- * the WAL, the store, snapshots, log files, certificates and outgoing connections. Client, peer and metrics listeners each have
- * their own share, so a leak on one kind of listener does not lock out the others.
+ * Divides the process's file descriptors among its listeners, so that leaked connections cannot use up the descriptors
+ * needed for the WAL, the store, snapshots, log files, certificates and outgoing connections. Client, peer and metrics
+ * listeners each have their own share, so a leak on one kind of listener does not lock out the others.
  */
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -20,7 +20,10 @@ export interface ConnectionShares {
   readonly metrics: number;
 }
 
-/** Divides an open file limit among the kinds of listener. Clients get at least half of the limit, even if that shrinks the reserve. */
+/**
+ * Divides an open file limit among the kinds of listener. Clients get at least half of the limit, even if that shrinks
+ * the reserve.
+ */
 export function connectionShares(descriptors: number): ConnectionShares {
   const peers = Math.min(Math.max(Math.floor(descriptors / 8), 16), 4096);
   const metrics = Math.min(Math.max(Math.floor(descriptors / 32), 4), 256);
@@ -35,14 +38,14 @@ export interface ConnectionGate {
 }
 
 /**
- * Number of file descriptors that client connections use in the whole process. It is global because embedded members and proxy
- * listeners share one limit.
+ * Number of file descriptors that client connections use in the whole process. It is global because embedded members
+ * and proxy listeners share one limit.
  */
 let clientDescriptors = 0;
 
 /**
- * Limits the number of client connections. A new connection over the limit is closed immediately. Established connections, which
- * may hold watches, are never evicted.
+ * Limits the number of client connections. A new connection over the limit is closed immediately. Established
+ * connections, which may hold watches, are never evicted.
  */
 export class ConnectionLimit implements ConnectionGate {
   readonly #most: number;
@@ -50,8 +53,8 @@ export class ConnectionLimit implements ConnectionGate {
   #count = 0;
 
   /**
-   * `descriptors` is the open file limit. `descriptorsEach` is the number of descriptors per client connection: 2 if each is
-   * proxied over a second socket.
+   * `descriptors` is the open file limit. `descriptorsEach` is the number of descriptors per client connection: 2 if
+   * each is proxied over a second socket.
    */
   constructor({
     descriptors,
@@ -78,7 +81,10 @@ export class ConnectionLimit implements ConnectionGate {
     return release !== undefined;
   }
 
-  /** Reserves a slot for a connection, and returns a function to call once to release it. Returns undefined if the limit is reached. */
+  /**
+   * Reserves a slot for a connection, and returns a function to call once to release it. Returns undefined if the limit
+   * is reached.
+   */
   reserve(): (() => void) | undefined {
     if (clientDescriptors + this.#descriptorsEach > this.#most) return undefined;
     this.#count++;

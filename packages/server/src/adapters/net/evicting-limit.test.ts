@@ -7,8 +7,8 @@ import { connectionShares } from "./connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "./evicting-limit.ts";
 
 /**
- * Fills an EvictingLimit with one connection per item of `uses`, oldest first, and adds one more. Returns the indexes of the
- * connections that were closed.
+ * Fills an EvictingLimit with one connection per item of `uses`, oldest first, and adds one more. Returns the indexes
+ * of the connections that were closed.
  */
 function closedBy(uses: readonly ConnectionUse[]): number[] {
   const clock = new FakeClock();

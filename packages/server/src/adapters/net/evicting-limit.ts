@@ -38,8 +38,8 @@ export class EvictingLimit implements ConnectionGate {
   admit(socket: Socket): boolean {
     const { idle, active, pinned } = this.#sockets;
     if (idle.size + active.size + pinned.size >= this.#options.connectionsMax) {
-      // Evict the oldest idle connection. If there are far fewer idle than active connections, evict an active one instead, because
-      // the few idle ones are probably new rather than leaked.
+      // Evict the oldest idle connection. If there are far fewer idle than active connections, evict an active one
+      // instead, because the few idle ones are probably new rather than leaked.
       const [evicted = socket] = idle.size * 4 >= active.size ? idle : active;
       this.#evict(evicted);
       if (evicted === socket) return false;

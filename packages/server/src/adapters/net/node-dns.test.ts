@@ -9,7 +9,10 @@ let dns: NodeDns;
 const nameError = 3;
 const srvType = 33;
 
-/** Returns a DNS response (RFC 1035, RFC 2782): two SRV records for _etcd-server._tcp.example.com, and NXDOMAIN for other names. */
+/**
+ * Returns a DNS response (RFC 1035, RFC 2782): two SRV records for _etcd-server._tcp.example.com, and NXDOMAIN for
+ * other names.
+ */
 function answerTo(request: Buffer): Buffer {
   const asked = request.subarray(12);
   const known = asked.includes(Buffer.from("\x0c_etcd-server\x04_tcp\x07example\x03com"));
@@ -26,7 +29,8 @@ function answerTo(request: Buffer): Buffer {
 function srvRecord(host: string, port: number): Buffer {
   const target = Buffer.concat([Buffer.from([host.length]), Buffer.from(`${host}\x07example\x03com\x00`)]);
   const fixed = Buffer.alloc(18);
-  // The 16-bit words are: a pointer to the question's name, type, class, TTL (two words), data length, priority, weight and port.
+  // The 16-bit words are: a pointer to the question's name, type, class, TTL (two words), data length, priority, weight
+  // and port.
   for (const [i, value] of [0xc00c, srvType, 1, 0, 60, 6 + target.length, 1, 20, port].entries())
     fixed.writeUInt16BE(value, 2 * i);
   return Buffer.concat([fixed, target]);

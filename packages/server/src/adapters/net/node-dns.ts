@@ -10,7 +10,10 @@ export class NodeDns implements DnsResolver, HostLookup {
   readonly #resolver = new Resolver();
   readonly #hosts = new SystemHosts();
 
-  /** `servers` lists the IP addresses of name servers, with or without a port. If it is empty, the system's name servers are used. */
+  /**
+   * `servers` lists the IP addresses of name servers, with or without a port. If it is empty, the system's name servers
+   * are used.
+   */
   constructor({ servers }: { readonly servers: readonly string[] }) {
     if (servers.length > 0) this.#resolver.setServers(servers);
   }

@@ -1,9 +1,10 @@
 /**
- * Finds the addresses of a StatefulSet's pods through the Kubernetes API. Cluster DNS caches the address of a replaced pod, and the
- * absence of a new one, for 30 s by default, which is how long a cluster whose pods were all replaced would stay down.
+ * Finds the addresses of a StatefulSet's pods through the Kubernetes API. Cluster DNS caches the address of a replaced
+ * pod, and the absence of a new one, for 30 s by default, which is how long a cluster whose pods were all replaced
+ * would stay down.
  *
- * The API is only a shortcut. Whenever it is slow, unreachable or denies the request, DNS decides, so a cluster that stores the
- * API server's own data still starts.
+ * The API is only a shortcut. Whenever it is slow, unreachable or denies the request, DNS decides, so a cluster that
+ * stores the API server's own data still starts.
  */
 import type { Clock, HostDirectory } from "../../ports/index.ts";
 
@@ -16,7 +17,9 @@ export interface PodDirectoryParts {
   readAddresses(pod: string): Promise<readonly string[]>;
 }
 
-/** Time for which a result is cached. It limits the requests for a pod that is down, which its peers dial all the time. */
+/**
+ * Time for which a result is cached. It limits the requests for a pod that is down, which its peers dial all the time.
+ */
 const cachedMs = 1_000;
 /** Time for which the API is not asked after a failure. */
 const backoffMs = 5_000;

@@ -14,7 +14,9 @@ const silent = failure("ETIMEOUT");
 interface World {
   readonly hosts?: string;
   readonly resolv?: string;
-  /** DNS responses keyed by name and record type, such as `m1 AAAA`. A missing key means that the name does not exist. */
+  /**
+   * DNS responses keyed by name and record type, such as `m1 AAAA`. A missing key means that the name does not exist.
+   */
   readonly records?: Readonly<Record<string, readonly string[] | Error | Promise<string[]>>>;
   readonly timeoutMs?: number;
   readonly directory?: SystemHostsOptions["directory"];

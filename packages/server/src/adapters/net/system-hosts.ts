@@ -1,7 +1,8 @@
 /**
  * Resolves host names as the Go etcd does: the hosts file first, then DNS with the search list of resolv.conf(5).
- * getaddrinfo (which adds sources such as mDNS and LDAP) is called only if DNS has no such name or refuses the connection, because it
- * blocks one of libuv's four threads while a name server is unresponsive, and the backend and file I/O need those threads.
+ * getaddrinfo (which adds sources such as mDNS and LDAP) is called only if DNS has no such name or refuses the
+ * connection, because it blocks one of libuv's four threads while a name server is unresponsive, and the backend and
+ * file I/O need those threads.
  */
 import type { LookupAddress } from "node:dns";
 import { lookup, Resolver } from "node:dns/promises";

@@ -1,7 +1,8 @@
 /**
- * Reads the memory and CPU limits of this process's cgroup. `process.constrainedMemory()` is not enough, because it ignores the
- * limits of parent groups, such as a pod's or a systemd slice's. `os.availableParallelism()` misses the CPU quota on some hosts
- * with cgroup v1. Source: the kernel's cgroup-v1/memory.rst, scheduler/sched-bwc.rst and cgroup-v2.rst.
+ * Reads the memory and CPU limits of this process's cgroup. `process.constrainedMemory()` is not enough, because it
+ * ignores the limits of parent groups, such as a pod's or a systemd slice's. `os.availableParallelism()` misses the CPU
+ * quota on some hosts with cgroup v1. Source: the kernel's cgroup-v1/memory.rst, scheduler/sched-bwc.rst and
+ * cgroup-v2.rst.
  */
 import { readFileSync } from "node:fs";
 

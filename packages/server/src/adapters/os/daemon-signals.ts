@@ -1,4 +1,7 @@
-/** Handles SIGQUIT and SIGHUP in a process that runs a member, a proxy or a gateway. An embedded member installs no such handlers. */
+/**
+ * Handles SIGQUIT and SIGHUP in a process that runs a member, a proxy or a gateway. An embedded member installs no such
+ * handlers.
+ */
 import { readdirSync, writeSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { isatty } from "node:tty";
@@ -8,11 +11,12 @@ import { readOrEmpty } from "./container-limits.ts";
 const quitExitCode = 2;
 
 /**
- * Makes SIGQUIT write diagnostics to stderr and exit, and ignores SIGHUP in a process without a terminal. `describe` returns additional
- * fields for the diagnostics, which must hold no secrets.
+ * Makes SIGQUIT write diagnostics to stderr and exit, and ignores SIGHUP in a process without a terminal. `describe`
+ * returns additional fields for the diagnostics, which must hold no secrets.
  */
 export function handleDaemonSignals(describe: () => object = () => ({})): void {
-  // Node resets signals that it inherits as ignored, which defeats `nohup`. So assume `nohup` if no standard stream is a terminal.
+  // Node resets signals that it inherits as ignored, which defeats `nohup`. So assume `nohup` if no standard stream is
+  // a terminal.
   if (![0, 1, 2].some(isatty)) process.on("SIGHUP", () => {});
 
   process.on("SIGQUIT", () => {
@@ -26,8 +30,8 @@ export function handleDaemonSignals(describe: () => object = () => ({})): void {
 }
 
 /**
- * Returns the diagnostics of this process: uptime, resource usage, memory and threads. Node's own diagnostic report is not used,
- * because it contains the command line and the environment, which may hold passwords.
+ * Returns the diagnostics of this process: uptime, resource usage, memory and threads. Node's own diagnostic report is
+ * not used, because it contains the command line and the environment, which may hold passwords.
  */
 function describeProcess(): object {
   const resources: Record<string, number> = {};
@@ -50,7 +54,10 @@ function describeThread(id: string): string {
   return `${state} ${readOrEmpty(`/proc/self/task/${id}/wchan`)}`;
 }
 
-/** Returns the result of `read`, or undefined if it throws. Reading `/proc` fails outside Linux, or if no file descriptor is free. */
+/**
+ * Returns the result of `read`, or undefined if it throws. Reading `/proc` fails outside Linux, or if no file
+ * descriptor is free.
+ */
 function ifAvailable<T>(read: () => T): T | undefined {
   try {
     return read();

@@ -1,6 +1,6 @@
 /**
- * Measures the JavaScript heaps of all threads of this process. V8 measures only the heap of the calling thread, so I/O threads
- * report their own usage.
+ * Measures the JavaScript heaps of all threads of this process. V8 measures only the heap of the calling thread, so I/O
+ * threads report their own usage.
  */
 import { getHeapStatistics } from "node:v8";
 

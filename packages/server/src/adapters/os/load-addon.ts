@@ -1,10 +1,12 @@
-/** Turns the errors of loading a native addon, which name only a file and a symbol version, into a cause and a remedy. */
+/**
+ * Turns the errors of loading a native addon, which name only a file and a symbol version, into a cause and a remedy.
+ */
 
 const useArchive = "use the release archive, which needs only glibc 2.28";
 
 /**
- * Returns the result of `load`, which loads the npm package `name`. If the package's addon is missing or does not fit this system,
- * throws an error that says what to do. Other errors pass through unchanged.
+ * Returns the result of `load`, which loads the npm package `name`. If the package's addon is missing or does not fit
+ * this system, throws an error that says what to do. Other errors pass through unchanged.
  */
 export function loadAddon<Library>(name: string, load: () => Library): Library {
   try {

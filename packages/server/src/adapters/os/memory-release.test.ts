@@ -7,8 +7,8 @@ import { releaseMemoryByLoad } from "./memory-release.ts";
 const mebibyte = 1024 * 1024;
 
 /**
- * Returns a function that simulates one second with the given memory use and CPU load (as a fraction of a core). That function
- * resolves to the number of garbage collections so far.
+ * Returns a function that simulates one second with the given memory use and CPU load (as a fraction of a core). That
+ * function resolves to the number of garbage collections so far.
  */
 function watchedProcess() {
   const clock = new FakeClock();
@@ -72,7 +72,8 @@ test("an incremental collection frees garbage, keeps optimized code, and prints 
     console.log(garbage.deref() === undefined, %ActiveTierIsTurbofan(serve));`;
   const args = ["--allow-natives-syntax", "--input-type=module", "--eval", program];
 
-  // V8 retains a class without instances only as a heuristic, which rarely fails. A blocking collection discards the code in every run.
+  // V8 retains a class without instances only as a heuristic, which rarely fails. A blocking collection discards the
+  // code in every run.
   const runs = Array.from({ length: 3 }, () => spawnSync(process.execPath, args, { encoding: "utf8" }));
   for (const { stdout, stderr } of runs) assert.match(stdout + stderr, /^true (true|false)\n$/);
   assert.ok(runs.some(({ stdout }) => stdout === "true true\n"));

@@ -1,7 +1,7 @@
 /**
- * Returns memory to the operating system unless the process is busy. V8 frees unreachable buffers only after another 64 MB have
- * been allocated, and glibc retains freed memory. Without this module, a lightly loaded process would grow as large as a saturated
- * one, and never shrink.
+ * Returns memory to the operating system unless the process is busy. V8 frees unreachable buffers only after another
+ * 64 MB have been allocated, and glibc retains freed memory. Without this module, a lightly loaded process would grow
+ * as large as a saturated one, and never shrink.
  */
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../../ports/index.ts";
@@ -12,19 +12,19 @@ const intervalMs = 1_000;
 /** Minimum growth of memory use, in bytes, since memory was last released, before another garbage collection runs. */
 const growthBytesMin = 8 * mebibyte;
 /**
- * Maximum event loop utilization at which the process counts as idle. An idle process may collect garbage again without waiting
- * for `pauseMsPerMebibyte`.
+ * Maximum event loop utilization at which the process counts as idle. An idle process may collect garbage again without
+ * waiting for `pauseMsPerMebibyte`.
  */
 const idleShareMax = 0.05;
 /**
- * CPU usage, as a share of one core, at which the process counts as busy. A busy process does not release memory, because it would
- * reuse the memory immediately, and V8 already collects often enough. Three saturated members that share two cores each get less
- * than half of one.
+ * CPU usage, as a share of one core, at which the process counts as busy. A busy process does not release memory,
+ * because it would reuse the memory immediately, and V8 already collects often enough. Three saturated members that
+ * share two cores each get less than half of one.
  */
 export const busyShareMin = 0.25;
 /**
- * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB, so
- * collecting takes at most 1 % of the time.
+ * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB,
+ * so collecting takes at most 1 % of the time.
  */
 const pauseMsPerMebibyte = 50;
 
@@ -32,7 +32,9 @@ const pauseMsPerMebibyte = 50;
 export interface MemoryReleaseParts {
   readonly clock: Clock;
   readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
-  /** Returns the total time for which the event loop has been active. By default, this process's event loop is measured. */
+  /**
+   * Returns the total time for which the event loop has been active. By default, this process's event loop is measured.
+   */
   readonly activeMs?: () => number;
   /** Returns the CPU time of all threads so far. Default: that of this process. */
   readonly cpuMs?: () => number;

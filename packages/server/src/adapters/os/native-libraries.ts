@@ -1,14 +1,17 @@
 /**
- * Loads native libraries on demand. A member may first need one long after it has started, when an upgrade may have removed its
- * installation. Loading them all at startup would add 12 MB to every idle member. On Linux, a server keeps their files open
- * instead: an open file survives deletion, and can be loaded through `/proc/self/fd`.
+ * Loads native libraries on demand. A member may first need one long after it has started, when an upgrade may have
+ * removed its installation. Loading them all at startup would add 12 MB to every idle member. On Linux, a server keeps
+ * their files open instead: an open file survives deletion, and can be loaded through `/proc/self/fd`.
  */
 import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { loadAddon } from "./load-addon.ts";
 
-/** The usable API of each library: only functions that the addon itself exports, because an upgrade may have deleted its JavaScript. */
+/**
+ * The usable API of each library: only functions that the addon itself exports, because an upgrade may have deleted its
+ * JavaScript.
+ */
 interface NativeLibraries {
   "@node-rs/bcrypt": Pick<typeof import("@node-rs/bcrypt"), "hash" | "verify">;
   "lz4-napi": Pick<typeof import("lz4-napi"), "compressSync" | "uncompressSync">;
@@ -20,7 +23,10 @@ type LibraryName = keyof NativeLibraries;
 const names: readonly LibraryName[] = ["@node-rs/bcrypt", "lz4-napi", "koffi"];
 const openFiles = "/proc/self/fd";
 const loaded = new Map<LibraryName, unknown>();
-/** Map from each library to the open file descriptors of its addons. A library can have one addon for glibc and one for musl. */
+/**
+ * Map from each library to the open file descriptors of its addons. A library can have one addon for glibc and one for
+ * musl.
+ */
 const retained = new Map<LibraryName, readonly number[]>();
 
 /** Returns a library, and loads it on first use. Throws if that fails; the next call tries again. */
@@ -30,8 +36,8 @@ export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibra
 }
 
 /**
- * Keeps each native library usable even if the installation is deleted, by holding its addon files open or, failing that, by
- * loading it. Never throws.
+ * Keeps each native library usable even if the installation is deleted, by holding its addon files open or, failing
+ * that, by loading it. Never throws.
  */
 export function retainNativeLibraries(): void {
   for (const name of names) {
@@ -82,7 +88,10 @@ function addonFilesOf(name: LibraryName): string[] {
     .filter((file) => file.endsWith(".node"));
 }
 
-/** Returns the paths of all files of a package, resolved from `importer`. Returns an empty list if the package is not installed. */
+/**
+ * Returns the paths of all files of a package, resolved from `importer`. Returns an empty list if the package is not
+ * installed.
+ */
 function filesOfPackage(name: string, importer: string): string[] {
   const places = createRequire(importer).resolve.paths(name) ?? [];
   const folder = places.map((place) => join(place, name)).find((path) => existsSync(path));

@@ -10,9 +10,14 @@ import type { Clock, Timer } from "../../ports/index.ts";
 import { LoopLoad } from "./loop-load.ts";
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 
-/** Maximum delay of `setTimeout`. Node fires a longer timeout immediately, so longer delays are split into several timers. */
+/**
+ * Maximum delay of `setTimeout`. Node fires a longer timeout immediately, so longer delays are split into several
+ * timers.
+ */
 const delayMsMax = 2 ** 31 - 1;
-/** Minimum delay of a timer that waits one more millisecond, so that it does not fire early and wake the process twice. */
+/**
+ * Minimum delay of a timer that waits one more millisecond, so that it does not fire early and wake the process twice.
+ */
 const paddedDelayMsMin = 20;
 
 /** The production implementation of the `Clock` port, backed by Node's timers. */
@@ -70,7 +75,8 @@ export class NodeClock implements Clock {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Both callbacks run in the same event loop iteration, and Node drains all `nextTick` callbacks and promises between them.
+    // Both callbacks run in the same event loop iteration, and Node drains all `nextTick` callbacks and promises
+    // between them.
     setImmediate(this.#end);
     setImmediate(this.#finish);
   }
@@ -104,8 +110,8 @@ class NodeTimer implements Timer {
   #arm(delayMs: number): void {
     const waitMs = Math.min(delayMsMax, Math.max(0, Math.ceil(delayMs)));
     this.#handle = setTimeout(() => {
-      // Rearm the timer if time is left: Node's timers use the event loop's clock in whole milliseconds, and can fire a fraction of a
-      // millisecond early.
+      // Rearm the timer if time is left: Node's timers use the event loop's clock in whole milliseconds, and can fire a
+      // fraction of a millisecond early.
       const leftMs = this.#dueMs - performance.now();
       if (leftMs > 0) this.#arm(leftMs);
       else this.#run();
@@ -118,8 +124,8 @@ let file: number | undefined;
 let isMissing = false;
 
 /**
- * Returns the total milliseconds this thread was runnable but not running, from Linux's per-thread `schedstat` (proc(5)); undefined
- * if the system does not report it.
+ * Returns the total milliseconds this thread was runnable but not running, from Linux's per-thread `schedstat`
+ * (proc(5)); undefined if the system does not report it.
  */
 function starvedMs(): number | undefined {
   if (isMissing) return undefined;

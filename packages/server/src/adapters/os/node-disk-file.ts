@@ -15,7 +15,10 @@ import { nodeDiskError } from "./node-disk-error.ts";
  * write and fsync within it: a 368-byte record costs 46 µs of CPU time in a 2 MiB folio, and 22 µs in a 64 KiB one.
  */
 const zeroPieceBytes = 64 * 1024;
-/** Number of bytes that `preallocate` writes between fsyncs, so that WAL fsyncs never queue behind a whole segment of zeros. */
+/**
+ * Number of bytes that `preallocate` writes between fsyncs, so that WAL fsyncs never queue behind a whole segment of
+ * zeros.
+ */
 const zeroSyncBytes = 2 * 1024 * 1024;
 let zeros: Uint8Array | undefined;
 

@@ -24,7 +24,10 @@ const openFlags = { read: "r", write: "r+", create: "w+" } as const satisfies Re
 
 /** Durability options of a `NodeDisk`. */
 export interface NodeDiskOptions {
-  /** Whether to fsync. If false (`--unsafe-no-fsync`), every fsync is a no-op, so a machine crash can lose acknowledged writes. */
+  /**
+   * Whether to fsync. If false (`--unsafe-no-fsync`), every fsync is a no-op, so a machine crash can lose acknowledged
+   * writes.
+   */
   readonly syncs: boolean;
 }
 
@@ -110,8 +113,8 @@ async function attempt<T>(operation: string, path: string, act: () => Promise<T>
 }
 
 /**
- * Creates a directory and its missing parents. Node's recursive mkdir is not used, because it loops forever if mkdir returns
- * ENOENT although the parent exists, as happens under /proc.
+ * Creates a directory and its missing parents. Node's recursive mkdir is not used, because it loops forever if mkdir
+ * returns ENOENT although the parent exists, as happens under /proc.
  */
 async function makeDirectories(path: string): Promise<void> {
   if (await isDirectory(path)) return;

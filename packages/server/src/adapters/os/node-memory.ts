@@ -1,10 +1,10 @@
 /**
- * Manages the memory of this Node process. V8 fixes its heap limit at startup, so the heap is fitted to `--memory-limit` by other
- * means: the young generation stops growing at its share of the limit, and `collect` runs before the old generation outgrows the
- * limit.
+ * Manages the memory of this Node process. V8 fixes its heap limit at startup, so the heap is fitted to
+ * `--memory-limit` by other means: the young generation stops growing at its share of the limit, and `collect` runs
+ * before the old generation outgrows the limit.
  *
- * Node can neither trim the C heap nor release mapped pages, so the C functions for both are called through koffi, which is loaded
- * on first use. If that fails, or outside Linux, both are left to the operating system.
+ * Node can neither trim the C heap nor release mapped pages, so the C functions for both are called through koffi,
+ * which is loaded on first use. If that fails, or outside Linux, both are left to the operating system.
  */
 import { openSync, readSync } from "node:fs";
 import { totalmem } from "node:os";
@@ -16,7 +16,10 @@ import { containerMemoryBytes, readOrEmpty } from "./container-limits.ts";
 import { nativeLibrary } from "./native-libraries.ts";
 
 const mebibyte = 1024 * 1024;
-/** The part of V8's heap limit that is set aside for the young generation: three times `--max-semi-space-size` of bin/etcd. */
+/**
+ * The part of V8's heap limit that is set aside for the young generation: three times `--max-semi-space-size` of
+ * bin/etcd.
+ */
 const youngBytesMax = 96 * mebibyte;
 /** Fraction of the memory limit at which the young generation stops growing. */
 const youngShare = 1 / 16;
@@ -45,7 +48,9 @@ export function openProcessMemory(configured: number | "auto" | "off", log: Logg
 
 let gc: ((isMinor?: boolean) => void) | undefined;
 
-/** Runs a blocking garbage collection of this thread's heap. A young-generation collection takes about a millisecond. */
+/**
+ * Runs a blocking garbage collection of this thread's heap. A young-generation collection takes about a millisecond.
+ */
 export function collectGarbage(generation: "young" | "all" = "all"): void {
   if (gc === undefined) {
     setFlagsFromString("--expose-gc");
@@ -61,7 +66,10 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
 /** Measures and releases the memory of this process, through Node and glibc. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
-  /** The descriptor of `/proc/self/status`, kept open so that measuring works when descriptors run out. Undefined outside Linux. */
+  /**
+   * The descriptor of `/proc/self/status`, kept open so that measuring works when descriptors run out. Undefined
+   * outside Linux.
+   */
   readonly #status = openStatus();
   readonly #text = Buffer.alloc(8192);
   readonly #functions = new Map<string, NativeFunction | undefined>();
@@ -103,17 +111,22 @@ export class NodeMemory implements ProcessMemory {
   }
 
   /**
-   * Collects garbage in the background, then trims the C heap. Unlike `collect`, it keeps V8's optimized code: a blocking collection
-   * discards all code that depends on a class without live instances, and throughput is then a third lower until V8 has compiled it again.
+   * Collects garbage in the background, then trims the C heap. Unlike `collect`, it keeps V8's optimized code: a
+   * blocking collection discards all code that depends on a class without live instances, and throughput is then a
+   * third lower until V8 has compiled it again.
    */
   async collectIncrementally(): Promise<void> {
-    // `measureMemory` is Node's only way to start incremental marking. Its "experimental" warning is of no use to an operator.
+    // `measureMemory` is Node's only way to start incremental marking. Its "experimental" warning is of no use to an
+    // operator.
     await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
     await sleep(sweepMs, undefined, { ref: false });
     this.#trim();
   }
 
-  /** Sets whether V8 may enlarge the young generation. Growth also stops once `measure` finds it at its share of the limit. */
+  /**
+   * Sets whether V8 may enlarge the young generation. Growth also stops once `measure` finds it at its share of the
+   * limit.
+   */
   allowYoungGrowth(isAllowed: boolean): void {
     this.#isYoungGrowthAllowed = isAllowed;
     this.#setYoungGrowthFactor();
@@ -121,7 +134,8 @@ export class NodeMemory implements ProcessMemory {
 
   releaseMappedPages(): void {
     const madvise = this.#native("int madvise(uintptr_t address, size_t length, int advice)");
-    // Release only shared, read-only mappings, whose pages can be read from the file again. No other thread unmaps them meanwhile.
+    // Release only shared, read-only mappings, whose pages can be read from the file again. No other thread unmaps them
+    // meanwhile.
     const mappings = readOrEmpty("/proc/self/maps").matchAll(/^([0-9a-f]+)-([0-9a-f]+) r--s .*\/data\.mdb\b/gm);
     for (const [, start, end] of mappings)
       madvise?.(BigInt(`0x${start}`), BigInt(`0x${end}`) - BigInt(`0x${start}`), madviseDontNeed);

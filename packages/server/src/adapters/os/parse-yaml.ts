@@ -13,9 +13,9 @@ const repairsMax = 500;
 const deepIndent = " ".repeat(40);
 
 /**
- * Parses a YAML document, with every scalar as a string. As in etcd, the last value of a repeated key wins. Throws on invalid
- * YAML. Also throws in two cases in which etcd would silently drop whole groups of settings: another non-empty document, and a section
- * that is repeated with different content.
+ * Parses a YAML document, with every scalar as a string. As in etcd, the last value of a repeated key wins. Throws on
+ * invalid YAML. Also throws in two cases in which etcd would silently drop whole groups of settings: another non-empty
+ * document, and a section that is repeated with different content.
  */
 export function parseYaml(text: string): unknown {
   const yaml = createRequire(import.meta.url)("yaml") as Yaml;
@@ -33,7 +33,10 @@ export function parseYaml(text: string): unknown {
   return document.toJS();
 }
 
-/** Parses a text that may need the repairs of `repaired`. If they do not help, throws the error of the text as it was written. */
+/**
+ * Parses a text that may need the repairs of `repaired`. If they do not help, throws the error of the text as it was
+ * written.
+ */
 function parseLeniently(yaml: Yaml, written: string): Document.Parsed[] {
   let firstError: YAMLError | undefined;
   let text: string | undefined = written;
@@ -50,8 +53,8 @@ function parseLeniently(yaml: Yaml, written: string): Document.Parsed[] {
 }
 
 /**
- * Adds the white space that YAML 1.2 requires and etcd's parser does not: before a line that continues brackets or quotes, and before
- * a comment. It changes no value. Returns undefined for any other error.
+ * Adds the white space that YAML 1.2 requires and etcd's parser does not: before a line that continues brackets or
+ * quotes, and before a comment. It changes no value. Returns undefined for any other error.
  */
 function repaired(text: string, { message, pos: [at] }: YAMLError): string | undefined {
   if (message.startsWith("Comments must be separated")) return `${text.slice(0, at)} ${text.slice(at)}`;

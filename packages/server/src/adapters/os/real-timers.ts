@@ -1,6 +1,6 @@
 /**
- * References to Node's real timers. An embedded member may run inside a test framework that replaces the global timers, and those
- * of `node:timers/promises`, with fake ones that fire only on request.
+ * References to Node's real timers. An embedded member may run inside a test framework that replaces the global timers,
+ * and those of `node:timers/promises`, with fake ones that fire only on request.
  */
 import * as timers from "node:timers";
 
@@ -26,8 +26,8 @@ export function sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
 }
 
 /**
- * Calls `load` with the real `setImmediate` installed as the global one, for a library that captures that global when it loads.
- * `load` must be synchronous.
+ * Calls `load` with the real `setImmediate` installed as the global one, for a library that captures that global when
+ * it loads. `load` must be synchronous.
  */
 export function withRealImmediate<Library>(load: () => Library): Library {
   const current = globalThis.setImmediate;

@@ -9,15 +9,16 @@ import { nativeLibrary } from "./native-libraries.ts";
 const exclusiveWithoutWaiting = 2 | 4;
 
 /**
- * Atomically replaces a bbolt file with a copy that has no free pages, and the same owner and mode. Rejects with `ELOCKED` if another
- * process has it open, and with `BoltCorruptionError` if it is corrupt; the file is then unchanged.
+ * Atomically replaces a bbolt file with a copy that has no free pages, and the same owner and mode. Rejects with
+ * `ELOCKED` if another process has it open, and with `BoltCorruptionError` if it is corrupt; the file is then
+ * unchanged.
  */
 export async function rewriteBoltFile(disk: Disk, name: string): Promise<void> {
   const path = await realpath(name);
   const original = await open(path, "r+");
   try {
-    // Lock the file with flock(2), as bbolt does. The locks of `DiskFile` would not exclude bbolt, because on Linux they do not
-    // conflict with flock.
+    // Lock the file with flock(2), as bbolt does. The locks of `DiskFile` would not exclude bbolt, because on Linux
+    // they do not conflict with flock.
     const flock = nativeLibrary("koffi").load(null).func("int flock(int descriptor, int operation)");
     if (flock(original.fd, exclusiveWithoutWaiting) !== 0)
       throw new DiskError(diskErrorCodes.locked, { operation: "lock", path });

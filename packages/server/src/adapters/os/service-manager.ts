@@ -8,8 +8,8 @@ import { DatagramSocket } from "../net/datagram-socket.ts";
 export type ServiceState = "READY=1" | "STOPPING=1";
 
 /**
- * Sends a state notification to systemd. `socket` is the value of `NOTIFY_SOCKET`; if it is unset, nothing is sent. A failure is
- * only logged.
+ * Sends a state notification to systemd. `socket` is the value of `NOTIFY_SOCKET`; if it is unset, nothing is sent. A
+ * failure is only logged.
  */
 export function notifyServiceManager(
   state: ServiceState,

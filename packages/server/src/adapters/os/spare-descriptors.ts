@@ -4,7 +4,10 @@ import { devNull } from "node:os";
 import { descriptorLimit } from "../net/connection-limit.ts";
 import { usedDescriptors } from "./descriptor-watch.ts";
 
-/** Number of descriptors that must be free. It is more than one, because other threads may open files right after the check. */
+/**
+ * Number of descriptors that must be free. It is more than one, because other threads may open files right after the
+ * check.
+ */
 const probedCount = 4;
 
 /** Returns whether a few more files can be opened now. It opens and closes them, which takes some microseconds. */
@@ -23,8 +26,8 @@ export function hasSpareDescriptors(): boolean {
 }
 
 /**
- * Returns the number of files that can still be opened: 0 if it is below `probedCount`, and infinity if it is unknown. Its cost grows
- * with the number of open files.
+ * Returns the number of files that can still be opened: 0 if it is below `probedCount`, and infinity if it is unknown.
+ * Its cost grows with the number of open files.
  */
 export function freeDescriptors(): number {
   // Reading the limit from /proc needs a descriptor too. If none were free, `descriptorLimit` would return infinity.

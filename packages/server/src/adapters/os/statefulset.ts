@@ -1,4 +1,6 @@
-/** The I/O of `etcd statefulset`: requests to the Kubernetes API, and running `etcdutl`. Node modules load on first use. */
+/**
+ * The I/O of `etcd statefulset`: requests to the Kubernetes API, and running `etcdutl`. Node modules load on first use.
+ */
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
@@ -37,7 +39,10 @@ export async function readPodAddresses(
   return pod?.status?.podIPs?.map(({ ip }) => ip) ?? [];
 }
 
-/** Resolves with an object, or with undefined if it does not exist. The token is read each time, because the kubelet rotates it. */
+/**
+ * Resolves with an object, or with undefined if it does not exist. The token is read each time, because the kubelet
+ * rotates it.
+ */
 async function getObject({ url, serviceAccountDir, timeoutMs }: ApiRequest): Promise<ApiObject | undefined> {
   const [{ get }, { json }] = await Promise.all([import("node:https"), import("node:stream/consumers")]);
   const secret = (file: string) => readFile(`${serviceAccountDir}/${file}`, "utf8");

@@ -1,15 +1,20 @@
 /**
- * Gives requests precedence over V8's background threads, which compile code and collect garbage. At equal priority, their long jobs
- * delay every thread that wakes for a request on a machine with few cores, and so cause most of the slowest writes at light load.
+ * Gives requests precedence over V8's background threads, which compile code and collect garbage. At equal priority,
+ * their long jobs delay every thread that wakes for a request on a machine with few cores, and so cause most of the
+ * slowest writes at light load.
  *
- * Only Linux has a priority for each thread, and only newer releases of Node name these threads. Elsewhere nothing changes.
+ * Only Linux has a priority for each thread, and only newer releases of Node name these threads. Elsewhere nothing
+ * changes.
  */
 import { readdirSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { readOrEmpty } from "./container-limits.ts";
 
 const threadsPath = "/proc/self/task";
-/** The amount added to the nice value. It leaves each thread a third of its weight, so that code is still compiled at saturation. */
+/**
+ * The amount added to the nice value. It leaves each thread a third of its weight, so that code is still compiled at
+ * saturation.
+ */
 const niceIncrement = 5;
 
 /** Lowers the scheduling priority of V8's background threads below that of the calling thread. Never throws. */

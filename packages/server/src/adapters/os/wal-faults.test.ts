@@ -1,7 +1,8 @@
 /**
- * Injects faults into the WAL and snapshot files of a whole member that runs on `NodeDisk`. After every fault, each acknowledged write
- * must be readable, or the member must fail with an error that names the file and the repair. The store is in memory and lags behind
- * the WAL, so that it cannot mask lost entries. `WAL_FAULTS=all` damages every byte instead of a sample.
+ * Injects faults into the WAL and snapshot files of a whole member that runs on `NodeDisk`. After every fault, each
+ * acknowledged write must be readable, or the member must fail with an error that names the file and the repair. The
+ * store is in memory and lags behind the WAL, so that it cannot mask lost entries. `WAL_FAULTS=all` damages every byte
+ * instead of a sample.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -26,7 +27,10 @@ const isExhaustive = process.env["WAL_FAULTS"] === "all";
 const root = mkdtempSync(join(tmpdir(), "etcd-wal-faults-"));
 let files: FaultyFiles;
 let directories = 0;
-/** A logger that throws on the locked-directory warning. Startup waits for the lock forever, so a leaked lock would hang the test. */
+/**
+ * A logger that throws on the locked-directory warning. Startup waits for the lock forever, so a leaked lock would hang
+ * the test.
+ */
 const log = {
   ...silentLogger,
   warn: (message: string) => assert.doesNotMatch(message, /^waiting for another process/),
@@ -71,7 +75,10 @@ interface Run {
   readonly atEnd?: () => void;
 }
 
-/** Starts the member, checks its data, writes, and stops it as `main.ts` does; returns the error that it would exit with. */
+/**
+ * Starts the member, checks its data, writes, and stops it as `main.ts` does; returns the error that it would exit
+ * with.
+ */
 async function run(host: Host, { puts, options, syncMode = "pool", atEnd }: Run): Promise<Error | undefined> {
   const ports = {
     clock: new NodeClock(),
@@ -165,11 +172,15 @@ test("a power cut before any write or fsync loses no acknowledged write, even if
   for (const [operation, left] of cuts) assert.equal(await run(left, { puts: 1 }), undefined, operation);
 });
 
-/** Returns a stopped member and the names of its WAL and snapshot files. Its store lacks the last writes, as after a crash. */
+/**
+ * Returns a stopped member and the names of its WAL and snapshot files. Its store lacks the last writes, as after a
+ * crash.
+ */
 async function writtenHost(): Promise<{ host: Host; names: string[] }> {
   const written = newHost();
   const namesIn = (dir: string) => readdirSync(join(written.dataDir, dir)).map((name) => `${dir}/${name}`);
-  // Write until the first WAL segment is purged, because only then is the snapshot file needed. The timing depends on the disk.
+  // Write until the first WAL segment is purged, because only then is the snapshot file needed. The timing depends on
+  // the disk.
   do assert.equal(await run(written, { puts: 12, options: { maxSnapshots: 1 } }), undefined);
   while (namesIn("member/wal").some((name) => name.startsWith("member/wal/0000000000000000-")));
   const store = written.store.copy();
@@ -220,8 +231,8 @@ for (const [what, damage] of Object.entries(damages)) {
         rmSync(copy.dataDir, { recursive: true });
         if (error === undefined) continue;
         refused.add(name.slice(name.lastIndexOf(".")));
-        // A segment that is missing, or truncated between two records, is detected through the adjacent segments, so the error names
-        // only the directory.
+        // A segment that is missing, or truncated between two records, is detected through the adjacent segments, so
+        // the error names only the directory.
         const named = name.endsWith(".snap") || what === "a flipped bit" ? path : dirname(path);
         assert.ok(error.message.includes(named), `${name}: ${error.message}`);
         assert.match(error.message, /etcdctl member remove.*etcdutl snapshot restore/);

@@ -1,8 +1,8 @@
 /**
- * Sizes V8's young generation by load. V8 doubles the young generation whenever the bytes that have survived collections reach its
- * size, however long that took, so any steady load would grow it to its maximum. A larger size saves time only if collections are
- * frequent or the process is busy, so growth is allowed only then. V8 shrinks the young generation again when the process allocates
- * less than about 1 MB per second.
+ * Sizes V8's young generation by load. V8 doubles the young generation whenever the bytes that have survived
+ * collections reach its size, however long that took, so any steady load would grow it to its maximum. A larger size
+ * saves time only if collections are frequent or the process is busy, so growth is allowed only then. V8 shrinks the
+ * young generation again when the process allocates less than about 1 MB per second.
  */
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { busyShareMin, ownCpuMs } from "./memory-release.ts";
@@ -13,8 +13,9 @@ const collectionCount = 5;
 const windowMs = 2_000;
 
 /**
- * Returns a function to call with the time of each young-generation collection, and the CPU time of the process so far. That function
- * lets the young generation grow only while collections are frequent, or if the process has been busy since the previous one.
+ * Returns a function to call with the time of each young-generation collection, and the CPU time of the process so far.
+ * That function lets the young generation grow only while collections are frequent, or if the process has been busy
+ * since the previous one.
  */
 export function youngGenerationSizer(
   memory: Pick<NodeMemory, "allowYoungGrowth">,

@@ -1,4 +1,7 @@
-/** Opens a connection to the primary: tries the hosts in order, with and without TLS as `sslmode` says, and skips standbys. */
+/**
+ * Opens a connection to the primary: tries the hosts in order, with and without TLS as `sslmode` says, and skips
+ * standbys.
+ */
 import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import type { Client } from "pg";
@@ -11,8 +14,9 @@ import { passwordFor, tlsOptionsFor } from "./credentials.ts";
 export const defaultApplicationName = "etcd-journal";
 
 /**
- * SQL that makes PostgreSQL end the session of an unreachable or stalled etcd server after 30 s instead of hours. Such a session takes a
- * connection slot, keeps vacuum from removing old rows, and lets the queue of notifications fill up, which in the end fails appends.
+ * SQL that makes PostgreSQL end the session of an unreachable or stalled etcd server after 30 s instead of hours. Such
+ * a session takes a connection slot, keeps vacuum from removing old rows, and lets the queue of notifications fill up,
+ * which in the end fails appends.
  */
 const dropDeadPeers = `SELECT set_config(name, value, false)
   FROM (VALUES ('tcp_user_timeout', '30000'), ('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '5')) wanted (name, value)
@@ -24,8 +28,8 @@ export interface OpenConnection {
   readonly socket: Socket;
   readonly host: PostgresHost;
   /**
-   * Whether all statements run in the same database session, so that LISTEN and prepared statements work. False behind a
-   * connection pooler.
+   * Whether all statements run in the same database session, so that LISTEN and prepared statements work. False behind
+   * a connection pooler.
    */
   readonly hasSession: boolean;
 }
@@ -47,8 +51,9 @@ export function messageOf(error: unknown): string {
 class StandbyError extends Error {}
 
 /**
- * Connects to the first host that is a primary, starting with `preferred`. Rejects with a `JournalError` if every host refuses the
- * settings, and with a `JournalUnavailableError` if a retry may succeed. `onSocket` receives each socket, so that it can be closed.
+ * Connects to the first host that is a primary, starting with `preferred`. Rejects with a `JournalError` if every host
+ * refuses the settings, and with a `JournalUnavailableError` if a retry may succeed. `onSocket` receives each socket,
+ * so that it can be closed.
  */
 export async function connectToPrimary(
   settings: ConnectionSettings,

@@ -1,6 +1,7 @@
 /**
- * Reads the settings of a PostgreSQL connection as libpq does: from the URL, then the service file, then the `PG*` environment
- * variables. The `pg` driver's own parser is not used, because it takes one host only and gives `sslmode` other meanings.
+ * Reads the settings of a PostgreSQL connection as libpq does: from the URL, then the service file, then the `PG*`
+ * environment variables. The `pg` driver's own parser is not used, because it takes one host only and gives `sslmode`
+ * other meanings.
  *
  * No error message in this file quotes the URL or a value from its user information, which may be part of a password.
  */

@@ -1,14 +1,17 @@
 /**
- * One connection to the primary, which is opened on demand and reopened after most failures. Statements run one at a time, each as
- * its own transaction. A statement is never cancelled, because PostgreSQL would then report success for a commit that no standby
- * has confirmed. The connection is closed instead, and the statement's outcome is unknown.
+ * One connection to the primary, which is opened on demand and reopened after most failures. Statements run one at a
+ * time, each as its own transaction. A statement is never cancelled, because PostgreSQL would then report success for a
+ * commit that no standby has confirmed. The connection is closed instead, and the statement's outcome is unknown.
  */
 import type { Socket } from "node:net";
 import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
 import { connectToPrimary, messageOf, type OpenConnection, sqlStateOf } from "./connect.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
-/** The SQLSTATEs of serialization failures and deadlocks. After these the statement has had no effect, and is retried at once. */
+/**
+ * The SQLSTATEs of serialization failures and deadlocks. After these the statement has had no effect, and is retried at
+ * once.
+ */
 const conflictStates = new Set(["40001", "40P01"]);
 const conflictRetriesMax = 20;
 
@@ -61,8 +64,8 @@ export class Connection {
   }
 
   /**
-   * Runs a statement after the earlier ones. On an idle connection it is sent synchronously, so that the database works while the
-   * caller goes on. Rejects with a `StatementError`, or with the error of `connectToPrimary`.
+   * Runs a statement after the earlier ones. On an idle connection it is sent synchronously, so that the database works
+   * while the caller goes on. Rejects with a `StatementError`, or with the error of `connectToPrimary`.
    */
   query<Row>(statement: Statement, values: readonly unknown[] = []): Promise<Row[]> {
     return this.#inOrder(() => this.#query<Row>(statement, values));
@@ -112,7 +115,8 @@ export class Connection {
         }
       }
     } catch (error) {
-      // After a constraint violation, a lock timeout or a missing object, the session is intact and still on the primary.
+      // After a constraint violation, a lock timeout or a missing object, the session is intact and still on the
+      // primary.
       if (!/^(23|42|55)/.test(sqlStateOf(error) ?? "")) this.#end();
       throw new StatementError(error);
     } finally {
@@ -132,8 +136,8 @@ export class Connection {
     const isFirst = this.#primary.host === undefined;
     const open = await connectToPrimary(this.#primary.settings, { preferred: this.#primary.host, onSocket }).catch(
       (error: Error) => {
-        // If these settings have worked before, treat the error as temporary, because a password or certificate rotation may be in
-        // progress.
+        // If these settings have worked before, treat the error as temporary, because a password or certificate
+        // rotation may be in progress.
         throw error instanceof JournalError && !isFirst ? new JournalUnavailableError(error.message) : error;
       },
     );

@@ -1,4 +1,6 @@
-/** Reads the password file and the TLS files as libpq does. They are read for each connection, so they can be rotated. */
+/**
+ * Reads the password file and the TLS files as libpq does. They are read for each connection, so they can be rotated.
+ */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import {

@@ -1,7 +1,7 @@
 /**
- * Implements the journal's database port on PostgreSQL. A server keeps three connections, so that appends, reads and heartbeats
- * never wait for each other, and opens a fourth while it writes or loads a checkpoint, or trims. The driver is loaded on the first
- * connection.
+ * Implements the journal's database port on PostgreSQL. A server keeps three connections, so that appends, reads and
+ * heartbeats never wait for each other, and opens a fourth while it writes or loads a checkpoint, or trims. The driver
+ * is loaded on the first connection.
  */
 import {
   type AppendRequest,
@@ -127,7 +127,8 @@ export class PostgresJournal implements JournalDatabase {
     const values = [journalFormat, signed(initial.clusterId), initial.hash, initial.stopReason];
     try {
       for (const statement of createTables) {
-        // IF NOT EXISTS fails if another server creates the table concurrently. That server has committed by then, so retry once.
+        // IF NOT EXISTS fails if another server creates the table concurrently. That server has committed by then, so
+        // retry once.
         await this.#control.query(statement).catch(() => this.#control.query(statement));
       }
       for (const statement of optional.tuning) await this.#tryOptional(statement);
@@ -257,7 +258,8 @@ export class PostgresJournal implements JournalDatabase {
       await this.#queryBulk(this.#sql.deleteBatches, [index + trimStep]);
     await this.#queryBulk(this.#sql.deleteChunks, [head.checkpoint_id, head.checkpoint_id]);
 
-    // Vacuum explicitly. Autovacuum would also reclaim the space, but a busy journal would have grown by the time it runs.
+    // Vacuum explicitly. Autovacuum would also reclaim the space, but a busy journal would have grown by the time it
+    // runs.
     if (this.#isPostgres && from <= to) await this.#queryBulk(optional.vacuum).catch(() => {});
   }
 
@@ -266,7 +268,9 @@ export class PostgresJournal implements JournalDatabase {
     for (const connection of [this.#writer, this.#reader, this.#control, this.#bulk]) connection.close();
   }
 
-  /** Returns the identity of the database that served a read. Runs a query only if the database instance has changed. */
+  /**
+   * Returns the identity of the database that served a read. Runs a query only if the database instance has changed.
+   */
   async #originOf({ instance }: ReadRow): Promise<JournalOrigin | undefined> {
     if (instance === null) return undefined;
     if (instance === this.#origin?.instance) return this.#origin;
@@ -277,7 +281,8 @@ export class PostgresJournal implements JournalDatabase {
     });
     if (row !== undefined && row.instance !== instance) throw new JournalUnavailableError(replacedMessage);
 
-    // If the database does not reveal its identity, fall back to `instance`, which identifies it only until it restarts.
+    // If the database does not reveal its identity, fall back to `instance`, which identifies it only until it
+    // restarts.
     this.#origin = row === undefined ? { tables: instance, timeline: 0, startedMs: 0, instance } : originOf(row);
     return this.#origin;
   }
@@ -299,7 +304,10 @@ export class PostgresJournal implements JournalDatabase {
     });
   }
 
-  /** Logs a warning if commits are waiting for a synchronous standby, which a write's error does not reveal. Returns `error`. */
+  /**
+   * Logs a warning if commits are waiting for a synchronous standby, which a write's error does not reveal. Returns
+   * `error`.
+   */
   async #afterFailedWrite(error: unknown): Promise<unknown> {
     if (error instanceof StatementError && performance.now() - this.#standbyCheckMs > standbyCheckPauseMs) {
       this.#standbyCheckMs = performance.now();

@@ -6,8 +6,8 @@ const methods = ["password", "md5", "gss", "sspi", "scram-sha-256", "oauth", "no
 export type AuthMethod = (typeof methods)[number];
 
 /**
- * Returns the methods that a value of `require_auth` allows: those listed, or all others if each is negated with `!`. Without a
- * value, all are allowed. Returns undefined if the value is invalid.
+ * Returns the methods that a value of `require_auth` allows: those listed, or all others if each is negated with `!`.
+ * Without a value, all are allowed. Returns undefined if the value is invalid.
  */
 export function allowedAuthMethods(value: string | undefined): readonly AuthMethod[] | undefined {
   if (value === undefined) return methods;

@@ -1,4 +1,7 @@
-/** Converts rows of the journal's tables, as the driver returns them, to the types of the port. A bigint column arrives as text. */
+/**
+ * Converts rows of the journal's tables, as the driver returns them, to the types of the port. A bigint column arrives
+ * as text.
+ */
 import type { JournalHead, JournalOrigin, StoredBatch } from "../../features/journal/index.ts";
 
 /** The columns that `etcd_head` and `etcd_batches` have in common. */
@@ -25,7 +28,9 @@ export interface HeadRow extends BatchRow {
   readonly compacts_by_default?: boolean | null;
 }
 
-/** The row of `etcd_head` joined with the row of another live server. That server's columns are null if there is none. */
+/**
+ * The row of `etcd_head` joined with the row of another live server. That server's columns are null if there is none.
+ */
 export interface PulseRow extends HeadRow {
   readonly instance: string | null;
   readonly has_row: boolean;
@@ -35,7 +40,10 @@ export interface PulseRow extends HeadRow {
   readonly left_seconds: string;
 }
 
-/** The row of `etcd_head` joined with one row of `etcd_batches`. The batch's columns are null if there is no batch to read. */
+/**
+ * The row of `etcd_head` joined with one row of `etcd_batches`. The batch's columns are null if there is no batch to
+ * read.
+ */
 export interface ReadRow extends HeadRow {
   readonly instance: string | null;
   readonly batch_index: string;
@@ -64,7 +72,10 @@ export function unsigned(column: string): bigint {
   return BigInt.asUintN(64, BigInt(column));
 }
 
-/** Returns a plain `Uint8Array` view of a `Buffer`. The rest of the server expects `slice` to copy, and `Buffer.slice` does not. */
+/**
+ * Returns a plain `Uint8Array` view of a `Buffer`. The rest of the server expects `slice` to copy, and `Buffer.slice`
+ * does not.
+ */
 export function bytesOf(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }

@@ -16,7 +16,10 @@ function requestedSchema(options: string): string | undefined {
   return name === "$user" ? undefined : name;
 }
 
-/** Throws a `JournalError` if the session's first schema is not the one that `options` request, or if the journal is in another schema. */
+/**
+ * Throws a `JournalError` if the session's first schema is not the one that `options` request, or if the journal is in
+ * another schema.
+ */
 export function checkSchemas(
   { first, found }: Schemas,
   { location, options = "" }: { readonly location: string; readonly options: string | undefined },

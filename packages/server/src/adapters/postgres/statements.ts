@@ -1,10 +1,11 @@
 /**
- * The journal's tables and statements. Every transaction consists of a single statement, so no lock is
- * held while the database waits for an etcd server. Required statements use no sequences, advisory locks, extensions or session state, and
- * are correct at every isolation level from READ COMMITTED up. Statements under `optional` need PostgreSQL itself rather than a
- * compatible engine, and the journal works without them.
+ * The journal's tables and statements. Every transaction consists of a single statement, so no lock is held while the
+ * database waits for an etcd server. Required statements use no sequences, advisory locks, extensions or session state,
+ * and are correct at every isolation level from READ COMMITTED up. Statements under `optional` need PostgreSQL itself
+ * rather than a compatible engine, and the journal works without them.
  *
- * IDs are unsigned 64-bit integers, stored as signed integers with the same bits. `size` is the size of `data` before compression.
+ * IDs are unsigned 64-bit integers, stored as signed integers with the same bits. `size` is the size of `data` before
+ * compression.
  */
 import type { Statement } from "./connection.ts";
 
@@ -36,15 +37,21 @@ export const lockTimeoutMs = 2_000;
 
 const readBatchesMax = 1_000;
 const readBytesMax = 4 * 1024 * 1024;
-/** Number of log indexes whose batches one statement deletes. This also bounds the number of rows that the statement deletes. */
+/**
+ * Number of log indexes whose batches one statement deletes. This also bounds the number of rows that the statement
+ * deletes.
+ */
 export const trimStep = 20_000;
 
 const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;
-/** An SQL condition that makes a commit wait neither for the disk nor for a standby. Used for heartbeats, whose loss is harmless. */
+/**
+ * An SQL condition that makes a commit wait neither for the disk nor for a standby. Used for heartbeats, whose loss is
+ * harmless.
+ */
 const withoutWaiting = `${withLockTimeout} AND set_config('synchronous_commit', 'off', true) <> ''`;
 /**
- * An SQL expression whose value differs between any two running databases, even physical copies. It is cheaper to evaluate than
- * `optional.origin`.
+ * An SQL expression whose value differs between any two running databases, even physical copies. It is cheaper to
+ * evaluate than `optional.origin`.
  */
 const instanceOfHead = "pg_relation_filepath(head.tableoid) || '@' || extract(epoch FROM pg_postmaster_start_time())";
 const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
@@ -53,15 +60,16 @@ const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
 export type Statements = ReturnType<typeof statementsFor>;
 
 /**
- * Returns the journal's SQL statements. If `isPostgres` is true, they also notify other servers with `pg_notify`, set a lock
- * timeout, identify the database instance, and commit changes to `etcd_servers` without waiting for the disk.
+ * Returns the journal's SQL statements. If `isPostgres` is true, they also notify other servers with `pg_notify`, set a
+ * lock timeout, identify the database instance, and commit changes to `etcd_servers` without waiting for the disk.
  */
 export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) {
   const bounded = isPostgres ? withLockTimeout : "true";
   const instance = isPostgres ? instanceOfHead : "NULL::text";
   const hint = `CASE WHEN $10::boolean THEN pg_notify('${hintChannel}', $1::text || ':' || $2::text || ':' || last_index::text) END`;
   return {
-    // The update's row lock orders concurrent appends. A repeated batch violates the unique constraint, which undoes the update.
+    // The update's row lock orders concurrent appends. A repeated batch violates the unique constraint, which undoes
+    // the update.
     append: {
       name: "etcd_append",
       text: `WITH head AS (
@@ -74,7 +82,8 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
       SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $11::bigint, $5::bytea FROM head
       RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
     },
-    // Checks that an append is possible. The insert adds no row, but needs the same privilege and table lock as an append.
+    // Checks that an append is possible. The insert adds no row, but needs the same privilege and table lock as an
+    // append.
     probeWrite: {
       name: "etcd_probe",
       text: `WITH head AS (UPDATE etcd_head SET format = format WHERE id = 1 AND ${bounded})
@@ -118,8 +127,9 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
 }
 
 /**
- * Returns the statement that combines `probeWrite`, a heartbeat and a read of the head. It locks the server's row only after the
- * head, so that the server's heartbeats get through while it waits. It returns a row for each other live server, or one without.
+ * Returns the statement that combines `probeWrite`, a heartbeat and a read of the head. It locks the server's row only
+ * after the head, so that the server's heartbeats get through while it waits. It returns a row for each other live
+ * server, or one without.
  */
 function pulseStatement({ bounded, instance }: { readonly bounded: string; readonly instance: string }): Statement {
   return {
@@ -171,18 +181,23 @@ function checkpointStatements(bounded: string) {
 /** Statements that the journal can work without. */
 export const optional = {
   /**
-   * Determines `isPostgres`: this statement succeeds only on an engine that has the PostgreSQL-specific functions that the journal
-   * uses.
+   * Determines `isPostgres`: this statement succeeds only on an engine that has the PostgreSQL-specific functions that
+   * the journal uses.
    */
   probe: {
     text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure, pg_relation_filepath(0), pg_postmaster_start_time()`,
   },
-  /** Selects the first schema of the `search_path` that exists, and the schema in which the journal's tables are found. */
+  /**
+   * Selects the first schema of the `search_path` that exists, and the schema in which the journal's tables are found.
+   */
   schemas: {
     text: `SELECT current_schema() AS first,
       (SELECT nspname FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace WHERE pg_class.oid = to_regclass('etcd_head')) AS found`,
   },
-  /** Identifies the database. `tables` stays the same under physical replication, but not after loading a dump or copying a template. */
+  /**
+   * Identifies the database. `tables` stays the same under physical replication, but not after loading a dump or
+   * copying a template.
+   */
   origin: {
     text: `SELECT concat_ws('/', system_identifier, pg_database.oid, head.tableoid) AS tables, ${instanceOfHead} AS instance,
         left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline, extract(epoch FROM pg_postmaster_start_time()) AS started
@@ -203,7 +218,10 @@ export const optional = {
     text: `SELECT name, privilege FROM unnest($1::text[]) name, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege
       WHERE NOT has_table_privilege(name, privilege)`,
   },
-  /** Turns off TOAST compression, which would recompress data while the head is locked, and vacuum's truncation, which locks the table. */
+  /**
+   * Turns off TOAST compression, which would recompress data while the head is locked, and vacuum's truncation, which
+   * locks the table.
+   */
   tuning: [
     "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160, vacuum_truncate = false, toast.vacuum_truncate = false)",
     "ALTER TABLE etcd_checkpoints ALTER data SET STORAGE EXTERNAL",
@@ -211,8 +229,8 @@ export const optional = {
     "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
   ].map((text): Statement => ({ text })),
   /**
-   * Makes PostgreSQL cache the plan of `read`. Planning each read of a large table takes longer than the read itself. The cached
-   * plan must use the index: one made for a nearly empty table would scan or sort all of a large one.
+   * Makes PostgreSQL cache the plan of `read`. Planning each read of a large table takes longer than the read itself.
+   * The cached plan must use the index: one made for a nearly empty table would scan or sort all of a large one.
    *
    * With `enable_seqscan` off, a plan that has to scan a table gets a huge cost, so PostgreSQL would JIT-compile it.
    * That takes half a second. On a busy database it outlasts the response timeout, on every new connection.
@@ -222,9 +240,9 @@ export const optional = {
   },
   vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
   /**
-   * Terminates the sessions of other etcd servers that froze in the middle of a statement, which rolls their statements back. A
-   * statement commits only when the last message of its request arrives. If a server freezes or is cut off just before that
-   * message, its session keeps its row lock.
+   * Terminates the sessions of other etcd servers that froze in the middle of a statement, which rolls their statements
+   * back. A statement commits only when the last message of its request arrives. If a server freezes or is cut off just
+   * before that message, its session keeps its row lock.
    */
   evictFrozen: {
     text: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity

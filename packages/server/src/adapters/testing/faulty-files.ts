@@ -1,7 +1,8 @@
 /**
- * Injects faults below `NodeDisk`, by replacing functions of `node:fs`. Files are real; syncs are modelled, so that a test can see what a
- * power cut would leave. As on Linux, a failed sync drops its sectors: they stay readable, and no later sync stores them unless they are
- * written again. Directory entries count as durable at once; `FakeDisk` covers their loss.
+ * Injects faults below `NodeDisk`, by replacing functions of `node:fs`. Files are real; syncs are modelled, so that a
+ * test can see what a power cut would leave. As on Linux, a failed sync drops its sectors: they stay readable, and no
+ * later sync stores them unless they are written again. Directory entries count as durable at once; `FakeDisk` covers
+ * their loss.
  */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -10,7 +11,10 @@ import type { Random } from "../../ports/index.ts";
 
 const sectorBytes = 512;
 
-/** Called before each intercepted write, truncation, sync, creation or rename; returns the error code that it fails with, if any. */
+/**
+ * Called before each intercepted write, truncation, sync, creation or rename; returns the error code that it fails
+ * with, if any.
+ */
 export type FaultHook = (operation: string) => string | undefined;
 
 interface FileState {
@@ -53,8 +57,8 @@ export class FaultyFiles {
   }
 
   /**
-   * Copies a directory as a power cut would leave it. Unsynced sectors are lost or, if `random` is given, each survives with
-   * probability 1/2.
+   * Copies a directory as a power cut would leave it. Unsynced sectors are lost or, if `random` is given, each survives
+   * with probability 1/2.
    */
   copyAfterPowerCut(from: string, { to, random }: { to: string; random?: Random | undefined }): void {
     fs.mkdirSync(to, { mode: 0o700 });
@@ -177,7 +181,10 @@ export class FaultyFiles {
     if (code !== undefined) throw Object.assign(new Error(`${code}: injected`), { code });
   }
 
-  /** Returns the modelled state of a file. If it was not created through `node:fs/promises`, its first seen contents count as durable. */
+  /**
+   * Returns the modelled state of a file. If it was not created through `node:fs/promises`, its first seen contents
+   * count as durable.
+   */
   #stateOf(descriptor: number): FileState {
     const { ino } = fs.fstatSync(descriptor);
     const state = this.#states.get(ino) ?? { durable: contentsOf(descriptor), dropped: new Set<number>() };
@@ -191,7 +198,10 @@ function contentsOf(descriptor: number): Buffer {
   return bytes.subarray(0, fs.readSync(descriptor, bytes, 0, bytes.length, 0));
 }
 
-/** Returns the durable contents, overlaid with each current sector that was not dropped and for which `survives` returns true. */
+/**
+ * Returns the durable contents, overlaid with each current sector that was not dropped and for which `survives` returns
+ * true.
+ */
 function merged(
   state: FileState,
   { current, sizeBytes, survives }: { current: Buffer; sizeBytes: number; survives: () => boolean },

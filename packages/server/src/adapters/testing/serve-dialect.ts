@@ -1,7 +1,9 @@
 /**
- * Serves the API of one etcd release on loopback from an in-process member, so that recordings can be replayed against it:
+ * Serves the API of one etcd release on loopback from an in-process member, so that recordings can be replayed against
+ * it:
  *
- *     node packages/server/dist/adapters/testing/serve-dialect.js --dialect 2.3 --port P --peer Q --name golden0 [--cors ORIGINS]
+ *     node packages/server/dist/adapters/testing/serve-dialect.js --dialect 2.3 --port P --peer Q --name golden0
+ *     [--cors ORIGINS]
  */
 import { createServer } from "node:net";
 import { parseArgs } from "node:util";

@@ -1,4 +1,7 @@
-/** A gRPC and HTTP server with I/O threads, and clients for it. Tests take the incoming calls from `seen`, and act as the handlers. */
+/**
+ * A gRPC and HTTP server with I/O threads, and clients for it. Tests take the incoming calls from `seen`, and act as
+ * the handlers.
+ */
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import type { TestContext } from "node:test";
@@ -87,7 +90,10 @@ const page: HttpHandler = async ({ tls, body, remoteAddress }) => ({
   })(),
 });
 
-/** Settings of `serve`. With `traffic`, the server starts with no I/O threads and may grow to four; otherwise it starts with two. */
+/**
+ * Settings of `serve`. With `traffic`, the server starts with no I/O threads and may grow to four; otherwise it starts
+ * with two.
+ */
 export interface ServeOptions {
   readonly tls?: TlsMaterial;
   readonly connectionBytes?: number;

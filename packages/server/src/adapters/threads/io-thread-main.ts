@@ -1,4 +1,7 @@
-/** The entry point of an I/O thread. The thread holds none of the member's state, and reads no file other than the store's. */
+/**
+ * The entry point of an I/O thread. The thread holds none of the member's state, and reads no file other than the
+ * store's.
+ */
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../lib/assert.ts";
 import type { LogFields, Logger } from "../../ports/index.ts";

@@ -29,7 +29,10 @@ function testBoth(name: string, run: (context: TestContext, start: StartThread) 
   for (const { where, start } of threadStarts) test(`${name} (${where})`, (context) => run(context, start));
 }
 
-/** A clock whose timers never fire. A client that uses it sends its deadlines, and leaves it to the server to enforce them. */
+/**
+ * A clock whose timers never fire. A client that uses it sends its deadlines, and leaves it to the server to enforce
+ * them.
+ */
 class ClockWithoutTimers extends NodeClock {
   override setTimer() {
     return { cancel: () => {} };
@@ -78,7 +81,8 @@ testBoth(
     await until(() => seen.codes.length === 1);
     assert.deepEqual([seen.codes, seen.unary], [[GrpcCode.resourceExhausted], []]);
 
-    // On a busy machine, a short deadline can pass before the request has arrived, so retry with twice the timeout each time.
+    // On a busy machine, a short deadline can pass before the request has arrived, so retry with twice the timeout each
+    // time.
     for (let timeoutMs = 20; seen.unary.length === 0; timeoutMs *= 2) {
       seen.codes.length = 0;
       assert.equal((await call(bytesOf(1), { timeoutMs })).ok, false);
@@ -244,7 +248,9 @@ testBoth(
     const { seen, dial, next, port, limit } = await serve(context, start, {
       tls: new TlsMaterial({ config, clock: filesClock, log }),
     });
-    /** Resolves with the client's common name as an HTTP/1.1 handler sees it, or undefined if the connection is refused. */
+    /**
+     * Resolves with the client's common name as an HTTP/1.1 handler sees it, or undefined if the connection is refused.
+     */
     const callerOf = async (identity: ConnectionOptions) => {
       const socket = connectTls({ port, host: "127.0.0.1", ca: ca.cert, ...identity });
       await once(socket, "secureConnect");

@@ -1,7 +1,7 @@
 /**
- * The I/O threads of a server: see README.md. The main thread accepts each client connection and transfers its socket to the thread that
- * has the fewest connections. If a thread ends, its connections close, and new ones go to the other threads.
- * If no thread is running, the main thread serves the connections itself.
+ * The I/O threads of a server: see README.md. The main thread accepts each client connection and transfers its socket
+ * to the thread that has the fewest connections. If a thread ends, its connections close, and new ones go to the other
+ * threads. If no thread is running, the main thread serves the connections itself.
  */
 import type { Socket } from "node:net";
 import type { GrpcServer, PeerInfo, WireLimits, WireObserver } from "@etcd-ts/wire";
@@ -16,8 +16,8 @@ import { SharedState } from "./shared-state.ts";
 import type { ThreadSettings } from "./thread-messages.ts";
 
 /**
- * Interval at which the memory state is republished to the I/O threads under memory pressure, so that they notice quickly when the
- * pressure ends.
+ * Interval at which the memory state is republished to the I/O threads under memory pressure, so that they notice
+ * quickly when the pressure ends.
  */
 const publishMs = 5;
 /** The interval at which the threads collect garbage under memory pressure. */
@@ -33,8 +33,8 @@ export interface ThreadMemory {
 }
 
 /**
- * Options of `IoThreads`, which describe the server whose connections the threads take over. All gRPC methods of that server must
- * already be registered.
+ * Options of `IoThreads`, which describe the server whose connections the threads take over. All gRPC methods of that
+ * server must already be registered.
  */
 export interface IoThreadsOptions {
   /** Maximum number of I/O threads that may run at the same time. */
@@ -44,7 +44,9 @@ export interface IoThreadsOptions {
   readonly limits: Partial<WireLimits>;
   readonly observer: WireObserver;
   readonly memory: ThreadMemory;
-  /** Tracks the HTTP/2 connections, so that clients can be moved between threads. Omit it if clients are never moved. */
+  /**
+   * Tracks the HTTP/2 connections, so that clients can be moved between threads. Omit it if clients are never moved.
+   */
   readonly traffic?: ClientTraffic | undefined;
   readonly clock: Clock;
   readonly log: Logger;
@@ -104,7 +106,9 @@ export class IoThreads {
     return [...this.#threads].filter((thread) => thread.isRetiring);
   }
 
-  /** Starts or retires threads until `count` are active. Logs an error and leaves fewer if a thread cannot be created. */
+  /**
+   * Starts or retires threads until `count` are active. Logs an error and leaves fewer if a thread cannot be created.
+   */
   resize(count: number): void {
     assert(count <= this.#options.countMax, "more I/O threads were requested than have a slot");
 
@@ -127,8 +131,8 @@ export class IoThreads {
   }
 
   /**
-   * Transfers a TCP socket that has not been read from to the I/O thread with the fewest connections, and calls `onClosed` when
-   * the connection has closed. Returns false if no thread can take the socket.
+   * Transfers a TCP socket that has not been read from to the I/O thread with the fewest connections, and calls
+   * `onClosed` when the connection has closed. Returns false if no thread can take the socket.
    */
   accept(listener: ThreadedListener, connection: { socket: Socket; onClosed(): void }): boolean {
     let least: IoThread | undefined;
@@ -137,7 +141,8 @@ export class IoThreads {
       if (least === undefined || thread.connectionCount < least.connectionCount) least = thread;
     }
 
-    // Node duplicates the descriptor for the transfer. If that fails, Node leaks the socket, so first check for spare descriptors.
+    // Node duplicates the descriptor for the transfer. If that fails, Node leaks the socket, so first check for spare
+    // descriptors.
     return least !== undefined && hasSpareDescriptors() && least.accept(listener, connection);
   }
 
@@ -188,7 +193,10 @@ export class IoThreads {
     this.#options.clock.endOfTurn(this.#publish);
   }
 
-  /** Writes the memory pressure flags to `SharedState`. Runs after each event loop turn with requests, and periodically under pressure. */
+  /**
+   * Writes the memory pressure flags to `SharedState`. Runs after each event loop turn with requests, and periodically
+   * under pressure.
+   */
   readonly #publish = (): void => {
     const { memory, clock } = this.#options;
     const refusesUploads = !memory.takesUploads();

@@ -1,7 +1,7 @@
 /**
- * The records in the channel between the main thread and an I/O thread. A record's `scope` selects its receiver, its `id` the connection
- * or request, and its `kind` the operation. The main thread chooses the IDs of connections, and the I/O thread those of requests.
- * Sockets and certificates cannot pass through shared memory: see `thread-messages.ts`.
+ * The records in the channel between the main thread and an I/O thread. A record's `scope` selects its receiver, its
+ * `id` the connection or request, and its `kind` the operation. The main thread chooses the IDs of connections, and the
+ * I/O thread those of requests. Sockets and certificates cannot pass through shared memory: see `thread-messages.ts`.
  */
 import { type HttpHead, Metadata, type PeerInfo } from "@etcd-ts/wire";
 import { Channel, type ChannelMemory, type ChannelParts } from "./channel/channel.ts";
@@ -24,7 +24,10 @@ export interface Opening {
   /** Whether the client connected in plaintext to an address that also accepts TLS. */
   readonly isPlain: boolean;
   readonly peer: PeerInfo;
-  /** The earlier expiry of the server's and the client's certificate, as wall time; undefined without TLS, and for HTTP/1.1. */
+  /**
+   * The earlier expiry of the server's and the client's certificate, as wall time; undefined without TLS, and for
+   * HTTP/1.1.
+   */
   readonly expiresMs?: number | undefined;
 }
 
@@ -61,7 +64,9 @@ const toMain = {
   arrival: {
     /** Starts a gRPC call. For a unary call, the payload is the request message. */
     call: bytes("connectionId", "route", "timeoutMs"),
-    /** A unary call that failed before its request was complete. It is reported to the observer, but reaches no handler. */
+    /**
+     * A unary call that failed before its request was complete. It is reported to the observer, but reaches no handler.
+     */
     rejected: integers("connectionId", "route", "code"),
     /** An HTTP/2 request other than gRPC. The payload is its body, unless `isTooLarge` is 1. */
     exchange: bytes("connectionId", "isTooLarge"),
@@ -78,7 +83,10 @@ const toMain = {
     halfClose: signal,
   },
   kvs: {
-    /** The response to the `end` record of a batch. `sizeBytes` is the encoded size of all key-values so far, or `kvsFailed`. */
+    /**
+     * The response to the `end` record of a batch. `sizeBytes` is the encoded size of all key-values so far, or
+     * `kvsFailed`.
+     */
     size: integers("sizeBytes"),
   },
   /** Records that concern the thread as a whole. Their `id` is 0. */
@@ -111,7 +119,9 @@ const toThread = {
     /** Requests a `confirmed` record, to be sent once the I/O thread can accept more data for this request. */
     confirm: signal,
   },
-  /** Records that each invoke a method of `UnaryCall` or `ReplyPieces`. Their `sizeBytes` is an unsigned 32-bit integer. */
+  /**
+   * Records that each invoke a method of `UnaryCall` or `ReplyPieces`. Their `sizeBytes` is an unsigned 32-bit integer.
+   */
   unary: {
     /** Sets the trailers for the `reply` record that follows. */
     trailers: json<{ entries: MetadataEntries }>(),
@@ -127,7 +137,9 @@ const toThread = {
   kvs: {
     begin: json<{ storeFile: string }>(),
     record: bytes(),
-    /** Adds a key-value by reference: the payload is its key in the store's file, from which the I/O thread reads it. */
+    /**
+     * Adds a key-value by reference: the payload is its key in the store's file, from which the I/O thread reads it.
+     */
     key: bytes(),
     /** Ends the batch of key-values. The I/O thread responds with a `size` record. */
     end: signal,
@@ -161,9 +173,13 @@ const toThread = {
   },
 };
 
-/** A record from an I/O thread to the main thread. `Scopes` optionally restricts the type to records of certain scopes. */
+/**
+ * A record from an I/O thread to the main thread. `Scopes` optionally restricts the type to records of certain scopes.
+ */
 export type ToMain<Scopes extends keyof typeof toMain = keyof typeof toMain> = RecordOf<typeof toMain, Scopes>;
-/** A record from the main thread to an I/O thread. `Scopes` optionally restricts the type to records of certain scopes. */
+/**
+ * A record from the main thread to an I/O thread. `Scopes` optionally restricts the type to records of certain scopes.
+ */
 export type ToThread<Scopes extends keyof typeof toThread = keyof typeof toThread> = RecordOf<typeof toThread, Scopes>;
 
 /** The main thread's end of a channel. */

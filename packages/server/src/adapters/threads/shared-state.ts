@@ -1,6 +1,6 @@
 /**
- * Values in shared memory that all threads can read without exchanging messages. The main thread writes the member's memory state
- * and the number of threads. Each I/O thread has a slot for the number of bytes that its streams buffer.
+ * Values in shared memory that all threads can read without exchanging messages. The main thread writes the member's
+ * memory state and the number of threads. Each I/O thread has a slot for the number of bytes that its streams buffer.
  */
 
 const refusesUploadsWord = 0;

@@ -1,4 +1,7 @@
-/** The data with which an I/O thread starts, and the messages that `postMessage` carries in addition to the records of `protocol.ts`. */
+/**
+ * The data with which an I/O thread starts, and the messages that `postMessage` carries in addition to the records of
+ * `protocol.ts`.
+ */
 import type { Socket } from "node:net";
 import type { WireLimits } from "@etcd-ts/wire";
 import type { LogFields, Logger } from "../../ports/index.ts";

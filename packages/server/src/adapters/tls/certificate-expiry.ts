@@ -1,6 +1,6 @@
 /**
- * Reads the expiry dates of the certificates in a TLS configuration. The files are read again on each call, because listeners also
- * reload them.
+ * Reads the expiry dates of the certificates in a TLS configuration. The files are read again on each call, because
+ * listeners also reload them.
  */
 import type { X509Certificate } from "node:crypto";
 import type { doctorpb } from "@etcd-ts/proto";

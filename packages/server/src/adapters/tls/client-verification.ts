@@ -1,7 +1,7 @@
 /**
- * Reads whether OpenSSL trusts a client certificate. Outside of its own TLS server, Node exposes that result only through an
- * internal handle, which any Node release may change. A listener therefore starts only after a test handshake has shown that the
- * handle reports an untrusted certificate as an error.
+ * Reads whether OpenSSL trusts a client certificate. Outside of its own TLS server, Node exposes that result only
+ * through an internal handle, which any Node release may change. A listener therefore starts only after a test
+ * handshake has shown that the handle reports an untrusted certificate as an error.
  */
 import { once } from "node:events";
 import type { Socket } from "node:net";
@@ -15,14 +15,16 @@ interface Verified {
   readonly _handle: { verifyError(): NodeJS.ErrnoException | null | undefined };
 }
 
-/** Returns the verification error of a server socket after its handshake, if any. Throws if Node lacks the internal API. */
+/**
+ * Returns the verification error of a server socket after its handshake, if any. Throws if Node lacks the internal API.
+ */
 export function verificationErrorOf(socket: TLSSocket): NodeJS.ErrnoException | undefined {
   return (socket as unknown as Verified)._handle.verifyError() ?? undefined;
 }
 
 /**
- * A self-test of client certificate verification. Runs an in-memory handshake with a server that trusts no CA, and throws unless
- * `verificationErrorOf` rejects the client certificate.
+ * A self-test of client certificate verification. Runs an in-memory handshake with a server that trusts no CA, and
+ * throws unless `verificationErrorOf` rejects the client certificate.
  */
 export async function checkClientVerification({ chain, key }: KeyPair): Promise<void> {
   const identity = { cert: chain.join(""), key: key.export({ type: "pkcs8", format: "pem" }) };

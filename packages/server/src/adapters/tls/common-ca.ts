@@ -2,7 +2,9 @@
 import type { X509Certificate } from "node:crypto";
 import { readCertificates } from "@etcd-ts/wire/node";
 
-/** Returns whether the two files have a CA public key in common. Returns false if either file is unset or unreadable. */
+/**
+ * Returns whether the two files have a CA public key in common. Returns false if either file is unset or unreadable.
+ */
 export function haveCommonCa(file: string, otherFile: string): boolean {
   const others = casIn(otherFile);
   return casIn(file).some(({ publicKey }) => others.some((other) => other.publicKey.equals(publicKey)));

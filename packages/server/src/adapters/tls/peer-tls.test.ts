@@ -1,4 +1,7 @@
-/** Tests peer TLS over real sockets: which connections are rejected, which side rejects them, and that neither side hangs. */
+/**
+ * Tests peer TLS over real sockets: which connections are rejected, which side rejects them, and that neither side
+ * hangs.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
@@ -89,7 +92,9 @@ async function member(config: PeerTlsConfig | undefined) {
 type Member = Awaited<ReturnType<typeof member>>;
 const request = { method: "GET", path: "/version", headers: {}, body: new Uint8Array(0), timeoutMs: 10_000 } as const;
 
-/** Sends a request and opens a stream from one member to another, and returns the HTTP status or error message of each. */
+/**
+ * Sends a request and opens a stream from one member to another, and returns the HTTP status or error message of each.
+ */
 async function asks(from: Member, to: Pick<Member, "address">, scheme = "https"): Promise<[string, string]> {
   const url = `${scheme}://${to.address}`;
   const reason = (error: Error) => error.message;
@@ -105,7 +110,9 @@ async function asks(from: Member, to: Pick<Member, "address">, scheme = "https")
   return [requested, streamed];
 }
 
-/** The statuses on an accepted connection: the test endpoint returns 200 for a request, and refuses a stream with 404. */
+/**
+ * The statuses on an accepted connection: the test endpoint returns 200 for a request, and refuses a stream with 404.
+ */
 const reached = ["200", "404"];
 const expired = "tls: failed to verify certificate: x509: certificate has expired or is not yet valid";
 const unknown = "tls: failed to verify certificate: x509: certificate signed by unknown authority";
@@ -123,7 +130,8 @@ test("members with certificates from one CA connect, and a scheme mismatch fails
   assert.equal(one.told.length, 1, "a member without TLS is told of once");
   assert.equal(one.told[0]!["error"], "tls: first record does not look like a TLS handshake");
   for (const reason of await asks(one, plain)) assert.match(reason, /^tls: |ECONNRESET|disconnected before/);
-  // Even with the right scheme, a member without TLS settings cannot connect, because it does not trust the server's CA.
+  // Even with the right scheme, a member without TLS settings cannot connect, because it does not trust the server's
+  // CA.
   for (const reason of await asks(plain, one)) assert.equal(reason, unknown);
 });
 

@@ -1,9 +1,10 @@
 /**
- * Rate-limited logging of rejected connections: one line per source and reason, repeated with a count after `logIntervalMs` if the
- * rejections continue. The limit is needed because a member with a wrong certificate keeps retrying several times per second.
+ * Rate-limited logging of rejected connections: one line per source and reason, repeated with a count after
+ * `logIntervalMs` if the rejections continue. The limit is needed because a member with a wrong certificate keeps
+ * retrying several times per second.
  *
- * At most `sourcesMax` pairs of source and reason are logged per interval. The others are counted, and the next line reports the
- * count.
+ * At most `sourcesMax` pairs of source and reason are logged per interval. The others are counted, and the next line
+ * reports the count.
  */
 import type { Clock, LogFields, Logger } from "../../ports/index.ts";
 
@@ -21,8 +22,8 @@ export class RejectionLog {
   readonly #clock: Clock;
   readonly #log: Logger;
   /**
-   * Map from each recently logged pair of source and reason to the time of its log line and the number of lines suppressed since.
-   * Oldest first.
+   * Map from each recently logged pair of source and reason to the time of its log line and the number of lines
+   * suppressed since. Oldest first.
    */
   readonly #told = new Map<string, { readonly loggedMs: number; suppressed: number }>();
   /** Number of rejections since the last log line that were not logged, because `#told` had reached its size limit. */
@@ -33,7 +34,9 @@ export class RejectionLog {
     this.#log = log;
   }
 
-  /** Logs a warning, unless one with the same source and reason was logged recently, or `sourcesMax` other pairs were. */
+  /**
+   * Logs a warning, unless one with the same source and reason was logged recently, or `sourcesMax` other pairs were.
+   */
   warn(message: string, { source, reason }: Rejection, fields: LogFields): void {
     const key = `${source} ${reason}`;
     const nowMs = this.#clock.nowMs();

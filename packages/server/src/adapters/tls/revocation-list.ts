@@ -2,7 +2,8 @@
  * Reads certificate revocation lists (CRLs; RFC 5280, section 5). As in etcd, the signature, issuer and expiry of a
  * list are not checked, so a stale list does not lock out clients.
  *
- *   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?, revoked { { serial, … }* }?, … }, … }
+ *   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?, revoked { { serial, … }* }?,
+ *   … }, … }
  */
 import { type DerElement, derElements, derTags, explained, pemBlocks } from "@etcd-ts/wire/node";
 import { serialOf } from "../../lib/revoked-serials.ts";

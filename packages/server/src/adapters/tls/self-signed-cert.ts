@@ -1,7 +1,7 @@
 /**
  * The self-signed certificate for `--auto-tls`: ECDSA P-256, for the hosts the member listens on. It is stored as
- * `cert.pem` and `key.pem` at the same location as in etcd, and reused across restarts until a day before it expires. It provides
- * encryption, but authenticates the member only to clients that trust this exact certificate.
+ * `cert.pem` and `key.pem` at the same location as in etcd, and reused across restarts until a day before it expires.
+ * It provides encryption, but authenticates the member only to clients that trust this exact certificate.
  */
 import { KeyObject, randomBytes, webcrypto, type X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -44,8 +44,8 @@ export async function selfSignedCertificate(options: SelfSignedOptions): Promise
   const { dir, hosts, validityYears, clock, log } = options;
   const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
 
-  // Load the generator even if the current certificate is usable, because an upgrade may remove the installation before the renewal is
-  // due.
+  // Load the generator even if the current certificate is usable, because an upgrade may remove the installation before
+  // the renewal is due.
   await loadGenerator();
   if (isUsable(files, options)) return files;
 

@@ -24,8 +24,8 @@ export interface TlsAcceptorOptions {
   /** Receives each verified TLS socket and its underlying socket. `alpnProtocol` holds the negotiated protocol. */
   readonly onConnection: (socket: TLSSocket, raw: Socket) => void;
   /**
-   * Checks the certificate's SANs against the source address. Resolves to the reason for a mismatch, or to undefined if they
-   * match. If omitted, any address is allowed.
+   * Checks the certificate's SANs against the source address. Resolves to the reason for a mismatch, or to undefined if
+   * they match. If omitted, any address is allowed.
    */
   readonly checkAddress?: ((names: CertificateNames, remoteAddress: string) => Promise<string | undefined>) | undefined;
   readonly alpnProtocols?: readonly string[];
@@ -61,8 +61,8 @@ export class TlsAcceptor {
       isServer: true,
       secureContext,
       requestCert: snapshot.requiresClientCertificate,
-      // This option rejects (with a TLS alert) only clients that present no certificate. Certificates are verified after the
-      // handshake.
+      // This option rejects (with a TLS alert) only clients that present no certificate. Certificates are verified
+      // after the handshake.
       rejectUnauthorized: snapshot.requiresClientCertificate,
       // The protocols are listed in order of preference, which is the same as in Go's servers.
       ALPNProtocols: [...(alpnProtocols ?? ["h2", "http/1.1"])],

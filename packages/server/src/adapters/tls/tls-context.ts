@@ -1,6 +1,6 @@
 /**
- * An immutable snapshot of the TLS keys and certificates, and the checks of remote certificates against it. `tls-material.ts`
- * reads the files.
+ * An immutable snapshot of the TLS keys and certificates, and the checks of remote certificates against it.
+ * `tls-material.ts` reads the files.
  */
 import type { X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
@@ -20,7 +20,10 @@ export interface TlsSnapshot extends AllowedNames {
   readonly usesSpiffe?: boolean | undefined;
 }
 
-/** An OpenSSL context together with the rules for remote certificates. It is immutable, and is replaced when a TLS file changes. */
+/**
+ * An OpenSSL context together with the rules for remote certificates. It is immutable, and is replaced when a TLS file
+ * changes.
+ */
 export class TlsContext {
   readonly snapshot: TlsSnapshot;
   readonly secureContext: SecureContext;
@@ -55,7 +58,8 @@ export class TlsContext {
   #judge(socket: TLSSocket, verdict: Verdict): string | undefined {
     const { authorities, revoked, allowedUris = [], usesSpiffe = false } = this.snapshot;
     const trust = { authorities: () => authorities, wallMs: this.#clock.wallMs() };
-    // A certificate that names no host cannot match the one that was dialed. Its URI, which is checked below, identifies it instead.
+    // A certificate that names no host cannot match the one that was dialed. Its URI, which is checked below,
+    // identifies it instead.
     const { error, purpose } = verdict;
     const isKnownByUri = allowedUris.length > 0 && namesNoHost(socket.getPeerCertificate());
     const wanted = isKnownByUri ? { error, purpose } : verdict;

@@ -24,15 +24,17 @@ export function urisIn({ subjectaltname }: PeerCertificate): readonly string[] {
 }
 
 /**
- * Returns the identity of an HTTP client from the result of its TLS handshake. The identity is empty unless the certificate was
- * verified.
+ * Returns the identity of an HTTP client from the result of its TLS handshake. The identity is empty unless the
+ * certificate was verified.
  */
 export function httpTlsOf({ isVerified, certificate }: TlsPeer): HttpTls {
   if (!isVerified || certificate === undefined) return { clientCommonName: "" };
   return { clientCommonName: certificate.commonName, clientUris: certificate.uris };
 }
 
-/** Returns the identity in the client certificate of a socket that this thread owns, in the same form as `httpTlsOf`. */
+/**
+ * Returns the identity in the client certificate of a socket that this thread owns, in the same form as `httpTlsOf`.
+ */
 export function httpTlsOfSocket(socket: TLSSocket): HttpTls {
   const certificate = verifiedCertificate(socket);
   if (certificate === undefined) return { clientCommonName: "" };
@@ -60,8 +62,8 @@ export function bearsAllowedName(
 }
 
 /**
- * Returns whether a certificate has exactly one URI SAN, and that URI is in `allowedUris`. SPIFFE requires rejecting a certificate
- * with several.
+ * Returns whether a certificate has exactly one URI SAN, and that URI is in `allowedUris`. SPIFFE requires rejecting a
+ * certificate with several.
  */
 function hasAllowedUri(certificate: PeerCertificate, allowedUris: readonly string[]): boolean {
   const uris = urisIn(certificate);
@@ -75,8 +77,8 @@ export function namesNoHost(certificate: PeerCertificate): boolean {
 }
 
 /**
- * Parses the DNS and IP subject alternative names (SANs). Node returns all SANs as one string, and quotes a value that has a comma:
- * `DNS:a, IP Address:10.0.0.1, URI:"with, a comma"`.
+ * Parses the DNS and IP subject alternative names (SANs). Node returns all SANs as one string, and quotes a value that
+ * has a comma: `DNS:a, IP Address:10.0.0.1, URI:"with, a comma"`.
  */
 export function alternativeNamesOf({ subjectaltname = "" }: PeerCertificate): CertificateNames {
   const names = subjectaltname.match(/[^:,]+:("(?:[^"\\]|\\.)*"|[^,]*)/g) ?? [];

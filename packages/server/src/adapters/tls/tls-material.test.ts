@@ -1,4 +1,7 @@
-/** Tests a listener's TLS configuration by connecting real clients to it: trust, revocation, protocol versions and file reloading. */
+/**
+ * Tests a listener's TLS configuration by connecting real clients to it: trust, revocation, protocol versions and file
+ * reloading.
+ */
 import "reflect-metadata";
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -36,7 +39,10 @@ function save(name: string, content: string | Uint8Array): string {
   return join(dir, name);
 }
 
-/** Rewrites the server's certificate and key files, and returns a config for them. `trusted` is the content of its trusted CA file. */
+/**
+ * Rewrites the server's certificate and key files, and returns a config for them. `trusted` is the content of its
+ * trusted CA file.
+ */
 function configOf(overrides: Partial<TlsConfig> = {}, trusted?: string): TlsConfig {
   const certFile = save("server.pem", server.cert);
   const keyFile = save("server.key", server.key);

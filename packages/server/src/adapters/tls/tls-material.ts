@@ -16,7 +16,9 @@ import { RevocationMemory } from "./revocation-memory.ts";
 import { isRunningOut, selfSignedCertificate } from "./self-signed-cert.ts";
 import { TlsContext } from "./tls-context.ts";
 
-/** TLS configuration for clients or for peers. The `TlsMaterial` constructor needs `certFile` and `keyFile` to be set. */
+/**
+ * TLS configuration for clients or for peers. The `TlsMaterial` constructor needs `certFile` and `keyFile` to be set.
+ */
 export interface TlsMaterialOptions {
   readonly config: TlsConfig;
   readonly clock: Clock;
@@ -29,7 +31,9 @@ export interface TlsMaterialOptions {
 
 /** Minimum interval between checks for changed files, regardless of the connection rate. */
 const checkEveryMs = 1000;
-/** The TLS 1.3 cipher suites, which are always enabled, as in Go. `--cipher-suites` selects only among those of TLS 1.2. */
+/**
+ * The TLS 1.3 cipher suites, which are always enabled, as in Go. `--cipher-suites` selects only among those of TLS 1.2.
+ */
 const tls13Suites = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
 /** Go's default TLS 1.2 suites. All provide forward secrecy, and non-AEAD suites come last. */
 const tls12Suites = [
@@ -243,7 +247,8 @@ export class TlsMaterial {
     const { config, clock } = this.#options;
     const listed = this.#lists.value.flatMap(({ serials }) => serials);
     const snapshot = {
-      // All threads share a context's ticket keys. Each new context gets new keys, so that no session outlives a change of the CRL.
+      // All threads share a context's ticket keys. Each new context gets new keys, so that no session outlives a change
+      // of the CRL.
       options: { ...options, ticketKeys: randomBytes(48) },
       requiresClientCertificate: this.requiresClientCertificate,
       authorities: this.#authorities?.value ?? [],
@@ -317,8 +322,8 @@ async function loadMaterial(
 }
 
 /**
- * Throws if only one of the member's client certificate and key is configured, or if they do not match. As in etcd, this is
- * checked at startup.
+ * Throws if only one of the member's client certificate and key is configured, or if they do not match. As in etcd,
+ * this is checked at startup.
  */
 function checkClientPair({ clientCertFile: certFile, clientKeyFile: keyFile }: TlsConfig): void {
   if ((certFile === "") !== (keyFile === ""))

@@ -49,8 +49,8 @@ test("the files of old versions are deleted, and a read fails as damaged if a fi
 });
 
 /**
- * Returns a witness folder with an object `a` whose reads hang. The object's data file is a named pipe, and opening it blocks like
- * any call on a hung mount.
+ * Returns a witness folder with an object `a` whose reads hang. The object's data file is a named pipe, and opening it
+ * blocks like any call on a hung mount.
  */
 async function hungFolder(t: TestContext): Promise<string> {
   const root = join(scratch(t), "share");

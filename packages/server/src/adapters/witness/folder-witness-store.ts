@@ -4,9 +4,10 @@
  *   <version>.data   the content of a version, never modified
  *   <version>.head   one empty file, whose name says which version is current
  *
- * A swap writes the new `.data` file, then renames the head from the expected version to the new one. The file server executes a rename
- * atomically, and only if the source exists, so one of several swaps wins. A version is a sequence number and a random part: no name is
- * ever used twice, so a delayed rename fails. An object is created by renaming a complete folder, which fails if the target has files.
+ * A swap writes the new `.data` file, then renames the head from the expected version to the new one. The file server
+ * executes a rename atomically, and only if the source exists, so one of several swaps wins. A version is a sequence
+ * number and a random part: no name is ever used twice, so a delayed rename fails. An object is created by renaming a
+ * complete folder, which fails if the target has files.
  */
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
@@ -23,8 +24,8 @@ import type { FolderCalls } from "../archive/folder-calls.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
 
 /**
- * Maximum number of attempts for one read. Retries are needed because, during a swap, a read can see no `.head` file, two of them,
- * or one whose `.data` file is already deleted.
+ * Maximum number of attempts for one read. Retries are needed because, during a swap, a read can see no `.head` file,
+ * two of them, or one whose `.data` file is already deleted.
  */
 const readAttemptsMax = 8;
 const filePattern = /^(\d{1,15}-[0-9a-f]{16})\.(head|data)$/;
@@ -53,7 +54,8 @@ export class FolderWitnessStore implements WitnessStore {
         const bytes = await unlessMissing(readBounded(fs, `${folder}/${version}.data`));
         if (bytes === undefined) continue;
 
-        // Sync the folder before returning this version, because its writer may have crashed between its rename and its fsync.
+        // Sync the folder before returning this version, because its writer may have crashed between its rename and its
+        // fsync.
         await fs.syncFolder(folder);
         return { bytes, version };
       }
@@ -109,7 +111,9 @@ export class FolderWitnessStore implements WitnessStore {
     }
   }
 
-  /** Writes a new version of an object and makes it current. Rejects with ENOENT if the expected version is not current. */
+  /**
+   * Writes a new version of an object and makes it current. Rejects with ENOENT if the expected version is not current.
+   */
   async #replace(
     fs: FolderCalls,
     { folder, expected, bytes }: { folder: string; expected: string; bytes: Uint8Array },
@@ -131,8 +135,8 @@ export class FolderWitnessStore implements WitnessStore {
   }
 
   /**
-   * Runs an operation with a timeout. An operation that has timed out makes no further file system calls, and does not delay later
-   * operations.
+   * Runs an operation with a timeout. An operation that has timed out makes no further file system calls, and does not
+   * delay later operations.
    */
   #run<Result>(action: string, operation: (fs: FolderCalls) => Promise<Result>): Promise<Result> {
     return this.#operations.run(action, (signal) => operation(folderCallsUntil(signal)));

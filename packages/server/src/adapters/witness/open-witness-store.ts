@@ -13,8 +13,8 @@ export interface WitnessAccess {
 }
 
 /**
- * Opens a witness store without contacting it. The caller must close it. Rejects if the URL is invalid or names a folder in
- * `ownDirs`; the error message does not include the URL.
+ * Opens a witness store without contacting it. The caller must close it. Rejects if the URL is invalid or names a
+ * folder in `ownDirs`; the error message does not include the URL.
  */
 export async function openWitnessStore(
   url: string,

@@ -1,4 +1,7 @@
-/** Tests rate limits, dropped connections and rotated access keys on a mock bucket. `npm run suite -- witness` uses real S3 servers. */
+/**
+ * Tests rate limits, dropped connections and rotated access keys on a mock bucket. `npm run suite -- witness` uses real
+ * S3 servers.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

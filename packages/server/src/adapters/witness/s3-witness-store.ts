@@ -1,9 +1,10 @@
 /**
- * A witness store in an S3 bucket. A version is an ETag, and a swap is a PutObject with `If-Match` or `If-None-Match`. Some servers
- * ignore these headers, so the store must pass `probeStore` before it is used. This module is loaded only for an `s3://` URL.
+ * A witness store in an S3 bucket. A version is an ETag, and a swap is a PutObject with `If-Match` or `If-None-Match`.
+ * Some servers ignore these headers, so the store must pass `probeStore` before it is used. This module is loaded only
+ * for an `s3://` URL.
  *
- * Cloudflare R2 allows one write per second to an object, and responds with HTTP 429 above that. So a swap waits for a second after
- * this client's last write of the object, and is repeated if another writer has used up the limit.
+ * Cloudflare R2 allows one write per second to an object, and responds with HTTP 429 above that. So a swap waits for a
+ * second after this client's last write of the object, and is repeated if another writer has used up the limit.
  */
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -24,7 +25,10 @@ const writeIntervalMs = 1_000;
 /** Maximum number of attempts of a throttled write. All attempts and their backoff fit within the default timeout. */
 const attemptsMax = 4;
 
-/** An HTTP 429 response, as an error that the SDK does not retry: the SDK's backoff is too short for one write per second. */
+/**
+ * An HTTP 429 response, as an error that the SDK does not retry: the SDK's backoff is too short for one write per
+ * second.
+ */
 class ThrottledError extends Error {
   override readonly name = "ThrottledError";
 }
@@ -35,7 +39,10 @@ export class S3WitnessStore implements WitnessStore {
   readonly #location: S3Location;
   readonly #connection: S3Connection;
   readonly #operations: TimedOperations;
-  /** Map from object name to the time of this client's last write. It stays small, because a member writes only five objects. */
+  /**
+   * Map from object name to the time of this client's last write. It stays small, because a member writes only five
+   * objects.
+   */
   readonly #writtenMs = new Map<string, number>();
 
   /** Creates a client without contacting the server. The timeout covers a whole operation, including its retries. */
@@ -104,7 +111,8 @@ export class S3WitnessStore implements WitnessStore {
     try {
       await this.#connection.send((client) => client.send(command, { abortSignal: signal }));
     } catch (error) {
-      // AWS responds with 409 while another write of the object is in progress, and with NoSuchKey if the object was deleted.
+      // AWS responds with 409 while another write of the object is in progress, and with NoSuchKey if the object was
+      // deleted.
       if (statusOf(error) === 412 || statusOf(error) === 409 || (error as Error).name === "NoSuchKey") return false;
       throw error;
     }

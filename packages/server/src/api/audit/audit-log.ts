@@ -1,6 +1,6 @@
 /**
- * Decides which requests get an audit line, and formats the lines. Only the member that responds to a request logs it, so no
- * request is logged by two members, regardless of which member is the leader.
+ * Decides which requests get an audit line, and formats the lines. Only the member that responds to a request logs it,
+ * so no request is logged by two members, regardless of which member is the leader.
  */
 import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
 import type {
@@ -88,7 +88,10 @@ export class AuditLog {
     void this.#add(origin, { ...outcome, keys: [auditKeyOf("watch", keys)] });
   }
 
-  /** Writes the line of an automatic action. A failing audit log never blocks the action: the cluster must be able to repair itself. */
+  /**
+   * Writes the line of an automatic action. A failing audit log never blocks the action: the cluster must be able to
+   * repair itself.
+   */
   #recordAction({ action, memberId, reason, error }: AutomaticAction): void {
     const { clock, writer } = this.#parts;
     const origin = {
@@ -109,7 +112,10 @@ export class AuditLog {
     return this.#parts.writer.add(`{"time":"${this.#time}",${this.#fieldsOf(origin)},${eventFields(event)}}\n`);
   }
 
-  /** Returns the JSON fields that identify the caller and method. They are cached, because a client mostly repeats its last call. */
+  /**
+   * Returns the JSON fields that identify the caller and method. They are cached, because a client mostly repeats its
+   * last call.
+   */
   #fieldsOf(origin: Origin): string {
     const { api, kind, method, step, client } = origin;
     const last = this.#lastOrigins.get(client);
@@ -122,8 +128,8 @@ export class AuditLog {
 }
 
 /**
- * Returns the JSON fields of an event. They are concatenated by hand, because `JSON.stringify` on one object takes several times
- * as long.
+ * Returns the JSON fields of an event. They are concatenated by hand, because `JSON.stringify` on one object takes
+ * several times as long.
  */
 function eventFields({ keys, moreKeys, args, revision, changed, index, status, result, error }: AuditEvent): string {
   let text = "";
@@ -142,8 +148,8 @@ function eventFields({ keys, moreKeys, args, revision, changed, index, status, r
 }
 
 /**
- * Returns whether a call is logged as one audit line per part. The parts are the nested calls of a lock or election, or the
- * watches of a stream.
+ * Returns whether a call is logged as one audit line per part. The parts are the nested calls of a lock or election, or
+ * the watches of a stream.
  */
 function isRecordedInParts(method: string, { code }: RequestResult): boolean {
   // The nested calls are logged instead of the outer call, because a Lock call writes its key long before it returns.

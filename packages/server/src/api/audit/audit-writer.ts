@@ -1,9 +1,9 @@
 /**
- * Writes audit lines in batches, and notifies each request when its line is written, so that no response precedes its line. A batch
- * is whatever is added before the current task ends, such as the results of one batch of log entries.
+ * Writes audit lines in batches, and notifies each request when its line is written, so that no response precedes its
+ * line. A batch is whatever is added before the current task ends, such as the results of one batch of log entries.
  *
- * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted. Under the
- * `continue` policy, responses do not wait for such lines.
+ * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted.
+ * Under the `continue` policy, responses do not wait for such lines.
  */
 import { auditRefusalText, grpcCodes } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
@@ -11,12 +11,15 @@ import type { Refusal } from "../../member/index.ts";
 import type { AuditSink, Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
 
 /**
- * The policy for requests while the audit log cannot be written: `refuse` rejects those that must be audited, and `continue`
- * serves them.
+ * The policy for requests while the audit log cannot be written: `refuse` rejects those that must be audited, and
+ * `continue` serves them.
  */
 export type AuditFailurePolicy = "refuse" | "continue";
 
-/** The dependencies of an `AuditWriter`: the audit sink, the policy for when the sink fails, and the clock, logger and metrics. */
+/**
+ * The dependencies of an `AuditWriter`: the audit sink, the policy for when the sink fails, and the clock, logger and
+ * metrics.
+ */
 export interface AuditWriterParts {
   readonly sink: AuditSink;
   readonly onFailure: AuditFailurePolicy;
@@ -26,7 +29,10 @@ export interface AuditWriterParts {
 }
 
 const queuedBytesMax = 16 * 1024 * 1024;
-/** Number of retries, `quickRetryMs` apart, before the log counts as failing. A pipe that is only briefly full is not a failure. */
+/**
+ * Number of retries, `quickRetryMs` apart, before the log counts as failing. A pipe that is only briefly full is not a
+ * failure.
+ */
 const quickRetries = 200;
 const quickRetryMs = 5;
 const slowRetryMs = 250;
@@ -36,7 +42,10 @@ const notServed: Refusal = {
   message: auditRefusalText,
   retryAfterMs: 1_000,
 };
-/** The error for a request that was executed but could not be logged. Its code is not `unavailable`, because clients would retry that. */
+/**
+ * The error for a request that was executed but could not be logged. Its code is not `unavailable`, because clients
+ * would retry that.
+ */
 const notAcknowledged: Refusal = {
   code: grpcCodes.unknown,
   message: "etcdserver: the request may have taken effect, but this member cannot write its audit log",
@@ -51,8 +60,8 @@ export class AuditWriter {
   #count = 0;
   #batch: Promise<Refusal | undefined> | undefined;
   /**
-   * A promise that resolves when the quick retries of a failed write have succeeded or are used up. Undefined while no lines are
-   * queued.
+   * A promise that resolves when the quick retries of a failed write have succeeded or are used up. Undefined while no
+   * lines are queued.
    */
   #retrying: Promise<Refusal | undefined> | undefined;
   #isFailing = false;
@@ -73,14 +82,16 @@ export class AuditWriter {
     metrics.gaugeOf(failing, () => Number(this.#isFailing));
   }
 
-  /** The error with which audited requests are rejected; undefined unless the log is failing and the policy is `refuse`. */
+  /**
+   * The error with which audited requests are rejected; undefined unless the log is failing and the policy is `refuse`.
+   */
   get refusal(): Refusal | undefined {
     return this.#isFailing && this.#parts.onFailure === "refuse" ? notServed : undefined;
   }
 
   /**
-   * Queues a line, which must end in a newline. Resolves to undefined once the request's response may be sent, or to an error to
-   * send in place of the response.
+   * Queues a line, which must end in a newline. Resolves to undefined once the request's response may be sent, or to an
+   * error to send in place of the response.
    */
   add(line: string): Promise<Refusal | undefined> {
     this.#text += line;

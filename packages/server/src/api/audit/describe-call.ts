@@ -1,6 +1,6 @@
 /**
- * Describes v3 calls for the audit log. Text and bytes are copied only from the fields that this file lists, so a newly added
- * field cannot leak into the log.
+ * Describes v3 calls for the audit log. Text and bytes are copied only from the fields that this file lists, so a newly
+ * added field cannot leak into the log.
  */
 import {
   allMethods,
@@ -128,7 +128,10 @@ function addArguments(event: AuditEvent, { method, message, response }: EncodedC
   event.revision = outcome?.header?.revision || undefined;
 }
 
-/** Returns a copy of a message with only its numbers, booleans and `publicFields`. IDs become hexadecimal, as in etcdctl. */
+/**
+ * Returns a copy of a message with only its numbers, booleans and `publicFields`. IDs become hexadecimal, as in
+ * etcdctl.
+ */
 function publicPartOf(message: object): Record<string, unknown> {
   const copy = (name: string, value: unknown): unknown => {
     if (typeof value === "number" || typeof value === "boolean") return value;

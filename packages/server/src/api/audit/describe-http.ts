@@ -1,6 +1,6 @@
 /**
- * Describes requests of the v2 and 0.x APIs for the audit log. Query strings, bodies and the causes of errors are left out,
- * because they may contain the values of keys.
+ * Describes requests of the v2 and 0.x APIs for the audit log. Query strings, bodies and the causes of errors are left
+ * out, because they may contain the values of keys.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { ClientRequest, RequestResult } from "../../member/index.ts";
@@ -9,8 +9,8 @@ import type { AuditEvent, AuditKey } from "./audit-event.ts";
 import { keyText } from "./key-text.ts";
 
 /**
- * Maximum length of the response body prefix that is searched for the fields to log. In a response, those fields precede any key's
- * value.
+ * Maximum length of the response body prefix that is searched for the fields to log. In a response, those fields
+ * precede any key's value.
  */
 const bodyStartMax = 8_192;
 const insufficientCredentials = "110";
@@ -54,7 +54,10 @@ function outcomeOf(result: RequestResult): AuditEvent {
   return { result: isDeniedHttp(result) ? "denied" : "error", error, status };
 }
 
-/** Returns a URL path as text for the audit log. Percent escapes are decoded byte by byte, so the path need not be valid UTF-8. */
+/**
+ * Returns a URL path as text for the audit log. Percent escapes are decoded byte by byte, so the path need not be valid
+ * UTF-8.
+ */
 function pathText(path: string): string {
   const parts = path.split(/%([\da-f]{2})/i);
   const bytes = parts.flatMap((part, at) => (at % 2 === 1 ? [Number.parseInt(part, 16)] : [...encoder.encode(part)]));

@@ -5,13 +5,16 @@ import { keyText } from "./key-text.ts";
 
 type Line = AuditEvent & Omit<inspectpb.AuditedChange, "revision" | "revokedLease">;
 
-/** Matches the revision in the line of a successful request. No key can imitate this text, because quotes in JSON strings are escaped. */
+/**
+ * Matches the revision in the line of a successful request. No key can imitate this text, because quotes in JSON
+ * strings are escaped.
+ */
 const successfulRevision = /"revision":(\d+),(?:"changed":true,)?"result":"ok"/g;
 
 /**
- * Returns the logged requests that created one of `revisions` and may have changed `key`. Lease revocations at those revisions are
- * included, because the log does not say whether they deleted the key. Files are searched newest first, until one has
- * a revision older than all wanted ones.
+ * Returns the logged requests that created one of `revisions` and may have changed `key`. Lease revocations at those
+ * revisions are included, because the log does not say whether they deleted the key. Files are searched newest first,
+ * until one has a revision older than all wanted ones.
  */
 export async function findChanges(
   files: AsyncIterable<AsyncIterable<string>>,

@@ -7,8 +7,9 @@ const backslash = 0x5c;
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Returns a key as text. Valid UTF-8 stays as it is, except that a backslash is doubled. Control characters, line separators
- * and invalid bytes become `\xNN`. Different keys have different texts, unless they were cut off; such a text ends with `\...`.
+ * Returns a key as text. Valid UTF-8 stays as it is, except that a backslash is doubled. Control characters, line
+ * separators and invalid bytes become `\xNN`. Different keys have different texts, unless they were cut off; such a
+ * text ends with `\...`.
  */
 export function keyText(key: Uint8Array): string {
   if (key.length <= keyBytesMax && isPlain(key)) return keyString(key);

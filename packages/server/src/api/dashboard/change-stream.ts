@@ -1,6 +1,6 @@
 /**
- * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers add little load to a busy
- * member. If there are too many changes, some are skipped and the gap is reported.
+ * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers add little load to
+ * a busy member. If there are too many changes, some are skipped and the gap is reported.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
@@ -10,13 +10,16 @@ import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
 /**
- * Duration of the pause after each response: its minimum, its length per change sent, and its maximum. A browser needs up to a
- * millisecond to draw each change, and a user needs longer to read it.
+ * Duration of the pause after each response: its minimum, its length per change sent, and its maximum. A browser needs
+ * up to a millisecond to draw each change, and a user needs longer to read it.
  */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
 /** Maximum number of changes per response. It is exceeded if necessary to keep the changes of one revision together. */
 const reportedMax = 100;
-/** Maximum number of changes buffered for sending. A limit is needed because a single revision can contain a million changes. */
+/**
+ * Maximum number of changes buffered for sending. A limit is needed because a single revision can contain a million
+ * changes.
+ */
 const heldMax = 2_000;
 /** Maximum number of revisions by which a stream may lag behind the store. Older revisions are skipped. */
 const waitingMax = 500;
@@ -45,7 +48,10 @@ export class ChangeStreams {
     this.#clock = clock;
   }
 
-  /** Yields an empty response at once, then batches of new changes, with a pause after each. It ends when the signal is aborted. */
+  /**
+   * Yields an empty response at once, then batches of new changes, with a pause after each. It ends when the signal is
+   * aborted.
+   */
   async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesReport, void, undefined> {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
@@ -120,7 +126,9 @@ class Follower {
     });
   }
 
-  /** Removes the next batch of changes from the buffer and returns it. Resumes a paused watch once the buffer is empty. */
+  /**
+   * Removes the next batch of changes from the buffer and returns it. Resumes a paused watch once the buffer is empty.
+   */
   take(): ChangesReport {
     let count = Math.min(reportedMax, this.#changes.length);
     while (count > 0 && this.#changes[count]?.revision === this.#changes[count - 1]!.revision) count++;

@@ -1,6 +1,7 @@
 /**
- * Lists the names directly below a prefix, treating keys as paths: the keys `a/b`, `a/c` and `d` give the children `a/` and `d`.
- * The key index knows the rank of every key, so the cost of listing a child does not depend on the number of keys below it.
+ * Lists the names directly below a prefix, treating keys as paths: the keys `a/b`, `a/c` and `d` give the children `a/`
+ * and `d`. The key index knows the rank of every key, so the cost of listing a child does not depend on the number of
+ * keys below it.
  */
 import { equalBytes, joined, successor } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
@@ -29,7 +30,10 @@ export interface Child {
 
 type Index = Pick<MvccStore, "countKeys" | "keyAt">;
 
-/** Returns the current keys and folders directly below `prefix`, sorted by name. A key that equals the prefix has an empty name. */
+/**
+ * Returns the current keys and folders directly below `prefix`, sorted by name. A key that equals the prefix has an
+ * empty name.
+ */
 export function childrenOf(store: Index, { prefix, separator, after, offset, limit }: ChildrenRequest): Child[] {
   const { end } = prefixRange(prefix);
   const behind = (name: Uint8Array) => {

@@ -12,7 +12,9 @@ test("an outdated member report is not shown as replication lag, and no member's
   const leader = cluster.leader!.member!;
   const [member, other] = cluster.hosts.filter((host) => host !== cluster.leader).map((host) => host.member!);
   const otherId = formatId(other!.memberId);
-  /** Returns the Raft index and lag that `member`'s dashboard shows for the leader and for `other`, given their reports. */
+  /**
+   * Returns the Raft index and lag that `member`'s dashboard shows for the leader and for `other`, given their reports.
+   */
   const shown = (ofLeader: Partial<MemberReport>, ofOther: Partial<MemberReport>) => {
     const { members } = clusterReport({
       member: member!,

@@ -1,6 +1,6 @@
 /**
- * Builds the dashboard's view of the cluster from this member's own state, the other members' reports, and Raft's view of the
- * members that send no report.
+ * Builds the dashboard's view of the cluster from this member's own state, the other members' reports, and Raft's view
+ * of the members that send no report.
  */
 import { AlarmType } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
@@ -73,8 +73,8 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
   const known = isReachable ? report : undefined;
   const alarms = member.alarms.get(AlarmType.NONE).filter(({ memberId }) => memberId === one.id);
   const isSelf = one.id === member.memberId;
-  // The reports were fetched at different times, so a follower's index can be ahead of the leader's. The leader itself is never shown
-  // as lagging.
+  // The reports were fetched at different times, so a follower's index can be ahead of the leader's. The leader itself
+  // is never shown as lagging.
   const isLeader = one.id === member.leaderId;
   const raftIndex = known?.raftIndex ?? heldIndex;
   return {
@@ -104,8 +104,9 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
 }
 
 /**
- * Returns the number of entries that a follower has not received, plus those it has not applied. If the leader's report is available,
- * each difference is taken within one report, because a busy cluster commits thousands of entries between two reports.
+ * Returns the number of entries that a follower has not received, plus those it has not applied. If the leader's report
+ * is available, each difference is taken within one report, because a busy cluster commits thousands of entries between
+ * two reports.
  */
 function lagOf(report: MemberReport | undefined, view: View & { readonly heldIndex: number | undefined }): number {
   const { leaderReport, heldIndex, committed } = view;

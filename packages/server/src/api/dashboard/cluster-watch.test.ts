@@ -8,7 +8,9 @@ import { ClusterWatch } from "./cluster-watch.ts";
 import { dashboardSection, reportOf } from "./member-report.ts";
 import { ReportCollector } from "./report-collector.ts";
 
-/** Creates a ClusterWatch on `host`. The other members respond at once, except those in `frozen`, which never respond. */
+/**
+ * Creates a ClusterWatch on `host`. The other members respond at once, except those in `frozen`, which never respond.
+ */
 function watchOn(cluster: FakeCluster, host: ClusterHost) {
   const member = host.member!;
   const frozen = new Set<ClusterHost>();

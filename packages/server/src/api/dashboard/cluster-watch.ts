@@ -11,8 +11,8 @@ import type { ClusterEvent } from "./reports.ts";
 
 const eventsMax = 200;
 /**
- * Grace period before a member that has never been reached is reported as unreachable. Members that start together need this time
- * to connect to each other.
+ * Grace period before a member that has never been reached is reported as unreachable. Members that start together need
+ * this time to connect to each other.
  */
 const startupGraceMs = 5_000;
 

@@ -1,6 +1,6 @@
 /**
- * Serves the routes below `api/` that the dashboard page requests, except for the v3 and v2 APIs. Some routes accept `member=ID`,
- * which forwards the request to that member.
+ * Serves the routes below `api/` that the dashboard page requests, except for the v3 and v2 APIs. Some routes accept
+ * `member=ID`, which forwards the request to that member.
  */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { diagnose } from "../../features/doctor/index.ts";
@@ -70,7 +70,8 @@ export class DashboardApi {
 
   /** Serves the route with this name; undefined when there is none. */
   answer(name: string, request: HttpRequest): Promise<HttpResponse> | undefined {
-    // The login page requests `quorum` without a token. The response reveals no more than `/health`, and the cluster's title.
+    // The login page requests `quorum` without a token. The response reveals no more than `/health`, and the cluster's
+    // title.
     const { member, title } = this.#parts;
     if (name === "quorum") return Promise.resolve(jsonResponse({ hasLeader: member.leaderId !== 0n, title }));
 
@@ -127,8 +128,8 @@ export class DashboardApi {
   }
 
   /**
-   * Requests `path` from the member that the `member` query parameter names, and returns its response or an error. Returns
-   * undefined if the parameter is absent or names this member.
+   * Requests `path` from the member that the `member` query parameter names, and returns its response or an error.
+   * Returns undefined if the parameter is absent or names this member.
    */
   async #requestPeer(query: URLSearchParams, path: string): Promise<HttpResponse | undefined> {
     const { member, peers } = this.#parts;
@@ -242,7 +243,8 @@ export class DashboardApi {
     const { guard } = this.#parts;
     const responses: LockReport[] = [];
     for (const lock of locksOf(this.#parts.member)) {
-      // A lock's queue consists of the keys below its name, so require read permission for those keys, not just for the name.
+      // A lock's queue consists of the keys below its name, so require read permission for those keys, not just for the
+      // name.
       if (guard.mayRead(request, keysBelow(joined([lock.name, slash]))))
         responses.push(lockReport(lock, (key) => this.#valueExcerpt(key)));
       if (responses.length === locksMax) break;

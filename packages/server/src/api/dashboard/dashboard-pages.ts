@@ -22,7 +22,10 @@ export interface DashboardPagesParts {
   readonly others: Readonly<Record<string, HttpRoute | undefined>>;
 }
 
-/** Serves a request for `path`, which is relative to the dashboard's URL. Returns undefined if no file exists at that path. */
+/**
+ * Serves a request for `path`, which is relative to the dashboard's URL. Returns undefined if no file exists at that
+ * path.
+ */
 export type DashboardPages = (request: HttpRequest, path: string) => ReturnType<HttpRoute>;
 
 /** Returns the handler of the dashboard, wherever it is mounted. */
@@ -64,7 +67,9 @@ function moved(request: HttpRequest, path: string): HttpRequest {
   };
 }
 
-/** Returns the redirect that adds the missing trailing slash. Its location is relative, so it works behind any proxy. */
+/**
+ * Returns the redirect that adds the missing trailing slash. Its location is relative, so it works behind any proxy.
+ */
 export function dashboardRedirect(): HttpResponse {
   return { status: 302, headers: { Location: "dashboard/", "Cache-Control": "no-cache" }, body: "" };
 }
@@ -91,7 +96,10 @@ const encodings = ["br", "gzip"];
 /** The folder of files whose names contain a hash of their content. */
 const hashedFolder = "assets/";
 
-/** Serves a static file in an encoding that the browser accepts, or 304 if its ETag matches. Returns undefined for an unknown path. */
+/**
+ * Serves a static file in an encoding that the browser accepts, or 304 if its ETag matches. Returns undefined for an
+ * unknown path.
+ */
 function serveFile(files: PageFiles, request: HttpRequest, path: string): HttpResponse | undefined {
   const file = files.find(path);
   if (file === undefined) return undefined;

@@ -11,7 +11,10 @@ const lengths = [
   { stepMs: 1_000, steps: 120 },
   { stepMs: 5_000, steps: 720 },
 ] as const;
-/** Maximum drift of the wall clock from the monotonic clock before the timestamps of the samples are shifted to match it. */
+/**
+ * Maximum drift of the wall clock from the monotonic clock before the timestamps of the samples are shifted to match
+ * it.
+ */
 const driftMsMax = 500;
 
 interface Track {
@@ -27,8 +30,8 @@ export class FigureHistory {
   readonly #onSecond: () => void;
   readonly #tracks: readonly [Track, Track];
   /**
-   * The difference between the wall clock and the monotonic clock. Steps are numbered by the monotonic clock, and this offset
-   * converts them to wall time.
+   * The difference between the wall clock and the monotonic clock. Steps are numbered by the monotonic clock, and this
+   * offset converts them to wall time.
    */
   #calendarMs: number;
   #timer: Timer | undefined;
@@ -60,7 +63,9 @@ export class FigureHistory {
     this.#timer?.cancel();
   }
 
-  /** Returns the samples since a time: one-second samples if they reach back that far, otherwise five-second samples. */
+  /**
+   * Returns the samples since a time: one-second samples if they reach back that far, otherwise five-second samples.
+   */
   since(sinceMs: number | undefined): HistoryReport {
     const [fine, coarse] = this.#tracks;
     const stepAt = ({ stepMs }: Track) => Math.ceil(((sinceMs ?? 0) - this.#calendarMs) / stepMs);

@@ -1,6 +1,6 @@
 /**
- * A ring buffer with one value per figure (a graphed metric) and time step. Steps are numbered from the clock's epoch. Memory is allocated
- * once, and new steps overwrite the oldest.
+ * A ring buffer with one value per figure (a graphed metric) and time step. Steps are numbered from the clock's epoch.
+ * Memory is allocated once, and new steps overwrite the oldest.
  */
 
 /** The dimensions of a `FigureRing` (time steps, and metrics per step), and the index of its first step. */
@@ -32,7 +32,10 @@ export class FigureRing {
     return this.#end;
   }
 
-  /** Stores the values of one step. Any skipped steps before it get the same values, because this one sample covers them all. */
+  /**
+   * Stores the values of one step. Any skipped steps before it get the same values, because this one sample covers them
+   * all.
+   */
   add(step: number, values: Float32Array): void {
     const { steps, figures } = this.#options;
     const from = Math.max(this.#end, step + 1 - steps);
@@ -40,7 +43,10 @@ export class FigureRing {
     this.#end = step + 1;
   }
 
-  /** Returns the values of the metric with index `figure`, from `step` to the newest step. `step` must still be in the ring. */
+  /**
+   * Returns the values of the metric with index `figure`, from `step` to the newest step. `step` must still be in the
+   * ring.
+   */
   from(step: number, figure: number): number[] {
     const { steps, figures } = this.#options;
     const count = Math.max(0, this.#end - step);

@@ -1,6 +1,6 @@
 /**
- * Computes the values for the dashboard's graphs from the member's existing metrics. It runs every second, even when no dashboard
- * is open, so it saves time by skipping histograms that have no new observations.
+ * Computes the values for the dashboard's graphs from the member's existing metrics. It runs every second, even when no
+ * dashboard is open, so it saves time by skipping histograms that have no new observations.
  */
 import { durationSteps, quantileMs } from "../../lib/duration-counts.ts";
 import type { MetricsReader, ReadableSeries } from "../../ports/index.ts";
@@ -29,8 +29,8 @@ interface Counted {
 }
 
 /**
- * The sampling state of a group of latency histograms. In a sample, the median is stored at index `at`, and the 99th percentile at
- * `at + 1`.
+ * The sampling state of a group of latency histograms. In a sample, the median is stored at index `at`, and the 99th
+ * percentile at `at + 1`.
  */
 interface Timed {
   readonly at: number;
@@ -133,7 +133,9 @@ export class FigureSampler {
   }
 }
 
-/** Returns the bucket counts of the durations that were observed since the last call, or undefined if there are none. */
+/**
+ * Returns the bucket counts of the durations that were observed since the last call, or undefined if there are none.
+ */
 function takeDurations(timed: Timed): Float64Array | undefined {
   let count = 0;
   for (const group of timed.groups) count += group.total();

@@ -1,6 +1,6 @@
 /**
- * Remembers which client granted each lease through this member, so that the dashboard can name the holders of locks. The records
- * are lost on restart.
+ * Remembers which client granted each lease through this member, so that the dashboard can name the holders of locks.
+ * The records are lost on restart.
  */
 import { LeaseGrantResponse, services } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";

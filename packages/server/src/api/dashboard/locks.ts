@@ -1,9 +1,9 @@
 /**
- * Finds locks and elections by the form of their keys. In all etcd clients, a holder or waiter has a key made of the lock's name,
- * a slash and its lease ID in hexadecimal. The oldest key holds the lock.
+ * Finds locks and elections by the form of their keys. In all etcd clients, a holder or waiter has a key made of the
+ * lock's name, a slash and its lease ID in hexadecimal. The oldest key holds the lock.
  *
- * Clients wait for every older key under the lock's prefix, whatever its form, so an unrelated key, such as application data, can
- * block a lock.
+ * Clients wait for every older key under the lock's prefix, whatever its form, so an unrelated key, such as application
+ * data, can block a lock.
  */
 
 import { prefixEnd } from "@etcd-ts/proto";
@@ -11,12 +11,15 @@ import type { FullMember } from "../../features/index.ts";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
 
 /**
- * Maximum number of leased keys that are examined to find locks. If a cluster has more leased keys, the dashboard shows only some
- * of its locks.
+ * Maximum number of leased keys that are examined to find locks. If a cluster has more leased keys, the dashboard shows
+ * only some of its locks.
  */
 const keysMax = 50_000;
 
-/** Maximum number of keys examined when searching for keys that block a lock without being lock keys: per lock, and in total. */
+/**
+ * Maximum number of keys examined when searching for keys that block a lock without being lock keys: per lock, and in
+ * total.
+ */
 const searchedPerLockMax = 5_000;
 const searchedMax = 20_000;
 
@@ -53,8 +56,8 @@ export function locksOf(member: FullMember): Lock[] {
 }
 
 /**
- * Searches the first `searchedCount` keys under the lock's prefix. If the oldest is older than every key in the queue, returns the
- * lock with that key (application data, for example) as its holder. Otherwise returns the lock unchanged.
+ * Searches the first `searchedCount` keys under the lock's prefix. If the oldest is older than every key in the queue,
+ * returns the lock with that key (application data, for example) as its holder. Otherwise returns the lock unchanged.
  */
 function withForeignHolder(
   { lessor, store }: FullMember,

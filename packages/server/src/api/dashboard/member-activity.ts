@@ -1,6 +1,6 @@
 /**
- * The activity reports that each member produces about itself: slow requests, watchers, clients, lock holders and backup status.
- * They are unfiltered; the member that serves the dashboard page applies the caller's permissions.
+ * The activity reports that each member produces about itself: slow requests, watchers, clients, lock holders and
+ * backup status. They are unfiltered; the member that serves the dashboard page applies the caller's permissions.
  */
 
 import type { FullMember } from "../../features/index.ts";

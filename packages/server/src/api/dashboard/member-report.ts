@@ -28,7 +28,10 @@ export interface MemberReport {
   readonly heldIndexes: Readonly<Record<string, number>>;
 }
 
-/** Returns a member's current report. `auditFailure` is the audit log error, if any, that makes the member refuse requests. */
+/**
+ * Returns a member's current report. `auditFailure` is the audit log error, if any, that makes the member refuse
+ * requests.
+ */
 export function reportOf(member: FullMember, auditFailure?: string): MemberReport {
   const { options, store, cluster, leaderId, membership, memberId } = member;
   const { commit, applied } = member.raftStatus();

@@ -1,4 +1,7 @@
-/** The endpoints that serve other members' dashboards, on the peer port. Any client of that port is trusted like a member. */
+/**
+ * The endpoints that serve other members' dashboards, on the peer port. Any client of that port is trusted like a
+ * member.
+ */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { jsonResponse } from "./json-responses.ts";
@@ -7,7 +10,10 @@ import { dashboardSection, reportOf } from "./member-report.ts";
 
 const historyPrefix = "/dashboard/history/";
 
-/** Returns the peer URL path of a member's metrics history since `sinceMs`, or of its whole history if `sinceMs` is undefined. */
+/**
+ * Returns the peer URL path of a member's metrics history since `sinceMs`, or of its whole history if `sinceMs` is
+ * undefined.
+ */
 export function historyPath(sinceMs: number | undefined): string {
   return `${historyPrefix}${sinceMs ?? ""}`;
 }

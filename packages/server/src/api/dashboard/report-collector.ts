@@ -1,6 +1,7 @@
 /**
- * Polls the other members for their reports while the dashboard is open. Each member is polled at most every 450 ms, with one
- * request in flight. A hung member keeps its connections open for seconds, but polling detects it because it stops responding.
+ * Polls the other members for their reports while the dashboard is open. Each member is polled at most every 450 ms,
+ * with one request in flight. A hung member keeps its connections open for seconds, but polling detects it because it
+ * stops responding.
  */
 import { requestSection } from "../../member/index.ts";
 import type { Clock, PeerClient, PeerRequest } from "../../ports/index.ts";
@@ -57,7 +58,10 @@ export class ReportCollector {
     this.#clock = clock;
   }
 
-  /** Polls each member whose poll is due. Does not wait for the responses, except briefly if a member is polled for the first time. */
+  /**
+   * Polls each member whose poll is due. Does not wait for the responses, except briefly if a member is polled for the
+   * first time.
+   */
   async refresh(members: readonly ReadonlyMember[]): Promise<void> {
     const wanted = new Set(members.map(({ id }) => id));
     for (const id of this.#asked.keys()) if (!wanted.has(id)) this.#asked.delete(id);

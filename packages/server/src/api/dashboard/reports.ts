@@ -23,7 +23,9 @@ export interface ClusterReport {
   readonly isReadOnly: boolean;
   /** Security warnings: APIs that are open without a login although authentication is enabled. */
   readonly warnings?: readonly string[];
-  /** The prefix quota that is closest to its limit, among those whose keys the caller may read. Absent if there is none. */
+  /**
+   * The prefix quota that is closest to its limit, among those whose keys the caller may read. Absent if there is none.
+   */
   readonly fullestQuota?: QuotaReport | undefined;
   /** The response of the Replica.Status RPC. */
   readonly replica?: {
@@ -90,8 +92,8 @@ export interface MemberSummary {
 /** A member's view of the cluster's witness. Only root may see its URL and errors. */
 export interface WitnessHealth {
   /**
-   * Whether a group of half of the voters is relying on the witness's vote to form a quorum. A member that follows a leader
-   * reports false.
+   * Whether a group of half of the voters is relying on the witness's vote to form a quorum. A member that follows a
+   * leader reports false.
    */
   readonly isDegraded: boolean;
   readonly isFailing: boolean;
@@ -129,9 +131,11 @@ export interface ClusterEvent {
 
 /** The names of the time series in `api/history`, in the order in which a sample stores their values. */
 export const figureNames = [
-  // Rates per second, by kind. Writes are counted on the member that received them, and watch events on the member that sends them.
+  // Rates per second, by kind. Writes are counted on the member that received them, and watch events on the member that
+  // sends them.
   ...["put", "range", "txn", "delete", "watchEvents", "lease", "v2Get", "v2Set", "refused"],
-  // Median and 99th percentile latency in milliseconds: first of all reads and all writes, then of each kind of request.
+  // Median and 99th percentile latency in milliseconds: first of all reads and all writes, then of each kind of
+  // request.
   ...["readP50", "readP99", "writeP50", "writeP99", "putP50", "putP99", "rangeP50", "rangeP99", "txnP50", "txnP99"],
   ...["deleteP50", "deleteP99", "v2GetP50", "v2GetP99", "v2SetP50", "v2SetP99"],
   // WAL fsync latency in milliseconds.
@@ -157,8 +161,8 @@ export interface HistoryReport {
   readonly startMs: number;
   readonly stepMs: number;
   /**
-   * Map from each metric's name to its values. All series have the same length. A value is `null` if there was nothing to measure,
-   * as in a second without requests.
+   * Map from each metric's name to its values. All series have the same length. A value is `null` if there was nothing
+   * to measure, as in a second without requests.
    */
   readonly series: Readonly<Record<FigureName, readonly (number | null)[]>>;
 }
@@ -187,7 +191,9 @@ export interface SlowRequest {
 export interface ChildReport {
   /** The part after the prefix, up to and including the separator, or to the end of the key if there is none. */
   readonly name: string;
-  /** The number of keys that begin with the prefix followed by `name` if `name` ends with the separator; otherwise 1. */
+  /**
+   * The number of keys that begin with the prefix followed by `name` if `name` ends with the separator; otherwise 1.
+   */
   readonly count: number;
   /** Whether the prefix followed by this name is itself a key. */
   readonly isKey: boolean;
@@ -207,7 +213,10 @@ export interface LockKey {
   readonly lease: string;
   /** The revision at which the key was created. The key with the lowest one holds the lock. */
   readonly createRevision: number;
-  /** A prefix of the key's value; in an election, this is the value that the candidate proclaims. `null` if the key no longer exists. */
+  /**
+   * A prefix of the key's value; in an election, this is the value that the candidate proclaims. `null` if the key no
+   * longer exists.
+   */
   readonly value: string | null;
   /** True for a key that blocks the lock although it is not a lock key, such as data stored below the lock's name. */
   readonly isForeign?: true;
@@ -233,11 +242,13 @@ export interface ChangeReport {
 }
 
 /**
- * One message of the `api/changes` stream: the changes since the previous message. The first message is empty and signals that the
- * stream is open.
+ * One message of the `api/changes` stream: the changes since the previous message. The first message is empty and
+ * signals that the stream is open.
  */
 export interface ChangesReport {
-  /** The revision up to which all changes were sent or omitted. A client that reconnects resumes after this revision. */
+  /**
+   * The revision up to which all changes were sent or omitted. A client that reconnects resumes after this revision.
+   */
   readonly revision: number;
   readonly changes: readonly ChangeReport[];
   /** Whether some changes were omitted, because there were too many or they were compacted. */

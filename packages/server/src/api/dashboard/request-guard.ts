@@ -1,7 +1,7 @@
 /**
- * Authorizes the requests below `api/`. With authentication enabled, a caller needs a token, and sees only the keys that its user
- * may read. The `refusal…` methods check a request with a v3 call that needs the same permission, so rate limits and the audit log apply
- * to it too.
+ * Authorizes the requests below `api/`. With authentication enabled, a caller needs a token, and sees only the keys
+ * that its user may read. The `refusal…` methods check a request with a v3 call that needs the same permission, so rate
+ * limits and the audit log apply to it too.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
@@ -45,14 +45,17 @@ export class RequestGuard {
     return response.status === 400 ? { ...response, status: 401 } : response;
   }
 
-  /** Returns whether the caller may read these keys. It only filters reports, so the check is neither audited nor rate-limited. */
+  /**
+   * Returns whether the caller may read these keys. It only filters reports, so the check is neither audited nor
+   * rate-limited.
+   */
   mayRead(request: HttpRequest, keys: KeyRange): boolean {
     return this.#parts.mayRead(request, keys);
   }
 
   /**
-   * Returns whether the caller may see the requests of `user`. Callers may see their own requests, and those with the role `root`
-   * may see everyone's.
+   * Returns whether the caller may see the requests of `user`. Callers may see their own requests, and those with the
+   * role `root` may see everyone's.
    */
   maySeeRequestsOf(request: HttpRequest, user: string | undefined): boolean {
     const { store } = this.#parts.auth;
@@ -61,7 +64,9 @@ export class RequestGuard {
     return caller !== "" && (caller === user || store.permissionsOf(caller)?.isRoot === true);
   }
 
-  /** Returns an error response if the caller may not read these keys or has exceeded a rate limit; otherwise undefined. */
+  /**
+   * Returns an error response if the caller may not read these keys or has exceeded a rate limit; otherwise undefined.
+   */
   async refusalToRead(request: HttpRequest, { key, rangeEnd }: KeyRange): Promise<HttpResponse | undefined> {
     const [from, to] = [key, rangeEnd].map(bytesToBase64);
     const range = { key: from, range_end: to, count_only: true, serializable: true };
@@ -72,7 +77,9 @@ export class RequestGuard {
     return isAllowed ? undefined : errorResponse(403, "etcdserver: permission denied", grpcCodes.permissionDenied);
   }
 
-  /** Returns an error response if authentication is enabled and the caller lacks the role `root`; otherwise undefined. */
+  /**
+   * Returns an error response if authentication is enabled and the caller lacks the role `root`; otherwise undefined.
+   */
   async refusalUnlessRoot(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!this.#parts.auth.store.isEnabled) return undefined;
     // Use this call as a permission probe: it requires root, and works without a quorum.

@@ -1,6 +1,6 @@
 /**
- * Records the slowest requests of the last 15 minutes. The request metrics report a request only if it is slower than `floorMs`,
- * so other requests cost one comparison. `floorMs` rises as needed to keep ten requests per minute.
+ * Records the slowest requests of the last 15 minutes. The request metrics report a request only if it is slower than
+ * `floorMs`, so other requests cost one comparison. `floorMs` rises as needed to keep ten requests per minute.
  */
 import {
   DeleteRangeRequest,
@@ -124,7 +124,10 @@ function oneKey({ key }: { readonly key: Uint8Array }): NamedKeys {
   return { key, rangeEnd: new Uint8Array(0) };
 }
 
-/** Returns copies of the keys, because messages are views of network buffers; undefined if the keys are too long to show in a list. */
+/**
+ * Returns copies of the keys, because messages are views of network buffers; undefined if the keys are too long to show
+ * in a list.
+ */
 function copied(keys: NamedKeys | undefined): NamedKeys | undefined {
   if (keys === undefined || keys.key.length + keys.rangeEnd.length > keyBytesMax) return undefined;
   return { key: keys.key.slice(), rangeEnd: keys.rangeEnd.slice() };

@@ -1,4 +1,6 @@
-/** The differences between the JSON gateways of etcd 3.4 and 3.7: their paths, request parsing and HTTP status codes. */
+/**
+ * The differences between the JSON gateways of etcd 3.4 and 3.7: their paths, request parsing and HTTP status codes.
+ */
 import {
   allMethods,
   gatewayStatusOf,
@@ -29,7 +31,10 @@ export interface GatewayDialect {
   ): Generator<unknown, void, undefined>;
 }
 
-/** The gateway dialect that accepts the same requests as etcd 3.7. Its error messages are etcd-ts's own, and name the offending field. */
+/**
+ * The gateway dialect that accepts the same requests as etcd 3.7. Its error messages are etcd-ts's own, and name the
+ * offending field.
+ */
 export const gatewayOf37: GatewayDialect = {
   missingPaths: [],
   httpStatusOf: gatewayStatusOf,
@@ -38,12 +43,14 @@ export const gatewayOf37: GatewayDialect = {
   },
 };
 
-/** The methods that have no gateway path in etcd 3.4: those added later, and HashKV, which 3.4 serves only over gRPC. */
+/**
+ * The methods that have no gateway path in etcd 3.4: those added later, and HashKV, which 3.4 serves only over gRPC.
+ */
 const younger = [...allMethods.filter(({ path }) => methodRulesOf(path).isAfter34), services.Maintenance.HashKV];
 
 /**
- * The gateway dialect that accepts the same requests as etcd 3.4, with the same error messages. As in 3.4, a stream without a
- * valid request fails with the gRPC code `unknown`.
+ * The gateway dialect that accepts the same requests as etcd 3.4, with the same error messages. As in 3.4, a stream
+ * without a valid request fails with the gRPC code `unknown`.
  */
 export const gatewayOf34: GatewayDialect = {
   missingPaths: younger.flatMap(({ gatewayPaths }) => gatewayPaths),

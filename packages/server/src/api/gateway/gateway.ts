@@ -1,8 +1,8 @@
 /**
- * The JSON gateway: each method of the v3 API as a POST of its request in JSON. Calls run through the handlers of this process
- * (`LocalCalls`), with the token of the `Authorization` header. Streams send a line for each message, `{"result": …}`.
- * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which covers the fields of later releases too.
- * A client may use a WebSocket instead of a POST.
+ * The JSON gateway: each method of the v3 API as a POST of its request in JSON. Calls run through the handlers of this
+ * process (`LocalCalls`), with the token of the `Authorization` header. Streams send a line for each message,
+ * `{"result": …}`. Errors have the form of etcd 3.4 (`error`, `message`, `code`), which covers the fields of later
+ * releases too. A client may use a WebSocket instead of a POST.
  */
 import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
@@ -48,7 +48,10 @@ export interface GatewayParts {
   readonly dialect?: GatewayDialect;
 }
 
-/** Returns the route that serves each v3 method below `/v3` and `/v3beta`. The route returns undefined for any other path. */
+/**
+ * Returns the route that serves each v3 method below `/v3` and `/v3beta`. The route returns undefined for any other
+ * path.
+ */
 export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: GatewayParts): HttpRoute {
   const methods = new Map(allMethods.flatMap((method) => method.gatewayPaths.map((path) => [path, method] as const)));
   for (const path of dialect.missingPaths) methods.delete(path);
@@ -58,7 +61,8 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
 
     const { webSocket } = request;
     const respond = (input: CallInput): Promise<HttpResponse> => {
-      // If a client half-closes its connection, cancel only blocking calls and watches. Any other call still returns its result.
+      // If a client half-closes its connection, cancel only blocking calls and watches. Any other call still returns
+      // its result.
       const { isBlocking, kind } = methodRulesOf(method.path);
       const signal = isBlocking || kind === "watch" ? request.signal : (request.connectionSignal ?? request.signal);
       const { path, query } = request;
@@ -117,7 +121,10 @@ async function answer(method: Method, { calls, dialect, query, input, caller }: 
   return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
 }
 
-/** Forwards the requests in all WebSocket messages after the first to the call, with backpressure, and then half-closes the call. */
+/**
+ * Forwards the requests in all WebSocket messages after the first to the call, with backpressure, and then half-closes
+ * the call.
+ */
 async function sendLater(
   stream: LocalStream<unknown, unknown>,
   { laterBodies, parse }: { laterBodies: AsyncIterable<Uint8Array>; parse(body: Uint8Array): unknown[] },
@@ -166,7 +173,8 @@ async function* lines(
         if (isLast) transcoder = undefined;
         if (json.length > 0) yield isLast ? joined([json, lineEnd]) : json;
       } else {
-        // Yield the line in one piece, so that HTTP/1.1 sends one chunk, as etcd does. Some clients treat each chunk as a message.
+        // Yield the line in one piece, so that HTTP/1.1 sends one chunk, as etcd does. Some clients treat each chunk as
+        // a message.
         yield joined([lineStart, ...jsonPieces(method.response, next.value, form), lineEnd]);
       }
     }

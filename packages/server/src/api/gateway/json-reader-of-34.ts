@@ -1,8 +1,8 @@
 /**
- * Reads messages from JSON as the gateway of etcd 3.4 did. Compared with later releases, it is stricter about base64, numbers and enum
- * names, and more lenient in other ways. Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and
- * not the field. Fields are checked in message order, with those of a oneof last, so that a request with several errors gets the
- * same error as in etcd 3.4.
+ * Reads messages from JSON as the gateway of etcd 3.4 did. Compared with later releases, it is stricter about base64,
+ * numbers and enum names, and more lenient in other ways. Errors use the wording of Go's libraries (`encoding/json`,
+ * `jsonpb`), which names Go's types and not the field. Fields are checked in message order, with those of a oneof last,
+ * so that a request with several errors gets the same error as in etcd 3.4.
  */
 import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";
@@ -12,8 +12,8 @@ import { loneRawValue, type RawValue } from "./json-values-of-34.ts";
 const depthMax = 256;
 
 /**
- * Converts a parsed value to a message. Throws `JsonFieldError`, `JsonSyntaxError` for a string that should be a number, or
- * `tooManyOps` for nesting beyond `depthMax`.
+ * Converts a parsed value to a message. Throws `JsonFieldError`, `JsonSyntaxError` for a string that should be a
+ * number, or `tooManyOps` for nesting beyond `depthMax`.
  */
 export function messageFromRaw<T>(type: MessageType<T>, value: RawValue, depth = 0): T {
   if (value.kind === "null") return type.create();
@@ -95,8 +95,9 @@ function readBytes(value: RawValue): Uint8Array {
 }
 
 /**
- * Returns the offset at which Go's decoder of padded base64 rejects a text, or undefined if the text is valid. The offset is that
- * of an invalid character, or of the start of an incomplete group of four. Line breaks are allowed anywhere.
+ * Returns the offset at which Go's decoder of padded base64 rejects a text, or undefined if the text is valid. The
+ * offset is that of an invalid character, or of the start of an incomplete group of four. Line breaks are allowed
+ * anywhere.
  */
 function badByteOf(text: string): number | undefined {
   const lineEnds = /[\r\n]*/y;

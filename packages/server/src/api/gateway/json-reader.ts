@@ -1,7 +1,7 @@
 /**
- * Reads messages from JSON as Go's gateway does. It accepts field names as in the .proto file or in camelCase, integers as numbers or
- * strings, enums by name or number, and bytes in standard or URL-safe base64 with or without padding. `null` counts as an omitted field.
- * Unknown fields and unknown enum names are ignored.
+ * Reads messages from JSON as Go's gateway does. It accepts field names as in the .proto file or in camelCase, integers
+ * as numbers or strings, enums by name or number, and bytes in standard or URL-safe base64 with or without padding.
+ * `null` counts as an omitted field. Unknown fields and unknown enum names are ignored.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 import type { BytesForm } from "./json-writer.ts";
@@ -124,8 +124,8 @@ function readInteger(value: unknown, { min, max }: { min: bigint; max: bigint },
 }
 
 /**
- * Converts a JSON value to an integer. Accepts a number, or a string in any JSON number syntax, and returns undefined for anything
- * else.
+ * Converts a JSON value to an integer. Accepts a number, or a string in any JSON number syntax, and returns undefined
+ * for anything else.
  */
 function wholeOf(value: unknown): bigint | undefined {
   if (typeof value === "bigint") return value;
@@ -143,8 +143,8 @@ function readBytes(value: unknown, place: Place): Uint8Array {
 
   const standard = /[-_]/.test(text) ? text.replaceAll("-", "+").replaceAll("_", "/") : text;
   try {
-    // Reject what Go rejects but `atob` accepts. `atob` ignores all whitespace, whereas Go allows only line breaks, and detects
-    // padding from the text's length including those line breaks.
+    // Reject what Go rejects but `atob` accepts. `atob` ignores all whitespace, whereas Go allows only line breaks, and
+    // detects padding from the text's length including those line breaks.
     if (/[^A-Za-z0-9+/=\r\n]/.test(standard)) throw new TypeError("not base64");
     if (text.length % 4 !== 0 && text.includes("=")) throw new TypeError("not in groups of four");
     return fromBase64(standard);

@@ -1,8 +1,9 @@
 /**
- * Converts an encoded message to JSON as its bytes arrive, for responses that are too large to decode at once. The result equals
- * that of `jsonPieces`, provided that the fields arrive in the order of their declaration.
+ * Converts an encoded message to JSON as its bytes arrive, for responses that are too large to decode at once. The
+ * result equals that of `jsonPieces`, provided that the fields arrive in the order of their declaration.
  *
- * It buffers at most one incomplete field. A nested message larger than `wholeBytesMax` is converted field by field, not buffered.
+ * It buffers at most one incomplete field. A nested message larger than `wholeBytesMax` is converted field by field,
+ * not buffered.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
@@ -34,7 +35,10 @@ export class JsonTranscoder {
     this.#frames = [{ type, endAt: sizeBytes, last: undefined }];
   }
 
-  /** Consumes the next bytes of the message, and returns the JSON that can be produced so far. The caller may reuse `bytes` afterwards. */
+  /**
+   * Consumes the next bytes of the message, and returns the JSON that can be produced so far. The caller may reuse
+   * `bytes` afterwards.
+   */
   push(bytes: Uint8Array): Uint8Array {
     const input = this.#held.length === 0 ? bytes : joined([this.#held, bytes]);
     let at = 0;
@@ -55,8 +59,8 @@ export class JsonTranscoder {
   }
 
   /**
-   * Writes the JSON of the field at offset `start`. For a large nested message, only opens its object. Returns the next offset, or
-   * undefined if more input is needed.
+   * Writes the JSON of the field at offset `start`. For a large nested message, only opens its object. Returns the next
+   * offset, or undefined if more input is needed.
    */
   #readField(frame: Frame, input: Uint8Array, start: number): number | undefined {
     const tag = varintAt(input, start);

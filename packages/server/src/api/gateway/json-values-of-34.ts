@@ -97,8 +97,8 @@ class Scanner {
   }
 
   /**
-   * Reads the start of a value: a whole literal, or only the opening bracket of an object or array and the whitespace after that
-   * bracket.
+   * Reads the start of a value: a whole literal, or only the opening bracket of an object or array and the whitespace
+   * after that bracket.
    */
   #begun(depth: number): RawValue {
     this.#skip(space);

@@ -1,7 +1,7 @@
 /**
- * Splits a body into JSON values and parses them without losing digits. IDs exceed the precision of `number`, but clients write
- * them as JSON numbers. Integers of 16 to 20 digits are therefore wrapped in strings with a marker prefix before parsing, and
- * converted to `bigint` afterwards.
+ * Splits a body into JSON values and parses them without losing digits. IDs exceed the precision of `number`, but
+ * clients write them as JSON numbers. Integers of 16 to 20 digits are therefore wrapped in strings with a marker prefix
+ * before parsing, and converted to `bigint` afterwards.
  */
 
 /** Thrown for a body that is not valid JSON. */
@@ -9,7 +9,9 @@ export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
 
-/** Prefix of the JSON string in which a long integer is wrapped before parsing: a quote and an escaped NUL character. */
+/**
+ * Prefix of the JSON string in which a long integer is wrapped before parsing: a quote and an escaped NUL character.
+ */
 const markBegin = '"\\u0000';
 const longInteger = /(?<![\d.eE+-])-?\d{16,20}(?![\d.eE])/g;
 
@@ -25,8 +27,8 @@ export function* jsonValues(text: string, countMax: number): Generator<unknown, 
 }
 
 /**
- * Returns the text and end offset of the next JSON value, or undefined if only whitespace is left. In the text, long integers are
- * wrapped in strings that start with `markBegin`.
+ * Returns the text and end offset of the next JSON value, or undefined if only whitespace is left. In the text, long
+ * integers are wrapped in strings that start with `markBegin`.
  */
 function nextValue(text: string, from: number): { text: string; end: number } | undefined {
   const start = from + (/^[ \t\r\n]*/.exec(text.slice(from))?.[0].length ?? 0);
@@ -77,8 +79,8 @@ function parse(text: string): unknown {
 }
 
 /**
- * Decodes the text that follows the NUL marker. A second NUL means that the original value was a string; otherwise it was a long
- * integer.
+ * Decodes the text that follows the NUL marker. A second NUL means that the original value was a string; otherwise it
+ * was a long integer.
  */
 function unmarked(text: string): string | bigint {
   return text.startsWith("\0") ? text : BigInt(text);

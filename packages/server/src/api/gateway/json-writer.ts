@@ -6,7 +6,10 @@
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 
-/** The JSON encoding of bytes fields: `base64` as in etcd, or `utf8`: a string for valid UTF-8, and otherwise `{"base64": "…"}`. */
+/**
+ * The JSON encoding of bytes fields: `base64` as in etcd, or `utf8`: a string for valid UTF-8, and otherwise
+ * `{"base64": "…"}`.
+ */
 export type BytesForm = "base64" | "utf8";
 
 const pieceBytes = 64 * 1024;

@@ -13,7 +13,10 @@ const readerPaths = new Set(readers.flatMap(({ gatewayPaths }) => gatewayPaths))
 const transactions: readonly string[] = KV.Txn.gatewayPaths;
 const alarms: readonly string[] = Maintenance.Alarm.gatewayPaths;
 
-/** Returns whether a gateway request is read-only. A malformed Txn or Alarm counts as read-only, because it changes nothing. */
+/**
+ * Returns whether a gateway request is read-only. A malformed Txn or Alarm counts as read-only, because it changes
+ * nothing.
+ */
 export function readsOnly({ path, query, body }: Pick<HttpRequest, "path" | "query" | "body">): boolean {
   const method = path.replace(/^\/v3beta\//, "/v3/");
   if (readerPaths.has(method)) return true;

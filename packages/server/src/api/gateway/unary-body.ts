@@ -1,7 +1,7 @@
 /**
- * Makes a unary call for the gateway. A response that the handler writes in pieces is converted and sent piece by piece, with
- * backpressure, so a large range neither blocks the event loop nor is buffered whole. The conversion runs inside the handler's
- * time slice, so the scheduler accounts for its cost.
+ * Makes a unary call for the gateway. A response that the handler writes in pieces is converted and sent piece by
+ * piece, with backpressure, so a large range neither blocks the event loop nor is buffered whole. The conversion runs
+ * inside the handler's time slice, so the scheduler accounts for its cost.
  */
 import type { MethodInfo } from "@etcd-ts/proto";
 import type { ReplyPieces } from "@etcd-ts/wire";
@@ -21,8 +21,8 @@ export interface UnaryJsonCall {
 }
 
 /**
- * Makes a unary call, and resolves to its JSON body once the response starts. If the call fails before that, the promise rejects;
- * if it fails later, iterating over the body throws.
+ * Makes a unary call, and resolves to its JSON body once the response starts. If the call fails before that, the
+ * promise rejects; if it fails later, iterating over the body throws.
  */
 export function unaryBody(
   method: MethodInfo<unknown, unknown>,
@@ -49,8 +49,8 @@ export function unaryBody(
 }
 
 /**
- * Returns a response body for the pieces. A single piece is returned as one buffer, which is sent with its length; several are
- * returned as a stream.
+ * Returns a response body for the pieces. A single piece is returned as one buffer, which is sent with its length;
+ * several are returned as a stream.
  */
 function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResponse["body"] {
   const first = pieces.next();

@@ -1,6 +1,6 @@
 /**
- * A gateway call over a WebSocket. As in etcd, the client's messages take the place of the POST body, and each line of the response is
- * one message. Errors are messages too, because the handshake has succeeded by then.
+ * A gateway call over a WebSocket. As in etcd, the client's messages take the place of the POST body, and each line of
+ * the response is one message. Errors are messages too, because the handshake has succeeded by then.
  */
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
@@ -19,8 +19,8 @@ export interface CallInput {
   readonly headers: HttpRequest["headers"];
   readonly body: Uint8Array;
   /**
-   * The WebSocket messages that follow the first one. The caller must read them or call `return`; otherwise a disconnect goes
-   * unnoticed.
+   * The WebSocket messages that follow the first one. The caller must read them or call `return`; otherwise a
+   * disconnect goes unnoticed.
    */
   readonly laterBodies?: AsyncGenerator<Uint8Array, void>;
 }
@@ -68,15 +68,15 @@ async function* withFinalNewline(pieces: AsyncIterable<Uint8Array>): AsyncGenera
 }
 
 /**
- * Returns the auth token of a WebSocket handshake. A browser cannot set `Authorization`, so etcd also reads the subprotocols and a
- * cookie.
+ * Returns the auth token of a WebSocket handshake. A browser cannot set `Authorization`, so etcd also reads the
+ * subprotocols and a cookie.
  */
 function tokenOf(request: HttpRequest): string | undefined {
   const { authorization, cookie = "", "sec-websocket-protocol": protocols = "" } = request.headers;
   if (bearerProtocol.test(protocols)) return protocols.replace(bearerProtocol, "") || undefined;
 
-  // Ignore the cookie of a cross-site request. A browser adds cookies automatically, so with `--cors '*'` any website could otherwise
-  // use the visitor's login.
+  // Ignore the cookie of a cross-site request. A browser adds cookies automatically, so with `--cors '*'` any website
+  // could otherwise use the visitor's login.
   if (authorization !== undefined || isForeign(request)) return authorization;
   return /(?:^|;\s*)token="?([^";]+)/.exec(cookie)?.[1];
 }

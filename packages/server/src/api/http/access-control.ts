@@ -1,6 +1,6 @@
 /**
- * The checks that an HTTP request passes before its handler: the host whitelist (against DNS rebinding, CVE-2018-5702; only
- * without TLS), the refusal of certificate identities on the gateway (CVE-2018-16886), CORS headers, and OPTIONS.
+ * The checks that an HTTP request passes before its handler: the host whitelist (against DNS rebinding, CVE-2018-5702;
+ * only without TLS), the refusal of certificate identities on the gateway (CVE-2018-16886), CORS headers, and OPTIONS.
  * The error messages and the order of the checks are the same as in etcd.
  */
 import type { HttpHandler, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
@@ -9,25 +9,32 @@ import { plainError } from "./responses.ts";
 
 /** Options of the host whitelist check: the value of `--host-whitelist`, and a callback for rejected hosts. */
 export interface HostWhitelistOptions {
-  /** The allowed values of the Host header, without a port. An empty list, or one that contains `*`, allows every host. */
+  /**
+   * The allowed values of the Host header, without a port. An empty list, or one that contains `*`, allows every host.
+   */
   readonly hostWhitelist: readonly string[];
   readonly onRefusedHost?: (host: string) => void;
 }
 
-/** Options of the access checks: the values of `--host-whitelist` and `--cors`, and which client certificates the gateway must reject. */
+/**
+ * Options of the access checks: the values of `--host-whitelist` and `--cors`, and which client certificates the
+ * gateway must reject.
+ */
 export interface AccessControlOptions extends HostWhitelistOptions {
-  /** The allowed origins. `*` allows all, and an empty list allows only pages from localhost or from the requested host. */
+  /**
+   * The allowed origins. `*` allows all, and an empty list allows only pages from localhost or from the requested host.
+   */
   readonly cors: readonly string[];
   /**
-   * Returns whether the gateway must reject a client certificate because it has a common name. The client may expect to be
-   * authenticated by that name, which the gateway does not do.
+   * Returns whether the gateway must reject a client certificate because it has a common name. The client may expect to
+   * be authenticated by that name, which the gateway does not do.
    */
   readonly refusesCommonNames: (tls: HttpTls) => boolean;
 }
 
 /**
- * Wraps a handler in the host whitelist check only. This is for the dialects of releases that had no other checks, but are just as
- * vulnerable to DNS rebinding.
+ * Wraps a handler in the host whitelist check only. This is for the dialects of releases that had no other checks, but
+ * are just as vulnerable to DNS rebinding.
  */
 export function withHostWhitelist(handler: HttpHandler, options: HostWhitelistOptions): HttpHandler {
   if (allowAll(options.hostWhitelist)) return handler;
@@ -102,8 +109,8 @@ function corsHeaders(origin: string): Headers {
 }
 
 /**
- * Returns the response with the CORS headers in `commonHeaders`. Merging them into `headers` would double the cost of writing the
- * response head.
+ * Returns the response with the CORS headers in `commonHeaders`. Merging them into `headers` would double the cost of
+ * writing the response head.
  */
 function addHeaders(response: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
   const { status, headers, body, isAscii = false } = response;

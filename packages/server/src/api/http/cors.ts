@@ -1,6 +1,6 @@
 /**
- * Adds CORS headers as releases before 3.0 did. The headers are sent only if origins are configured, and each release sends more
- * headers than its predecessor. From 0.3 on, OPTIONS is served for every path and any origin.
+ * Adds CORS headers as releases before 3.0 did. The headers are sent only if origins are configured, and each release
+ * sends more headers than its predecessor. From 0.3 on, OPTIONS is served for every path and any origin.
  */
 import type { HttpHandler } from "../../ports/index.ts";
 
@@ -29,7 +29,10 @@ export const corsForms: Readonly<Record<"0.2" | "0.3" | "0.4" | "2.3", CorsForm>
   },
 };
 
-/** Wraps a handler to add the CORS headers of `form` to its responses. `origins` may contain `*`; if it is empty, nothing is added. */
+/**
+ * Wraps a handler to add the CORS headers of `form` to its responses. `origins` may contain `*`; if it is empty,
+ * nothing is added.
+ */
 export function withCors(
   handler: HttpHandler,
   { origins, form }: { origins: readonly string[]; form: CorsForm },

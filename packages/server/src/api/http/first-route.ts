@@ -2,7 +2,10 @@
 import type { HttpHandler, HttpRoute } from "../../ports/index.ts";
 import { pageNotFound } from "./responses.ts";
 
-/** Returns a handler that tries the routes in order. The first that matches responds; otherwise the response is Go's 404. */
+/**
+ * Returns a handler that tries the routes in order. The first that matches responds; otherwise the response is
+ * Go's 404.
+ */
 export function firstRoute(routes: readonly HttpRoute[]): HttpHandler {
   return (request) => {
     for (const route of routes) {

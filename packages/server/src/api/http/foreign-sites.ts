@@ -1,11 +1,13 @@
 /**
  * Rejects requests that another website makes a visitor's browser send:
  *
- * - Cross-site request forgery (CSRF): a cross-origin POST needs no CORS preflight, although the site cannot read the response.
+ * - Cross-site request forgery (CSRF): a cross-origin POST needs no CORS preflight, although the site cannot read the
+ *   response.
  * - Cross-site WebSocket hijacking: browsers do not apply CORS to a WebSocket, so the site could also read.
  * - DNS rebinding: a site points its own hostname at this machine, so that the browser treats both as one origin.
  *
- * Clients other than browsers are not affected, as long as they send neither an `Origin` nor an `Accept-Language` header.
+ * Clients other than browsers are not affected, as long as they send neither an `Origin` nor an `Accept-Language`
+ * header.
  */
 import type { HttpHandler, HttpRequest } from "../../ports/index.ts";
 import { plainError } from "./responses.ts";
@@ -14,7 +16,9 @@ import { plainError } from "./responses.ts";
 export interface ForeignSitesOptions {
   /** Origins that have full access; `*` allows all. */
   readonly cors: readonly string[];
-  /** Whether the DNS rebinding check accepts any host name, because `--host-whitelist` is set and does its own check. */
+  /**
+   * Whether the DNS rebinding check accepts any host name, because `--host-whitelist` is set and does its own check.
+   */
   readonly takesAllHosts: boolean;
   /** Returns whether `host` is a name by which clients reach a member of this cluster. */
   isKnownHost(host: string): boolean;
@@ -22,7 +26,10 @@ export interface ForeignSitesOptions {
   onRefused(site: string): void;
 }
 
-/** Wraps a handler so that it rejects browser requests with a foreign `Origin` (CSRF) or a foreign `Host` (DNS rebinding). */
+/**
+ * Wraps a handler so that it rejects browser requests with a foreign `Origin` (CSRF) or a foreign `Host` (DNS
+ * rebinding).
+ */
 export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesOptions): HttpHandler {
   const { cors, takesAllHosts, onRefused } = options;
   const isOpen = cors.includes("*");
@@ -60,8 +67,8 @@ function needsListedOrigin(request: HttpRequest, cors: readonly string[]): boole
 }
 
 /**
- * Returns whether a web page of another site sent this request. Pages served from localhost, or from another port of the same
- * host, do not count as another site.
+ * Returns whether a web page of another site sent this request. Pages served from localhost, or from another port of
+ * the same host, do not count as another site.
  */
 export function isForeign({ headers }: HttpRequest): boolean {
   const { origin } = headers;
@@ -70,7 +77,9 @@ export function isForeign({ headers }: HttpRequest): boolean {
   return site === "" || !(isLocalName(site) || site === hostIn(headers["host"]));
 }
 
-/** Detects DNS rebinding: a plaintext request from a browser on this machine, with a host name that anyone could own. */
+/**
+ * Detects DNS rebinding: a plaintext request from a browser on this machine, with a host name that anyone could own.
+ */
 function isRebound(request: HttpRequest, { isKnownHost }: ForeignSitesOptions): boolean {
   if (request.tls !== undefined || request.headers["sec-fetch-site"] !== undefined) return false;
   const host = hostIn(request.headers["host"]);

@@ -58,8 +58,8 @@ function addPair(pair: string, values: Map<string, string>): string | undefined 
 }
 
 /**
- * Returns `value`, copied if it is shorter than half of `text`. V8 keeps a substring as a view of the whole string, so a short value
- * stored in the v2 tree would otherwise retain a long body.
+ * Returns `value`, copied if it is shorter than half of `text`. V8 keeps a substring as a view of the whole string, so
+ * a short value stored in the v2 tree would otherwise retain a long body.
  */
 function onItsOwn(value: string, text: string): string {
   return 2 * value.length >= text.length ? value : decoder.decode(encoder.encode(value));

@@ -1,6 +1,6 @@
 /**
- * Handles URL paths as Go's HTTP server does: a path is decoded once and normalized, and a request for a path that was not
- * normalized is redirected.
+ * Handles URL paths as Go's HTTP server does: a path is decoded once and normalized, and a request for a path that was
+ * not normalized is redirected.
  */
 import type { HttpHandler, HttpResponse } from "../../ports/index.ts";
 

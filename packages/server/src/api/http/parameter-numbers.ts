@@ -17,7 +17,10 @@ export function parseUnsigned(text: string): bigint | undefined {
   return value > unsignedMax ? undefined : value;
 }
 
-/** Clamps a value to `Number.MAX_SAFE_INTEGER`, the largest index that the log stores exactly. No v2 index ever gets that high. */
+/**
+ * Clamps a value to `Number.MAX_SAFE_INTEGER`, the largest index that the log stores exactly. No v2 index ever gets
+ * that high.
+ */
 export function atMostSafe(value: bigint): bigint {
   const safe = BigInt(Number.MAX_SAFE_INTEGER);
   return value > safe ? safe : value;

@@ -1,6 +1,6 @@
 /**
- * Limits on key paths in every API before v3. The v2 tree keeps a node for each path segment, and a snapshot stores each node with its
- * whole path, so one long and deep path would cost far more than the request that names it.
+ * Limits on key paths in every API before v3. The v2 tree keeps a node for each path segment, and a snapshot stores
+ * each node with its whole path, so one long and deep path would cost far more than the request that names it.
  */
 
 /** Maximum number of segments in a path. */

@@ -1,6 +1,6 @@
 /**
- * Builds HTTP responses in the formats of Go's HTTP library and of the APIs before v3: plain-text errors, JSON, and errors with an
- * `errorCode`.
+ * Builds HTTP responses in the formats of Go's HTTP library and of the APIs before v3: plain-text errors, JSON, and
+ * errors with an `errorCode`.
  */
 import { v2Errors } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";

@@ -1,6 +1,6 @@
 /**
- * The access rule of every HTTP route while v3 authentication is enabled. Access is denied by default: a path that is in no table
- * needs the v3 role `root`. A test fails for any route in the source that has no row here.
+ * The access rule of every HTTP route while v3 authentication is enabled. Access is denied by default: a path that is
+ * in no table needs the v3 role `root`. A test fails for any route in the source that has no row here.
  */
 
 /**
@@ -9,8 +9,8 @@
  * - `public`: everybody.
  * - `v3`: the handler makes v3 calls in the client's name, and those are authorized.
  * - `v2`: if v2 authentication is enabled, the handler checks v2's users and guest role; otherwise the v3 role `root`.
- * - `cluster`: the v3 role `root`; if v2 authentication is enabled, also everybody who has access to v2, because v2 clients
- *   discover the members before their first request.
+ * - `cluster`: the v3 role `root`; if v2 authentication is enabled, also everybody who has access to v2, because v2
+ *   clients discover the members before their first request.
  * - `root`: the v3 role `root`.
  */
 export type AccessRule = "public" | "v3" | "v2" | "cluster" | "root";
@@ -23,8 +23,8 @@ export interface RouteRule {
   /** The access rule for all methods other than GET and HEAD. */
   readonly write: AccessRule;
   /**
-   * The effect of a request, if its HTTP method does not imply it. `reads`: nothing changes. `replicated`: every method may propose a
-   * change. `local`: changes affect only this process, and work without a quorum.
+   * The effect of a request, if its HTTP method does not imply it. `reads`: nothing changes. `replicated`: every method
+   * may propose a change. `local`: changes affect only this process, and work without a quorum.
    */
   readonly effect?: "reads" | "replicated" | "local";
   /** Whether errors carry a numeric `errorCode`, as errors of `/v2/keys` do. */
@@ -56,8 +56,8 @@ export const clientRouteRules: readonly RouteRule[] = [
 ];
 
 /**
- * The routes of peer listeners. The peer protocol has no logins, so its routes are public and only mutual TLS protects them. Standby
- * machines read the 0.4 configuration and the list of machines as part of that protocol.
+ * The routes of peer listeners. The peer protocol has no logins, so its routes are public and only mutual TLS protects
+ * them. Standby machines read the 0.4 configuration and the list of machines as part of that protocol.
  */
 export const peerRouteRules: readonly RouteRule[] = [
   ...rows(["/raft", "/members", "/leases", "/downgrade", "/v2/held", "/dashboard"], open),

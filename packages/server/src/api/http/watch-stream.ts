@@ -23,14 +23,17 @@ export function encodesOnce(format: (event: V2Event) => string): (event: V2Event
   };
 }
 
-/** Returns a response body that streams a watcher's events. The watcher is closed when the body ends or the client disconnects. */
+/**
+ * Returns a response body that streams a watcher's events. The watcher is closed when the body ends or the client
+ * disconnects.
+ */
 export function eventStream(watcher: V2Watcher, options: EventStreamOptions): AsyncIterable<Uint8Array> {
   return new EventStream(watcher, options);
 }
 
 /**
- * Iterates over a watcher's events. It is a class rather than a generator, because a generator would allocate more promises for
- * each of thousands of long polls.
+ * Iterates over a watcher's events. It is a class rather than a generator, because a generator would allocate more
+ * promises for each of thousands of long polls.
  */
 class EventStream implements AsyncIterableIterator<Uint8Array> {
   readonly #watcher: V2Watcher;
@@ -68,7 +71,10 @@ class EventStream implements AsyncIterableIterator<Uint8Array> {
   }
 }
 
-/** Closes the watcher when the client disconnects. Returns a function that closes the watcher and removes the abort listener. */
+/**
+ * Closes the watcher when the client disconnects. Returns a function that closes the watcher and removes the abort
+ * listener.
+ */
 export function closeOnAbort(watcher: V2Watcher, signal: ClientSignal): () => void {
   const close = (): void => watcher.close();
   if (signal.aborted) close();

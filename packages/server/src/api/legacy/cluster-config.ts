@@ -1,6 +1,6 @@
 /**
- * The cluster configuration of etcd 0.4 (`activeSize`, `removeDelay` and `syncInterval`), stored as JSON in a key under `_etcd`.
- * Each setting has a minimum, to which lower values are raised.
+ * The cluster configuration of etcd 0.4 (`activeSize`, `removeDelay` and `syncInterval`), stored as JSON in a key under
+ * `_etcd`. Each setting has a minimum, to which lower values are raised.
  */
 import { Request } from "@etcd-ts/proto";
 import { clusterConfigPath } from "../../state/v2/index.ts";

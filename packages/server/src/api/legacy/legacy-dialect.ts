@@ -1,6 +1,6 @@
 /**
- * Lists the releases before 2.0 and how their HTTP APIs differ, with one line per difference. Differences in the rules of the v2
- * tree are not covered here.
+ * Lists the releases before 2.0 and how their HTTP APIs differ, with one line per difference. Differences in the rules
+ * of the v2 tree are not covered here.
  */
 import type { HttpRequest } from "../../ports/index.ts";
 import type { WatchRules } from "../../state/v2/index.ts";
@@ -16,8 +16,8 @@ export interface LegacyTraits {
   /** Whether HEAD is supported. It is served like GET, but without a body and mostly without headers. */
   readonly servesHead: boolean;
   /**
-   * The content type of event responses; `errorType` is that of error responses. Early releases did not set it, so Go detected it
-   * from the body.
+   * The content type of event responses; `errorType` is that of error responses. Early releases did not set it, so Go
+   * detected it from the body.
    */
   readonly eventType: string | undefined;
   readonly errorType: string;
@@ -25,7 +25,10 @@ export interface LegacyTraits {
   readonly firstTexts: boolean;
   /** Whether events have the node's fields at the top level, instead of in a nested `node` object. */
   readonly flatEvents: boolean;
-  /** Whether booleans are case-insensitive. If so, every parameter value that spells `true` or `false` is converted to lower case. */
+  /**
+   * Whether booleans are case-insensitive. If so, every parameter value that spells `true` or `false` is converted to
+   * lower case.
+   */
   readonly foldsBooleans: boolean;
   /** Whether `dir=true`, compare-and-delete and `stream=true` are supported. */
   readonly knowsDirectories: boolean;
@@ -100,8 +103,8 @@ export const legacyTraits: Readonly<Record<LegacyDialect, LegacyTraits>> = {
 export interface LegacyParts {
   readonly member: V2Member;
   /**
-   * Authorizes requests against the v2 users and roles. Releases before 2.0 had no users, but v2's access rules apply on every
-   * listener.
+   * Authorizes requests against the v2 users and roles. Releases before 2.0 had no users, but v2's access rules apply
+   * on every listener.
    */
   readonly guard: V2AuthGuard;
   readonly dialect: LegacyDialect;

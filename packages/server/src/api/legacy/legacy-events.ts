@@ -31,14 +31,16 @@ function asShown(event: V2Event, traits: LegacyTraits): V2Event {
   return {
     ...event,
     node: hidesDirectory ? { ...node, dir: false } : node,
-    // The 0.x releases showed the previous node with the new expiration, because they read the expiration only when writing the
-    // response.
+    // The 0.x releases showed the previous node with the new expiration, because they read the expiration only when
+    // writing the response.
     prevNode:
       isRewrite && prevNode !== undefined && prevNode.expiration !== 0n ? { ...prevNode, expiration } : prevNode,
   };
 }
 
-/** Formats an event as 0.2 did: the node's fields and the old value are at the top level, and there is no created index. */
+/**
+ * Formats an event as 0.2 did: the node's fields and the old value are at the top level, and there is no created index.
+ */
 function flatEvent(event: V2Event): string {
   const { action, node, prevNode } = event;
   const isGone = action === v2Actions.delete || action === v2Actions.expire;
@@ -68,7 +70,9 @@ function flatNode(
   return `${text},"modifiedIndex":${node.modifiedIndex}`;
 }
 
-/** Returns the remaining seconds as 0.2 computed them: truncated, plus one, so that a key that has just expired shows 1. */
+/**
+ * Returns the remaining seconds as 0.2 computed them: truncated, plus one, so that a key that has just expired shows 1.
+ */
 function roundedUp({ expiration, ttl }: NodeView): number {
   return expiration !== 0n && ttl <= 0 ? ttl + 1 : ttl;
 }
@@ -77,7 +81,9 @@ function clientKey({ key }: NodeView): string {
   return key.length > namespaces.keys.length ? key.slice(namespaces.keys.length) : "/";
 }
 
-/** Formats an event for v1: a flat object, or an array for a directory. Conditional writes get the action `testAndSet`. */
+/**
+ * Formats an event for v1: a flat object, or an array for a directory. Conditional writes get the action `testAndSet`.
+ */
 export function v1Event(
   event: V2Event,
   { traits, index }: { traits: LegacyTraits; index: number | undefined },

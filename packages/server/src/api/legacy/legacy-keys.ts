@@ -66,7 +66,8 @@ async function read(call: KeysCall): Promise<HttpResponse> {
   }
 
   if (values.get("wait") === "true") return watchKeys(call);
-  // The 0.x releases stored U+FFFD in place of invalid UTF-8, but a read looked up the original bytes, and so never found the key.
+  // The 0.x releases stored U+FFFD in place of invalid UTF-8, but a read looked up the original bytes, and so never
+  // found the key.
   if (isLossyPath(request.path)) return treeError({ code: 100, cause: path, index: member.index() }, call);
 
   const { event, failure } = member.read({ path, recursive, sorted, nowMs: member.nowMs() });
@@ -142,8 +143,8 @@ function conditionOf(
 }
 
 /**
- * Returns the expiry time in nanoseconds for the `ttl` parameter. Returns 0 if there is no TTL, and undefined if `ttl` is not a
- * valid number.
+ * Returns the expiry time in nanoseconds for the `ttl` parameter. Returns 0 if there is no TTL, and undefined if `ttl`
+ * is not a valid number.
  */
 export function expirationOf({ values, member }: Pick<KeysCall, "values" | "member">): bigint | undefined {
   const text = values.get("ttl") ?? "";
@@ -154,7 +155,9 @@ export function expirationOf({ values, member }: Pick<KeysCall, "values" | "memb
   return expirationAfter(ttl, member.nowMs());
 }
 
-/** Returns the v2 request to propose. Its `dialect` field is set only if its effect on the tree depends on the release. */
+/**
+ * Returns the v2 request to propose. Its `dialect` field is set only if its effect on the tree depends on the release.
+ */
 export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Request {
   const leavesTtl = init.method !== v2Methods.post && init.expiration === 0n && dialect !== "0.4";
   const leavesValue = init.prevExist === true && init.val === "" && dialect === "0.2";
@@ -186,7 +189,10 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   return writeError(asSent(problem, call), call);
 }
 
-/** Returns the failure with the client's original `prevIndex` restored, if that index was too large for the log to store exactly. */
+/**
+ * Returns the failure with the client's original `prevIndex` restored, if that index was too large for the log to store
+ * exactly.
+ */
 function asSent(failure: V2Failure, { values }: KeysCall): V2Failure {
   const text = values.get("prevIndex");
   if (failure.mismatch === undefined || text === undefined || failure.mismatch.wantedIndex < Number.MAX_SAFE_INTEGER)

@@ -1,4 +1,7 @@
-/** The endpoints with which releases before 2.0 describe the cluster and the member: version, leader, machines and statistics. */
+/**
+ * The endpoints with which releases before 2.0 describe the cluster and the member: version, leader, machines and
+ * statistics.
+ */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { quote } from "../../lib/go-json.ts";
@@ -30,7 +33,10 @@ export function machineUrls(parts: LegacyParts): string[] {
   return all.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
 }
 
-/** Responds with the store's operation counts. For 0.2, which had no compare-and-delete, the counts of that operation are omitted. */
+/**
+ * Responds with the store's operation counts. For 0.2, which had no compare-and-delete, the counts of that operation
+ * are omitted.
+ */
 export function showStoreStats(parts: LegacyParts): HttpResponse {
   const { compareAndDeleteSuccess, compareAndDeleteFail, expireCount, watchers, ...counts } = parts.member.storeStats();
   const added = parts.traits.knowsDirectories ? { compareAndDeleteSuccess, compareAndDeleteFail } : {};
@@ -58,7 +64,10 @@ export function showSelfStats(parts: LegacyParts): HttpResponse {
   return statsResponse(JSON.stringify(body), parts);
 }
 
-/** Responds with the leader's statistics for each follower, keyed by name. Responds with 403 if this member is not the leader. */
+/**
+ * Responds with the leader's statistics for each follower, keyed by name. Responds with 403 if this member is not the
+ * leader.
+ */
 export function showLeaderStats(parts: LegacyParts): HttpResponse {
   const followers = parts.member.followerStats();
   if (followers === undefined) return { ...textResponse("not current leader"), status: 403 };

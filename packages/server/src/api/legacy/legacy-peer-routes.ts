@@ -1,6 +1,6 @@
 /**
- * The endpoints that releases before 2.0 serve on their peer port in addition to Raft traffic: names, versions and, in 0.4, the
- * admin API for the cluster configuration and machines.
+ * The endpoints that releases before 2.0 serve on their peer port in addition to Raft traffic: names, versions and, in
+ * 0.4, the admin API for the cluster configuration and machines.
  */
 
 import { quote } from "../../lib/go-json.ts";
@@ -26,7 +26,10 @@ const storeVersion = "2";
 
 /** Options of the 0.x peer routes: the member, its auth guard, and the release to emulate. */
 export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard" | "protect"> {
-  /** Maximum number of machines that take part in consensus, for 0.2 and 0.3. In 0.4, the cluster configuration sets it instead. */
+  /**
+   * Maximum number of machines that take part in consensus, for 0.2 and 0.3. In 0.4, the cluster configuration sets it
+   * instead.
+   */
   readonly activeSize: number;
 }
 
@@ -92,7 +95,9 @@ interface AdminCall extends LegacyParts {
   readonly path: string;
 }
 
-/** Serves the admin API. Writes need the v2 role `root`. GET requests need no credentials, as with the v2 member lists. */
+/**
+ * Serves the admin API. Writes need the v2 role `root`. GET requests need no credentials, as with the v2 member lists.
+ */
 function guardedAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
   if (request.method === "GET" || !call.path.startsWith("/v2/admin/")) return serveAdmin(request, call);
   const serve = (): HttpResponse | Promise<HttpResponse> => serveAdmin(request, call) ?? pageNotFound();

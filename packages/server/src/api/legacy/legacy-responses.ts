@@ -1,6 +1,6 @@
 /**
- * Builds the responses of releases before 2.0: the headers of events, text responses, errors with an `errorCode`, and redirects to
- * the leader.
+ * Builds the responses of releases before 2.0: the headers of events, text responses, errors with an `errorCode`, and
+ * redirects to the leader.
  */
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
@@ -36,7 +36,10 @@ export function treeError(failure: V2Failure, parts: LegacyParts): HttpResponse 
   return numberedError(inWordsOf({ ...failure, cause: shown }, parts), parts);
 }
 
-/** Returns the error response for a failed write. For error 104 (not a directory), 0.2 names the parent of the conflicting file. */
+/**
+ * Returns the error response for a failed write. For error 104 (not a directory), 0.2 names the parent of the
+ * conflicting file.
+ */
 export function writeError(failure: V2Failure, parts: LegacyParts & { makesNode: boolean }): HttpResponse {
   const blamesParent = failure.code === 104 && parts.makesNode && parts.traits.firstTexts;
   return treeError(blamesParent ? { ...failure, cause: parentPath(failure.cause) } : failure, parts);
@@ -47,7 +50,10 @@ export function accessError(parts: LegacyParts): HttpResponse {
   return numberedError({ code: 110, cause: "Insufficient credentials", index: 0 }, parts);
 }
 
-/** Calls `serve` if `allowed` is or resolves to true, and otherwise `refuse`. The call is synchronous if `allowed` is a boolean. */
+/**
+ * Calls `serve` if `allowed` is or resolves to true, and otherwise `refuse`. The call is synchronous if `allowed` is a
+ * boolean.
+ */
 export function whenAllowed(
   allowed: boolean | Promise<boolean>,
   { serve, refuse }: { serve: () => Answer; refuse: () => HttpResponse },
@@ -61,7 +67,9 @@ type Answer = HttpResponse | Promise<HttpResponse>;
 /** Functions that serve calls, by HTTP method. */
 export type Handlers<Call> = ReadonlyMap<string, (call: Call) => Answer>;
 
-/** Returns the handler for the request's HTTP method. HEAD uses the GET handler if the emulated release supports HEAD. */
+/**
+ * Returns the handler for the request's HTTP method. HEAD uses the GET handler if the emulated release supports HEAD.
+ */
 export function handlerFor<Call extends LegacyParts & { readonly request: HttpRequest }>(
   { request: { method }, traits }: Call,
   handlers: Handlers<Call>,
@@ -93,7 +101,10 @@ function numberedError(failure: V2Failure, { traits }: LegacyParts): HttpRespons
   return { status, headers, body: failureBody(failure, message) };
 }
 
-/** Returns a redirect to the leader, an error response if the leader's URL is unknown, or undefined if this member is the leader. */
+/**
+ * Returns a redirect to the leader, an error response if the leader's URL is unknown, or undefined if this member is
+ * the leader.
+ */
 export function redirectToLeader(request: HttpRequest, parts: LegacyParts): HttpResponse | undefined {
   const { member } = parts;
   const leaderId = member.leaderId();

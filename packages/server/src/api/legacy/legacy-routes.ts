@@ -31,7 +31,9 @@ export interface LegacyOptions {
   readonly cors: readonly string[];
   /** Additional routes, which are tried after the built-in ones. */
   readonly others?: readonly LegacyRoute[];
-  /** Wraps all routes in authentication. The wrapper sees only canonical paths, and its responses get the CORS headers. */
+  /**
+   * Wraps all routes in authentication. The wrapper sees only canonical paths, and its responses get the CORS headers.
+   */
   readonly protect?: (routes: HttpHandler) => HttpHandler;
 }
 
@@ -101,8 +103,8 @@ function createPages(parts: LegacyParts): LegacyRoute {
       return undefined;
     if (request.method !== "HEAD") return page();
 
-    // For HEAD, drop a content type that Go would have detected from the body, because Go detects none for a body that it does not
-    // send.
+    // For HEAD, drop a content type that Go would have detected from the body, because Go detects none for a body that
+    // it does not send.
     const { status, headers } = page();
     const { "Content-Type": type, ...others } = headers;
     return { status, headers: type === "application/json" ? headers : others, body: "" };

@@ -1,6 +1,6 @@
 /**
- * Serves watches as the releases before 2.0 did. 0.4 sends the response headers immediately; earlier releases send them with the
- * first event.
+ * Serves watches as the releases before 2.0 did. 0.4 sends the response headers immediately; earlier releases send them
+ * with the first event.
  */
 import type { ClientSignal, HttpResponse } from "../../ports/index.ts";
 import type { V2Event, V2Watcher, WatchRules } from "../../state/v2/index.ts";
@@ -9,7 +9,9 @@ import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";
 import { keysHeaders, parameterError, treeError } from "./legacy-responses.ts";
 
-/** Resolves with the response to a watch on a key. The watch continues after an event if the client requests a stream. */
+/**
+ * Resolves with the response to a watch on a key. The watch continues after an event if the client requests a stream.
+ */
 export async function watchKeys(call: KeysCall): Promise<HttpResponse> {
   const { values, traits, member, path, request } = call;
   const waitIndex = values.get("waitIndex") ?? "";
@@ -65,8 +67,8 @@ async function* continued(
 }
 
 /**
- * Returns the release whose rules decide which events a watch matches. With authentication enabled, 0.4's rules replace 0.2's,
- * because 0.2 matches a path as a string prefix, which would reveal keys that the client may not read.
+ * Returns the release whose rules decide which events a watch matches. With authentication enabled, 0.4's rules replace
+ * 0.2's, because 0.2 matches a path as a string prefix, which would reveal keys that the client may not read.
  */
 export function watchRulesOf({ guard, traits }: LegacyParts): WatchRules {
   return guard.isEnabled && traits.watchRules === "0.2" ? "0.4" : traits.watchRules;

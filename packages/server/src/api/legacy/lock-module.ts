@@ -1,7 +1,8 @@
 /**
  * `/mod/v2/lock`: a lock is a directory of in-order keys, one per contender, and the first key holds the lock. A waiter
- * keeps its key alive, and removes a key that it created on timeout or disconnect. These are ordinary keys below `_etcd/mod/lock`, so a
- * lock outlives the member that granted it. Source: the chapters Lock and Leader Module of the API document.
+ * keeps its key alive, and removes a key that it created on timeout or disconnect. These are ordinary keys below
+ * `_etcd/mod/lock`, so a lock outlives the member that granted it. Source: the chapters Lock and Leader Module of the
+ * API document.
  */
 import { Request, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { ClientSignal, Clock, HttpRequest, HttpResponse, Timer } from "../../ports/index.ts";
@@ -78,12 +79,17 @@ export class LockModule {
     }
   }
 
-  /** Fails all waiting acquire requests with 401. Otherwise they would keep renewing their keys without being authenticated. */
+  /**
+   * Fails all waiting acquire requests with 401. Otherwise they would keep renewing their keys without being
+   * authenticated.
+   */
   dismissWaiters(): void {
     for (const waiter of this.#waiters) waiter.abort();
   }
 
-  /** Responds with the lock holder's value or index, as `field` selects. The body is empty if the lock's queue is empty. */
+  /**
+   * Responds with the lock holder's value or index, as `field` selects. The body is empty if the lock's queue is empty.
+   */
   show(key: string, field: string): HttpResponse {
     const places = this.#places(lockPath(key));
     if ("code" in places) return failureText(places);
@@ -94,8 +100,8 @@ export class LockModule {
   }
 
   /**
-   * Acquires a lock, waiting for earlier contenders. If the queue already has a key with the request's value, the request reuses
-   * that key and its position.
+   * Acquires a lock, waiting for earlier contenders. If the queue already has a key with the request's value, the
+   * request reuses that key and its position.
    */
   async acquire(key: string, fields: AcquireFields): Promise<HttpResponse> {
     const timeout = fields.timeout === "" ? undefined : parseInteger(fields.timeout);
@@ -153,8 +159,8 @@ export class LockModule {
   }
 
   /**
-   * Returns the path and value of the queue entry with the given `index` or, if that is empty, the given `value`. Returns an error
-   * response if the lookup fails.
+   * Returns the path and value of the queue entry with the given `index` or, if that is empty, the given `value`.
+   * Returns an error response if the lookup fails.
    */
   #place(
     directory: string,
@@ -174,7 +180,10 @@ export class LockModule {
     return found === undefined ? moduleError(100, cause) : { path: found.key, value };
   }
 
-  /** Returns the key path for an index. Only digits are accepted, because other text could escape the authorized directory. */
+  /**
+   * Returns the key path for an index. Only digits are accepted, because other text could escape the authorized
+   * directory.
+   */
   #placeAt(directory: string, index: string): { path: string } | HttpResponse {
     const path = `${directory}/${index}`;
     if (/^\d{1,20}$/.test(index)) return { path };
@@ -209,7 +218,10 @@ export class LockModule {
     return propose(Request.create({ method: v2Methods.delete, path, time }), this.#member);
   }
 
-  /** Returns the `time` and `expiration` fields of a request. A TTL of 0 means no expiry, as the module's original client assumed. */
+  /**
+   * Returns the `time` and `expiration` fields of a request. A TTL of 0 means no expiry, as the module's original
+   * client assumed.
+   */
   #times(ttl: bigint): { time: bigint; expiration: bigint } {
     const nowMs = this.#member.nowMs();
     return { time: nanosOf(nowMs), expiration: ttl <= 0n ? 0n : expirationAfter(ttl, nowMs) };
@@ -245,7 +257,10 @@ export class LockModule {
     }
   }
 
-  /** Returns the path of the queue entry just before `path`, "none" if `path` is first, and undefined if `path` no longer exists. */
+  /**
+   * Returns the path of the queue entry just before `path`, "none" if `path` is first, and undefined if `path` no
+   * longer exists.
+   */
   #before(directory: string, path: string): string | "none" | undefined {
     const places = this.#places(directory);
     const at = "code" in places ? -1 : places.findIndex(({ key }) => key === path);
@@ -270,7 +285,9 @@ export class LockModule {
     for (const close of closes) close();
   }
 
-  /** Renews a queue entry at intervals of half its TTL, so that it does not expire while its client waits for the lock. */
+  /**
+   * Renews a queue entry at intervals of half its TTL, so that it does not expire while its client waits for the lock.
+   */
   #keepAlive(place: Place): KeepAlive {
     const broken = new AbortController();
     if (place.ttl <= 0n) return { broken: broken.signal, stop() {} };

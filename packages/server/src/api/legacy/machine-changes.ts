@@ -12,7 +12,9 @@ interface JoinRequest {
   readonly name: string;
   readonly peerUrl: string;
   readonly clientUrl: string;
-  /** The ID of the member that the joining machine replaces: one that served at the same address and has lost its disk. */
+  /**
+   * The ID of the member that the joining machine replaces: one that served at the same address and has lost its disk.
+   */
   readonly replaces: string | undefined;
 }
 
@@ -49,8 +51,8 @@ export async function takeIn(
 }
 
 /**
- * Removes a machine from the cluster and from the machine list. Resolves to a response with the Raft index, or to undefined if the
- * machine was already removed.
+ * Removes a machine from the cluster and from the machine list. Resolves to a response with the Raft index, or to
+ * undefined if the machine was already removed.
  */
 export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpResponse | undefined> {
   let isThere = true;
@@ -65,7 +67,9 @@ export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpR
   return response.then((one) => (isThere ? one : undefined));
 }
 
-/** Returns a machine's name. For one that has joined but not started, it is looked up in the record of its join request. */
+/**
+ * Returns a machine's name. For one that has joined but not started, it is looked up in the record of its join request.
+ */
 export function machineName(member: V2Member, { name, peerUrls }: Pick<ClusterMember, "name" | "peerUrls">): string {
   if (name !== "") return name;
   // etcd 0.2 stored the URL unescaped, and later releases percent-encoded it.

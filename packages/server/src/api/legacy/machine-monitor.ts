@@ -1,7 +1,7 @@
 /**
- * Emulates the check that a 0.4 leader runs on its machines once a second. It removes an arbitrary follower while the cluster
- * exceeds `activeSize`, and any machine that has been unreachable for `removeDelay`. A removed machine that is still running
- * becomes a standby.
+ * Emulates the check that a 0.4 leader runs on its machines once a second. It removes an arbitrary follower while the
+ * cluster exceeds `activeSize`, and any machine that has been unreachable for `removeDelay`. A removed machine that is
+ * still running becomes a standby.
  */
 import type { Clock, Logger, Random, Timer } from "../../ports/index.ts";
 import type { ClusterMember, V2Member } from "../v2/index.ts";
@@ -23,7 +23,9 @@ const roundMs = 1_000;
 /** Removes unreachable and surplus machines between `start()` and `stop()`, while this member is the leader. */
 export class MachineMonitor {
   readonly #parts: MachineMonitorParts;
-  /** Map from each peer's ID to the time at which it was last reachable, or else at which this leader first checked it. */
+  /**
+   * Map from each peer's ID to the time at which it was last reachable, or else at which this leader first checked it.
+   */
   readonly #reachedMs = new Map<bigint, number>();
   #timer: Timer | undefined;
   #stopped = false;

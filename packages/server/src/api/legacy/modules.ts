@@ -1,6 +1,6 @@
 /**
- * The routes of the dashboard, lock and leader modules of etcd 0.2 and 0.3, below `/mod`. They are served in those two dialects,
- * and by every listener when modules are enabled.
+ * The routes of the dashboard, lock and leader modules of etcd 0.2 and 0.3, below `/mod`. They are served in those two
+ * dialects, and by every listener when modules are enabled.
  */
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { escapeHtml, goRedirect, pageNotFound, pathProblem, plainError } from "../http/index.ts";
@@ -17,11 +17,14 @@ export interface ModulesOptions {
   readonly clock: Clock;
   readonly guard: V2AuthGuard;
   /**
-   * The etcd release whose modules are served. 0.2 had only the dashboard module, with two named pages and no redirect to the
-   * dashboard.
+   * The etcd release whose modules are served. 0.2 had only the dashboard module, with two named pages and no redirect
+   * to the dashboard.
    */
   readonly generation: "0.2" | "0.3";
-  /** Registers a callback that runs when authentication becomes required, so that anonymous lock waiters can be dismissed. */
+  /**
+   * Registers a callback that runs when authentication becomes required, so that anonymous lock waiters can be
+   * dismissed.
+   */
   readonly onLoginRequired?: (run: () => void) => void;
 }
 
@@ -84,8 +87,8 @@ function createDashboard(member: V2Member, generation: "0.2" | "0.3"): LegacyRou
 }
 
 /**
- * Returns the handler of the leader election module. An election is a lock whose value is the leader's name. The handler's `key`
- * is the decoded path after `/mod/v2/leader`.
+ * Returns the handler of the leader election module. An election is a lock whose value is the leader's name. The
+ * handler's `key` is the decoded path after `/mod/v2/leader`.
  */
 function createLeaderModule(
   lock: LockModule,
@@ -110,8 +113,8 @@ function createLeaderModule(
 }
 
 /**
- * Returns the status and body of the lock module's response. As in Go etcd, the headers are dropped, except for the content type
- * that Go would detect from the body.
+ * Returns the status and body of the lock module's response. As in Go etcd, the headers are dropped, except for the
+ * content type that Go would detect from the body.
  */
 async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
   const { status, body } = await response;

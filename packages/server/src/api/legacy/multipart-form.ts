@@ -1,6 +1,6 @@
 /**
- * Reads request parameters as Go's `Request.FormValue` does on a form that is not yet parsed, which includes a multipart body.
- * Only a few handlers before 2.0 read their parameters this way.
+ * Reads request parameters as Go's `Request.FormValue` does on a form that is not yet parsed, which includes a
+ * multipart body. Only a few handlers before 2.0 read their parameters this way.
  */
 import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "../http/index.ts";
@@ -11,8 +11,8 @@ const headCharsMax = 4096;
 const headLinesMax = 32;
 
 /**
- * Returns the parameters from the query, a form body and a multipart body. A multipart field never overrides a parameter from the
- * other two.
+ * Returns the parameters from the query, a form body and a multipart body. A multipart field never overrides a
+ * parameter from the other two.
  */
 export function anyFormValues(request: HttpRequest): ReadonlyMap<string, string> {
   const { values } = parseForm(request);

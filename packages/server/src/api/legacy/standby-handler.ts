@@ -3,7 +3,10 @@ import type { HttpHandler } from "../../ports/index.ts";
 import { corsForms, failureBody, withCors } from "../http/index.ts";
 import { redirectTo } from "./legacy-responses.ts";
 
-/** Returns a handler that redirects each request to the current `leaderUrl()`, or responds with error code 402 if there is none. */
+/**
+ * Returns a handler that redirects each request to the current `leaderUrl()`, or responds with error code 402 if there
+ * is none.
+ */
 export function createStandbyHandler(options: {
   readonly cors: readonly string[];
   leaderUrl(): string | undefined;

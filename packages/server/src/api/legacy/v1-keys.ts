@@ -83,7 +83,10 @@ function read(call: KeysCall): HttpResponse {
   return found(event, call);
 }
 
-/** Returns the v1 response for a read or a watch. It reports the tree's current index, except in 0.2, which reported the node's index. */
+/**
+ * Returns the v1 response for a read or a watch. It reports the tree's current index, except in 0.2, which reported the
+ * node's index.
+ */
 function found(event: V2Event, { member, traits }: KeysCall): HttpResponse {
   return textResponse(v1Event(event, { traits, index: traits.flatEvents ? undefined : member.index() }));
 }

@@ -7,7 +7,10 @@ import type { LogLevel } from "../../ports/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 
-/** Time that `hasLeader` waits for a leader, so that the brief election of a leadership transfer does not count as a failure. */
+/**
+ * Time that `hasLeader` waits for a leader, so that the brief election of a leadership transfer does not count as a
+ * failure.
+ */
 const transferMs = 250;
 
 /** The parts of the process, other than the member, that the operational endpoints read and change. */
@@ -31,8 +34,8 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         if (writePause !== undefined && leaderId !== 0n)
           return etcdError("writesPaused", { detail: writePause }).message;
 
-        // Fail immediately if the member is isolated or cannot apply entries, because the health probe would time out before the read
-        // does.
+        // Fail immediately if the member is isolated or cannot apply entries, because the health probe would time out
+        // before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
         // In Go etcd, a stalled disk makes the read fail. Our reads need no disk I/O, so check for a stall explicitly.
@@ -44,7 +47,8 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
       }
       if (member.failure !== undefined) return member.failure.message;
       try {
-        // Read a single key, because a range over all keys may have to skip millions of deleted keys before the first live one.
+        // Read a single key, because a range over all keys may have to skip millions of deleted keys before the first
+        // live one.
         const key = member.store.keyAt({ start: Uint8Array.of(0) }, 0) ?? Uint8Array.of(0);
         member.store.range(RangeRequest.create({ key }));
         return undefined;

@@ -1,4 +1,7 @@
-/** Tests the doctor's diagnosis and the readiness check on fake clusters whose disks hang, or whose members could not rejoin. */
+/**
+ * Tests the doctor's diagnosis and the readiness check on fake clusters whose disks hang, or whose members could not
+ * rejoin.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -8,7 +11,9 @@ import { type ClusterHost, FakeCluster } from "../../features/testing/index.ts";
 import { replaceTextFile } from "../../ports/index.ts";
 import { createOpsMember } from "./index.ts";
 
-/** Doctor checks that the tests skip, because they read a server configuration, which the members of a FakeCluster lack. */
+/**
+ * Doctor checks that the tests skip, because they read a server configuration, which the members of a FakeCluster lack.
+ */
 const skipped = ["backup", "certificates", "settings"];
 
 async function doctor(cluster: FakeCluster, hosts = cluster.hosts) {

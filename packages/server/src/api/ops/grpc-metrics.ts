@@ -1,6 +1,6 @@
 /**
- * The `grpc_server_*` metrics, as Go etcd exports them per method: calls started, calls handled by status code, and messages
- * received and sent. `--metrics extensive` adds a latency histogram. Every series starts at zero, so that
+ * The `grpc_server_*` metrics, as Go etcd exports them per method: calls started, calls handled by status code, and
+ * messages received and sent. `--metrics extensive` adds a latency histogram. Every series starts at zero, so that
  * Prometheus' `rate()` also detects the first error.
  */
 import { grpcCodeNames } from "@etcd-ts/proto";

@@ -1,7 +1,7 @@
 /**
- * Serves `/livez` and `/readyz` in etcd's text format. Each runs a group of named checks, and a subpath runs a single check.
- * If `/livez` fails, the process should be restarted. If `/readyz` fails, clients should use another member.
- * The behaviour follows etcd 3.7, except that the checks run in a fixed order instead of a random one.
+ * Serves `/livez` and `/readyz` in etcd's text format. Each runs a group of named checks, and a subpath runs a single
+ * check. If `/livez` fails, the process should be restarted. If `/readyz` fails, clients should use another member. The
+ * behaviour follows etcd 3.7, except that the checks run in a fixed order instead of a random one.
  */
 import type { HttpRequest, HttpResponse, HttpRoute, Logger, Metrics } from "../../ports/index.ts";
 import { plainError, refuseMethod } from "../http/index.ts";

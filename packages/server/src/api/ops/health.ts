@@ -1,6 +1,7 @@
 /**
- * Serves `/health`, which checks for alarms, a leader, a working audit log (if any) and a successful read. As in Go etcd, the body
- * is JSON but is sent as text/plain. etcd 3.4 has neither the `reason` field nor the `serializable` parameter.
+ * Serves `/health`, which checks for alarms, a leader, a working audit log (if any) and a successful read. As in Go
+ * etcd, the body is JSON but is sent as text/plain. etcd 3.4 has neither the `reason` field nor the `serializable`
+ * parameter.
  */
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import { plainError, refuseMethod } from "../http/index.ts";
@@ -50,7 +51,8 @@ async function whyUnhealthy(
   if (alarm !== undefined) return `ALARM ${alarm}`;
   if (!serializable && !(await member.hasLeader())) return "RAFT NO LEADER";
 
-  // Skip the audit log for a serializable check. Liveness probes use that check, and a restart would not repair the audit log.
+  // Skip the audit log for a serializable check. Liveness probes use that check, and a restart would not repair the
+  // audit log.
   const auditFailure = serializable ? undefined : member.auditFailure?.();
   if (auditFailure !== undefined) return `AUDIT LOG ERROR:${auditFailure}`;
 

@@ -8,9 +8,15 @@ export interface OpsMember {
   /** Returns whether there is a leader, possibly after a brief wait. */
   hasLeader(): boolean | Promise<boolean>;
   isLearner(): boolean;
-  /** Reads one key as root, within the member's request timeout. Resolves with the reason if the read fails, or with `undefined`. */
+  /**
+   * Reads one key as root, within the member's request timeout. Resolves with the reason if the read fails, or with
+   * `undefined`.
+   */
   read(options: { serializable: boolean }): Promise<string | undefined>;
-  /** Returns the audit log error that makes the member refuse requests, or undefined if there is none. Absent without an audit log. */
+  /**
+   * Returns the audit log error that makes the member refuse requests, or undefined if there is none. Absent without an
+   * audit log.
+   */
   readonly auditFailure?: (() => string | undefined) | undefined;
   /** The cluster's witness, which adds a check to `/readyz` while it is in use. */
   readonly witness?: { readonly isInUse: boolean; whyNotReady(): Promise<string | undefined> };

@@ -6,7 +6,10 @@ import type { OpsMember } from "./ops-member.ts";
 import { createDebugVars, createLogLevel, createMetricsPage, createVersion, type MetricsText } from "./pages.ts";
 import { createProfiles } from "./profiles.ts";
 
-/** Options of the operational HTTP routes: the member and process that they describe, and the etcd release whose format they use. */
+/**
+ * Options of the operational HTTP routes: the member and process that they describe, and the etcd release whose format
+ * they use.
+ */
 export interface OpsOptions {
   readonly member: OpsMember;
   readonly serverVersion: string;
@@ -44,7 +47,10 @@ export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
 const html = { "Content-Type": "text/html; charset=utf-8", Location: "/v3/" };
 const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
-/** Redirects `/v3` to `/v3/`. An unknown path below `/v3/` or `/v3beta/` gets the gateway's 404, whose body differs from the server's. */
+/**
+ * Redirects `/v3` to `/v3/`. An unknown path below `/v3/` or `/v3beta/` gets the gateway's 404, whose body differs from
+ * the server's.
+ */
 function createGatewayRoot(): HttpRoute {
   return ({ path }) => {
     if (path === "/v3") return { status: 301, headers: html, body: '<a href="/v3/">Moved Permanently</a>.\n\n' };

@@ -26,7 +26,10 @@ export function createVersion(options: { member: OpsMember; serverVersion: strin
   };
 }
 
-/** Serves `/metrics` for any HTTP method, as Prometheus' Go handler does, and counts the scrapes in the `promhttp_*` metrics. */
+/**
+ * Serves `/metrics` for any HTTP method, as Prometheus' Go handler does, and counts the scrapes in the `promhttp_*`
+ * metrics.
+ */
 export function createMetricsPage(options: { metrics: Metrics; text: MetricsText; path?: string }): HttpRoute {
   const { metrics, text, path = "/metrics" } = options;
   const inFlight = metrics.gauge({
@@ -124,8 +127,8 @@ function changeLogLevel(request: HttpRequest, member: OpsMember): HttpResponse {
 }
 
 /**
- * Returns the log level name in a JSON request body, or undefined if the body is invalid. Like Go, it matches the field name
- * case-insensitively.
+ * Returns the log level name in a JSON request body, or undefined if the body is invalid. Like Go, it matches the field
+ * name case-insensitively.
  */
 function levelName(body: Uint8Array): string | undefined {
   try {

@@ -1,4 +1,6 @@
-/** Gauges that identify the server and cluster versions, the member and its features. Dashboards join on their labels. */
+/**
+ * Gauges that identify the server and cluster versions, the member and its features. Dashboards join on their labels.
+ */
 import type { Metrics } from "../../ports/index.ts";
 
 /**

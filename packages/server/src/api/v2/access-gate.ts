@@ -1,10 +1,10 @@
 /**
- * Extends v3 authentication to the HTTP routes outside the v3 API, according to the tables in `http/route-rules.ts`. One gate
- * serves every listener and dialect.
+ * Extends v3 authentication to the HTTP routes outside the v3 API, according to the tables in `http/route-rules.ts`.
+ * One gate serves every listener and dialect.
  *
- * Invariants: a write is authorized against the cluster's authentication state, not a lagging member's (see `AuthBarrier`). A read
- * that takes time (a long poll, a stream, a quorum read) is authorized again before it returns data, if that state has changed
- * meanwhile.
+ * Invariants: a write is authorized against the cluster's authentication state, not a lagging member's (see
+ * `AuthBarrier`). A read that takes time (a long poll, a stream, a quorum read) is authorized again before it returns
+ * data, if that state has changed meanwhile.
  */
 import type { Clock, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
 import {
@@ -39,7 +39,9 @@ export interface AccessGateParts {
 /** The access rules for the routes of one HTTP handler. */
 export interface GatedRoutes {
   readonly rules: readonly RouteRule[];
-  /** Returns whether the handler would currently redirect a write on this route to the leader, instead of proposing it. */
+  /**
+   * Returns whether the handler would currently redirect a write on this route to the leader, instead of proposing it.
+   */
   readonly redirects?: (route: RouteRule) => boolean;
 }
 
@@ -77,7 +79,10 @@ export class AccessGate {
     };
   }
 
-  /** A version number of the authentication state. It changes whenever an earlier authorization decision may no longer hold. */
+  /**
+   * A version number of the authentication state. It changes whenever an earlier authorization decision may no longer
+   * hold.
+   */
   get #state(): number {
     const { v2, v3 } = this.#parts;
     return v3.isEnabled ? v3.revision * 2 + Number(v2.isEnabled) : -1;
@@ -118,7 +123,10 @@ export class AccessGate {
     });
   }
 
-  /** Wraps a streamed response so that its body ends before the first piece that the client is no longer authorized to read. */
+  /**
+   * Wraps a streamed response so that its body ends before the first piece that the client is no longer authorized to
+   * read.
+   */
   #watched(response: HttpResponse, { gated, state }: { gated: Gated; state: number }): HttpResponse {
     if (!isStream(response.body)) return response;
 

@@ -1,10 +1,10 @@
 /**
- * Keeps a lagging member from proposing a v2 change under an outdated authentication state. v2 log entries name no user, so they
- * cannot be authorized when they are applied, as those of v3 are. The member therefore catches up with the cluster (a read index)
- * before it authorizes the change.
+ * Keeps a lagging member from proposing a v2 change under an outdated authentication state. v2 log entries name no
+ * user, so they cannot be authorized when they are applied, as those of v3 are. The member therefore catches up with
+ * the cluster (a read index) before it authorizes the change.
  *
- * Once the v3 user `root` exists, a single entry can enable authentication, so every change waits. Until then, one read index covers the
- * changes of the next `freshMs`, so clusters without users pay almost nothing.
+ * Once the v3 user `root` exists, a single entry can enable authentication, so every change waits. Until then, one read
+ * index covers the changes of the next `freshMs`, so clusters without users pay almost nothing.
  */
 import { catchUp } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -37,8 +37,8 @@ export class AuthBarrier {
   }
 
   /**
-   * Resolves to undefined when this member has applied everything that was committed before the call, or to the error that
-   * prevented that.
+   * Resolves to undefined when this member has applied everything that was committed before the call, or to the error
+   * that prevented that.
    */
   async catchUp(): Promise<Error | undefined> {
     const startMs = this.#parts.clock.nowMs();

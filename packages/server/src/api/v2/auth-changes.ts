@@ -1,6 +1,6 @@
 /**
- * Applies grants and revocations to v2 users and roles, whose lists are sorted sets of names, and builds the errors for invalid
- * changes.
+ * Applies grants and revocations to v2 users and roles, whose lists are sorted sets of names, and builds the errors for
+ * invalid changes.
  */
 import type { Permissions, Texts, V2Role, V2User } from "./auth-records.ts";
 
@@ -20,7 +20,9 @@ export function isAuthProblem(outcome: object): outcome is AuthProblem {
   return "problem" in outcome;
 }
 
-/** Returns the user after a request's grants and revocations. `password` is the new hash, or empty to keep the old one. */
+/**
+ * Returns the user after a request's grants and revocations. `password` is the new hash, or empty to keep the old one.
+ */
 export function changedUser(old: V2User, change: V2User, password: string): V2User | AuthProblem {
   const roles = new Set(old.roles);
   for (const role of change.grant ?? []) {

@@ -16,7 +16,9 @@ export interface KeyAccess {
   readonly writes?: boolean;
 }
 
-/** Maximum number of entries in the cache of verified passwords. Hashing would otherwise dominate each request's cost. */
+/**
+ * Maximum number of entries in the cache of verified passwords. Hashing would otherwise dominate each request's cost.
+ */
 const rememberedMax = 1000;
 
 /** Authorizes requests against the users and roles in the v2 tree. */
@@ -47,7 +49,9 @@ export class V2AuthGuard {
     return this.#store.isEnabled ? this.#mayAccess(request, access) : true;
   }
 
-  /** Returns whether the request comes from a user with the role `root`. Always true while authentication is disabled. */
+  /**
+   * Returns whether the request comes from a user with the role `root`. Always true while authentication is disabled.
+   */
   mayAdminister(request: HttpRequest): boolean | Promise<boolean> {
     if (!this.#store.isEnabled) return true;
     return this.#userOf(request).then((user) => user?.roles?.includes(rootRole.role) ?? false);
@@ -60,7 +64,10 @@ export class V2AuthGuard {
     return (await this.#userOf(request)) !== undefined;
   }
 
-  /** Returns the request's user name if a client certificate or an already verified password proves it, and otherwise "". */
+  /**
+   * Returns the request's user name if a client certificate or an already verified password proves it, and otherwise
+   * "".
+   */
   knownUserOf(request: HttpRequest): string {
     if (!this.#store.isEnabled) return "";
     const header = request.headers["authorization"];
@@ -82,7 +89,10 @@ export class V2AuthGuard {
     return allows(this.#store.role("guest"), { ...access, writes });
   }
 
-  /** Returns the user that the request's password or certificate authenticates; undefined for a guest or invalid credentials. */
+  /**
+   * Returns the user that the request's password or certificate authenticates; undefined for a guest or invalid
+   * credentials.
+   */
   async #userOf(request: HttpRequest): Promise<V2User | undefined> {
     const header = request.headers["authorization"];
     if (header === undefined) {
@@ -110,7 +120,8 @@ function allows(role: V2Role | undefined, { path, recursive, writes }: KeyAccess
   if (role === undefined) return false;
   if (role.role === rootRole.role) return true;
   const patterns = (writes ? role.permissions.write : role.permissions.read) ?? [];
-  // A pattern that ends with `*` matches every path with that prefix. Any other matches only non-recursive access to that exact path.
+  // A pattern that ends with `*` matches every path with that prefix. Any other matches only non-recursive access to
+  // that exact path.
   return patterns.some((pattern) =>
     pattern.endsWith("*") ? path.startsWith(pattern.slice(0, -1)) : !recursive && pattern === path,
   );

@@ -21,7 +21,9 @@ export interface V2Role {
   readonly revoke: Permissions;
 }
 
-/** A v2 user, or a request to change one. When the user is stored in the v2 tree, `password` holds the password's hash. */
+/**
+ * A v2 user, or a request to change one. When the user is stored in the v2 tree, `password` holds the password's hash.
+ */
 export interface V2User {
   readonly user: string;
   readonly password: string;

@@ -1,6 +1,6 @@
 /**
- * Users and roles of the v2 API, stored as keys below `/2`. They are read from this member's own tree and changed through the log.
- * The behaviour follows etcd's v2 auth documentation, and responses recorded from Go etcd.
+ * Users and roles of the v2 API, stored as keys below `/2`. They are read from this member's own tree and changed
+ * through the log. The behaviour follows etcd's v2 auth documentation, and responses recorded from Go etcd.
  */
 import { Request } from "@etcd-ts/proto";
 import type { Passwords } from "../../ports/index.ts";
@@ -38,7 +38,10 @@ const attemptsMax = 8;
 const root = namespaces.auth;
 const enabledPath = `${root}/enabled`;
 
-/** Stores the v2 users, roles and auth-enabled flag. Reads use the local tree, and changes go through the replicated log. */
+/**
+ * Stores the v2 users, roles and auth-enabled flag. Reads use the local tree, and changes go through the replicated
+ * log.
+ */
 export class V2AuthStore {
   readonly #member: V2Member;
   readonly #passwords: Passwords;
@@ -153,7 +156,10 @@ export class V2AuthStore {
     return names.sort();
   }
 
-  /** Calls `change`, and stores the record that it returns at `path` with a compare-and-swap. Retries after a concurrent change. */
+  /**
+   * Calls `change`, and stores the record that it returns at `path` with a compare-and-swap. Retries after a concurrent
+   * change.
+   */
   async #rewrite<T extends object>(path: string, change: () => Changed<T> | AuthProblem): Promise<AuthOutcome<T>> {
     let failure = await this.#prepare();
     for (let attempt = 0; attempt < attemptsMax && (failure === undefined || failure.code === 101); attempt++) {

@@ -28,8 +28,8 @@ interface Call extends V2AuthParts {
 }
 
 /**
- * Returns the handler of the v2 auth API. Its `rest` parameter is the decoded path after `/v2/auth`. The handler returns undefined
- * for an unknown path.
+ * Returns the handler of the v2 auth API. Its `rest` parameter is the decoded path after `/v2/auth`. The handler
+ * returns undefined for an unknown path.
  */
 export function createAuth(
   parts: V2AuthParts,
@@ -133,7 +133,8 @@ async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const hasRoles = (user.roles ?? []).length > 0;
   if (isChange && hasRoles) return messageResponse(400, "User JSON contains both roles and grant/revoke", headers);
 
-  // A request with roles creates a user, which must not exist yet. A request with only a password creates or updates the user.
+  // A request with roles creates a user, which must not exist yet. A request with only a password creates or updates
+  // the user.
   const creates = !isChange && (hasRoles || store.user(name) === undefined);
   const outcome = creates ? await store.createUser(user) : await store.updateUser(user);
   const status = creates && !hasRoles ? 201 : 200;

@@ -18,8 +18,8 @@ const nodeOverheadBytes = 256;
 const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
 
 /**
- * Adapts a member to the `V2Member` interface. The adapter's only state is its creation time, which clients see as the member's
- * start time.
+ * Adapts a member to the `V2Member` interface. The adapter's only state is its creation time, which clients see as the
+ * member's start time.
  */
 export function createV2Member(member: FullMember, { clock, stats }: V2MemberParts): V2Member {
   const startTimeMs = clock.wallMs();
@@ -61,7 +61,9 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
 /** @deprecated The old name of `createV2Member`, which does the same. */
 export const v2MemberOf = createV2Member;
 
-/** Proposes a request, or rejects with `noSpace` if the store is full. A delete frees space, so it is always proposed. */
+/**
+ * Proposes a request, or rejects with `noSpace` if the store is full. A delete frees space, so it is always proposed.
+ */
 function propose(member: FullMember, request: Request, isAwaited: IsAwaited | undefined): Promise<V2Result> {
   const { method, path, val } = request;
   const grows = method === v2Methods.put || method === v2Methods.post || method === v2Methods.compareAndSwap;
@@ -84,7 +86,9 @@ const refusals: Partial<Record<EtcdErrorCode, Exclude<MembershipOutcome, "done">
   memberNotFound: "notFound",
 };
 
-/** Converts the error of a membership change to a `MembershipOutcome`. Throws if the error has no corresponding outcome. */
+/**
+ * Converts the error of a membership change to a `MembershipOutcome`. Throws if the error has no corresponding outcome.
+ */
 function refusalOf(
   error: Error,
   { member, id }: { member: FullMember; id: bigint },

@@ -1,4 +1,7 @@
-/** Passes v2, 0.x and operational HTTP requests to `Admission`. JSON gateway requests go through the v3 call gate instead. */
+/**
+ * Passes v2, 0.x and operational HTTP requests to `Admission`. JSON gateway requests go through the v3 call gate
+ * instead.
+ */
 import { type GrpcCode, gatewayStatusOf, grpcCodes, type RequestKind } from "@etcd-ts/proto";
 import type { ClientTraffic } from "../../features/limits/index.ts";
 import { type Admission, type ClientRequest, clientAddressOf, isDelay, type Refusal } from "../../member/index.ts";
@@ -29,7 +32,10 @@ export interface HttpAdmissionParts {
 
 const keyRoutes: ReadonlySet<string> = new Set(["/v2/keys", "/v1/keys", "/mod/v2/lock", "/mod/v2/leader"]);
 
-/** Wraps a handler so that `Admission` checks each request first and sees its response. Paths must be decodable and canonical. */
+/**
+ * Wraps a handler so that `Admission` checks each request first and sees its response. Paths must be decodable and
+ * canonical.
+ */
 export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): HttpHandler {
   const { admission, rules, userOf } = parts;
   return (http) => {
@@ -42,7 +48,8 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
     const request = { api: "http" as const, method, kind, client, isNested: false, message: undefined, http };
     const verdict = admission.admit(request);
     const finish = (response: HttpResponse, refusal?: Refusal) => {
-      // Look up the user again: on the first request with a password, the user is known only after the handler has verified it.
+      // Look up the user again: on the first request with a password, the user is known only after the handler has
+      // verified it.
       if (request.client.user === "") request.client = { ...client, user: userOf(http) };
       const { body } = response;
       const responseBytes =
@@ -116,7 +123,10 @@ function kindOfGet(http: HttpRequest): RequestKind {
   return isSet("wait") && !isSet("quorum") ? "watch" : "read";
 }
 
-/** Returns the HTTP response for a refusal. On key routes it has v2 error code 300 (server failure), because v2 clients require a code. */
+/**
+ * Returns the HTTP response for a refusal. On key routes it has v2 error code 300 (server failure), because v2 clients
+ * require a code.
+ */
 function refusalResponse({ code, message, retryAfterMs }: Refusal, route: RouteRule): HttpResponse {
   const status = gatewayStatusOf(code as GrpcCode);
   const headers = retryAfterHeader(retryAfterMs);

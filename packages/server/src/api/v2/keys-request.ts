@@ -1,4 +1,7 @@
-/** Parses a `/v2/keys` request as etcd 2.0 and later do: every parameter is validated, even if the request does not use it. */
+/**
+ * Parses a `/v2/keys` request as etcd 2.0 and later do: every parameter is validated, even if the request does not use
+ * it.
+ */
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
 import { cleanPath, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
 import { atMostSafe, expirationAfter, type Form, parseUnsigned, pathProblem } from "../http/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Serves `/v2/keys` as etcd 2.0 and later do. A read is served from this member's tree or, with `quorum=true`, through the log. A
- * watch sends its headers immediately, and its events as they occur.
+ * Serves `/v2/keys` as etcd 2.0 and later do. A read is served from this member's tree or, with `quorum=true`, through
+ * the log. A watch sends its headers immediately, and its events as they occur.
  */
 import { etcdError, type Request } from "@etcd-ts/proto";
 import type { Overload } from "../../features/limits/index.ts";
@@ -50,8 +50,8 @@ const methods = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey: "", emptyValues: true };
 
 /**
- * Returns the handler of the v2 keys API. Its `path` parameter is the decoded path after `/v2/keys`. A request that needs no
- * proposal is served synchronously, unless it is a large listing or v2 authentication is enabled.
+ * Returns the handler of the v2 keys API. Its `path` parameter is the decoded path after `/v2/keys`. A request that
+ * needs no proposal is served synchronously, unless it is a large listing or v2 authentication is enabled.
  */
 export function createKeys(
   parts: KeysParts,
@@ -190,7 +190,10 @@ function refuse(failure: V2Failure, { member }: KeysParts): HttpResponse {
   return failureResponse({ ...failure, cause }, { "X-Etcd-Cluster-Id": member.clusterId.toString(16) });
 }
 
-/** Queues `read` in the connection's scheduler queue. Rejects with an `EtcdError` if memory stays low or the client has disconnected. */
+/**
+ * Queues `read` in the connection's scheduler queue. Rejects with an `EtcdError` if memory stays low or the client has
+ * disconnected.
+ */
 async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2Result): Promise<V2Result> {
   const { scheduler, memory } = overload;
   const delay = memory.delayOf("read", "large");
@@ -210,8 +213,9 @@ async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2R
 }
 
 /**
- * Returns the response body for a large listing. The nodes are copied in one step, which gives the listing a single point in time and shares
- * keys and values with the tree. Sorting and JSON encoding, most of the work, are done in time slices as the client reads.
+ * Returns the response body for a large listing. The nodes are copied in one step, which gives the listing a single
+ * point in time and shares keys and values with the tree. Sorting and JSON encoding, most of the work, are done in time
+ * slices as the client reads.
  */
 function listingBody(
   { scheduler }: Overload,

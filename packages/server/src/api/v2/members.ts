@@ -80,7 +80,8 @@ async function remove(call: Call): Promise<HttpResponse> {
   const id = memberId(call);
   if (typeof id !== "bigint") return id;
   const members = call.member.members();
-  // A member that uses a journal has no peer URLs. It is exempt here, because `removeMember` rejects it with a more specific error.
+  // A member that uses a journal has no peer URLs. It is exempt here, because `removeMember` rejects it with a more
+  // specific error.
   const isLast = members.length === 1 && members[0]?.id === id && members[0].peerUrls.length > 0;
   if (isLast && !call.dialect.removesLastMember) return messageResponse(500, "Internal Server Error", call.headers);
   return settle(await call.member.removeMember(id), { ...call, id });

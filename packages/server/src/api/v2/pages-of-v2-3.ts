@@ -1,7 +1,10 @@
 /** Adapts the operational endpoints of 3.4, such as `/health` and `/metrics`, to the response format of etcd 2.3. */
 import type { HttpHandler } from "../../ports/index.ts";
 
-/** Wraps the handler of the operational endpoints of 3.4, so that `/health` and `/metrics` respond in the format of etcd 2.3. */
+/**
+ * Wraps the handler of the operational endpoints of 3.4, so that `/health` and `/metrics` respond in the format of etcd
+ * 2.3.
+ */
 export function asPagesOf23(handler: HttpHandler): HttpHandler {
   return async (request) => {
     const response = await handler(request);

@@ -5,7 +5,10 @@ import type { IsAwaited } from "../../member/index.ts";
 import type { V2Result } from "../../state/v2/index.ts";
 import type { V2Member } from "./v2-member.ts";
 
-/** Proposes a request. If the member cannot serve it now, resolves to a v2 internal error whose `cause` is the member's error message. */
+/**
+ * Proposes a request. If the member cannot serve it now, resolves to a v2 internal error whose `cause` is the member's
+ * error message.
+ */
 export function propose(request: Request, member: V2Member, isAwaited?: IsAwaited): Promise<V2Result> {
   return member.propose(request, isAwaited).catch(asFailure);
 }

@@ -1,6 +1,6 @@
 /**
- * Counts and times v2 key requests by method, as etcd 2 and 3 do. A request is counted only after it is parsed and authorized, and
- * watches are excluded.
+ * Counts and times v2 key requests by method, as etcd 2 and 3 do. A request is counted only after it is parsed and
+ * authorized, and watches are excluded.
  */
 import type { Request } from "@etcd-ts/proto";
 import type { Clock, Counter, Histogram, Metrics } from "../../ports/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Creates the store of v2 users and roles, and the guard that checks requests against them. All listeners and dialects before v3
- * share one store and one guard.
+ * Creates the store of v2 users and roles, and the guard that checks requests against them. All listeners and dialects
+ * before v3 share one store and one guard.
  */
 import type { Passwords } from "../../ports/index.ts";
 import { V2AuthGuard } from "./auth-guard.ts";

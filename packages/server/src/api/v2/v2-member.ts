@@ -46,7 +46,9 @@ export interface V2Member {
   raftTerm(): number;
   /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   nowMs(): number;
-  /** Proposes a request; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
+  /**
+   * Proposes a request; resolves with the result of applying it. `isAwaited` returns false once the client has left.
+   */
   propose(request: Request, isAwaited?: IsAwaited): Promise<V2Result>;
   read(options: ReadOptions): V2Result;
   /** The scheduler and memory guard for large directory listings. If absent, such listings are served immediately. */

@@ -5,7 +5,10 @@ import type { HttpRequest } from "../../ports/index.ts";
 
 const canceled: Refusal = { code: grpcCodes.canceled, message: "context canceled" };
 
-/** Waits for `delay`. Resolves to undefined when the request may proceed, or to a `Refusal` if it is rejected or its client disconnects. */
+/**
+ * Waits for `delay`. Resolves to undefined when the request may proceed, or to a `Refusal` if it is rejected or its
+ * client disconnects.
+ */
 export function waitFor(delay: Delay, http: HttpRequest): Promise<Refusal | undefined> {
   const signal = http.connectionSignal ?? http.signal;
   return new Promise((resolve) => {

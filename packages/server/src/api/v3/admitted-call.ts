@@ -1,4 +1,6 @@
-/** Wrappers that present a v3 call to `Admission` as a `ClientRequest`, and report its result when the handler responds. */
+/**
+ * Wrappers that present a v3 call to `Admission` as a `ClientRequest`, and report its result when the handler responds.
+ */
 import { grpcCodes, type RequestKind } from "@etcd-ts/proto";
 import type {
   EncodeMessage,
@@ -22,7 +24,10 @@ export interface AdmittedCallParts {
 
 const canceled: RequestResult = { code: grpcCodes.canceled, message: "context canceled", responseBytes: 0 };
 
-/** Base class of `AdmittedUnary` and `AdmittedStream`. It presents a call to `Admission` as a `ClientRequest`, and reports its result. */
+/**
+ * Base class of `AdmittedUnary` and `AdmittedStream`. It presents a call to `Admission` as a `ClientRequest`, and
+ * reports its result.
+ */
 abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, ClientRequest {
   readonly kind: RequestKind;
   protected readonly call: Call;
@@ -40,7 +45,10 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
 
   abstract onCancel(run: () => void): void;
 
-  /** The client that made the call. It is identified on first access, which is after the call gate has resolved the call's token. */
+  /**
+   * The client that made the call. It is identified on first access, which is after the call gate has resolved the
+   * call's token.
+   */
   get client(): Client {
     this.#client ??= this.#parts.clientOf(this.call);
     return this.#client;
@@ -86,7 +94,10 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     return this.call.cancelled;
   }
 
-  /** Like `onCancel`, but does not report the call as cancelled: a write that continues is reported with its real result. */
+  /**
+   * Like `onCancel`, but does not report the call as cancelled: a write that continues is reported with its real
+   * result.
+   */
   onCancelUnreported(run: () => void): void {
     this.call.onCancel(run);
   }
@@ -137,8 +148,9 @@ export class AdmittedUnary extends AdmittedCall<UnaryCall & MaybeThreaded> imple
   }
 
   /**
-   * Reports a write as successful before its long response is sent, because the client may cancel that response. Then calls `proceed`:
-   * without an argument if the write may be acknowledged, or with the status with which the call must fail.
+   * Reports a write as successful before its long response is sent, because the client may cancel that response. Then
+   * calls `proceed`: without an argument if the write may be acknowledged, or with the status with which the call must
+   * fail.
    */
   reportWrite(summary: Uint8Array, proceed: (refusal?: GrpcStatus) => void): void {
     const recorded = this.#succeed(summary.length, summary);

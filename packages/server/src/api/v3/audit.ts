@@ -1,4 +1,7 @@
-/** The Audit service, an extension to etcd's API for `etcdctl history --who`. It reveals who uses the cluster, so it requires the role `root`. */
+/**
+ * The Audit service, an extension to etcd's API for `etcdctl history --who`. It reveals who uses the cluster, so it
+ * requires the role `root`.
+ */
 import type { inspectpb } from "@etcd-ts/proto";
 import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";

@@ -18,7 +18,10 @@ import type { V3Member } from "./v3-member.ts";
 
 /** Maximum password length for bcrypt; Go's library rejects longer passwords. */
 const passwordBytesMax = 72;
-/** Minimum password length, in characters, that is considered safe. A shorter password is accepted, with a warning in the log. */
+/**
+ * Minimum password length, in characters, that is considered safe. A shorter password is accepted, with a warning in
+ * the log.
+ */
 const passwordCharsSafe = 8;
 
 /** The dependencies of the Auth service. */

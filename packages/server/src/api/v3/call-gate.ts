@@ -6,7 +6,8 @@
  *   is ended after three.
  * - While the member cannot apply committed entries, watches are ended and new ones are rejected.
  * - The method table of `@etcd-ts/proto` defines the authorization that each method requires.
- * - The checks of `Admission` (rate limits, load shedding) run last and may delay a call. Its observers see the result of every call.
+ * - The checks of `Admission` (rate limits, load shedding) run last and may delay a call. Its observers see the result
+ *   of every call.
  *
  * There are two differences from etcd. A call that arrives during an election waits, where etcd rejects it:
  * rejected clients stop watching permanently, and a graceful shutdown makes them reconnect exactly during an election.
@@ -69,7 +70,10 @@ export interface CallGateParts {
   readonly log: Logger;
 }
 
-/** The status that ends open watches when authentication is enabled. Clients retry on `unavailable`, from their last revision. */
+/**
+ * The status that ends open watches when authentication is enabled. Clients retry on `unavailable`, from their last
+ * revision.
+ */
 const loginNeeded = {
   code: grpcCodes.unavailable,
   message: "etcdserver: authentication was enabled, log in and watch again",
@@ -197,7 +201,9 @@ export class CallGate implements V3Methods {
     return { ...route, handler };
   }
 
-  /** Runs the handler after a delay that `Admission` has imposed, unless the call is cancelled or rejected meanwhile. */
+  /**
+   * Runs the handler after a delay that `Admission` has imposed, unless the call is cancelled or rejected meanwhile.
+   */
   #wait<Call extends AdmittedUnary | AdmittedStream>(
     call: Call,
     { delay, route }: { readonly delay: Delay; readonly route: Route<Call> },
@@ -222,7 +228,10 @@ export class CallGate implements V3Methods {
     return isLeaderless && needsLeader(call) ? etcdError("noLeader") : undefined;
   }
 
-  /** Runs the handler if the method's rule allows the call. A token that this member does not know yet is resolved first. */
+  /**
+   * Runs the handler if the method's rule allows the call. A token that this member does not know yet is resolved
+   * first.
+   */
   #authorize<Call extends ServerCall>(call: Call, route: Route<Call>): void {
     const learning = route.rule === "open" ? undefined : this.#callers.learn(call);
     if (learning === undefined) return this.#authorizeKnown(call, route);
@@ -233,8 +242,8 @@ export class CallGate implements V3Methods {
   }
 
   /**
-   * Waits for a linearizable read, and then authorizes the call. The wait is needed once the user root exists, because `auth
-   * enable` may then be committed but not yet applied on this member.
+   * Waits for a linearizable read, and then authorizes the call. The wait is needed once the user root exists, because
+   * `auth enable` may then be committed but not yet applied on this member.
    */
   #authorizeCaughtUp(call: AdmittedUnary, route: Route<AdmittedUnary>): void {
     this.#member.linearizableRead((error) => {
@@ -274,7 +283,10 @@ function needsLeader(call: ServerCall): boolean {
   return call.metadata.get("hasleader") === "true";
 }
 
-/** Returns whether a call is a watch. A watch is authorized only when it is created; other streams are authorized for each request. */
+/**
+ * Returns whether a call is a watch. A watch is authorized only when it is created; other streams are authorized for
+ * each request.
+ */
 function isWatch({ path }: ServerCall): boolean {
   return methodRulesOf(path).kind === "watch";
 }
@@ -305,7 +317,10 @@ export function kindOfTxn(message: Uint8Array): RequestKind {
   }
 }
 
-/** Returns whether the success branch of an encoded transaction starts with a put or a delete, without decoding the whole message. */
+/**
+ * Returns whether the success branch of an encoded transaction starts with a put or a delete, without decoding the
+ * whole message.
+ */
 function startsWithWrite(message: Uint8Array): boolean {
   for (let at = 0; at < message.length; ) {
     const tag = message[at++];

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { SimpleCallerTokens } from "./caller-tokens.ts";
 
 /**
- * Returns the tokens of a fake member at applied index 10, which knows the token `abcdefghijklmnop.7` of user `u`. Calling a function
- * in `reads` completes one of the member's linearizable reads.
+ * Returns the tokens of a fake member at applied index 10, which knows the token `abcdefghijklmnop.7` of user `u`.
+ * Calling a function in `reads` completes one of the member's linearizable reads.
  */
 function fixture({ hasEtcd34 = false } = {}) {
   const known = new Map([["abcdefghijklmnop.7", "u"]]);

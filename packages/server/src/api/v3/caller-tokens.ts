@@ -19,7 +19,10 @@ export interface CallerTokens {
   learn(token: string): Promise<void> | undefined;
   /** Returns the random part of a new simple token, for the Authenticate log entry; empty for JWTs. */
   prefix(): string;
-  /** Returns the digest that the log entry must carry in place of `prefix`, or undefined if it carries the prefix itself. */
+  /**
+   * Returns the digest that the log entry must carry in place of `prefix`, or undefined if it carries the prefix
+   * itself.
+   */
   digestOf?(prefix: string): string | undefined;
   /** Returns the client's token once the login is applied. `kept` is the simple token that the members store. */
   issue(username: string, kept: string): Promise<string>;
@@ -46,8 +49,8 @@ export class SimpleCallerTokens implements CallerTokens {
   }
 
   /**
-   * Waits for a linearizable read if the token may have been issued by a member that is ahead of this one. It does not wait for
-   * the log index in the token, because a client could forge that index.
+   * Waits for a linearizable read if the token may have been issued by a member that is ahead of this one. It does not
+   * wait for the log index in the token, because a client could forge that index.
    */
   learn(token: string): Promise<void> | undefined {
     const { auth, appliedIndex } = this.#member;

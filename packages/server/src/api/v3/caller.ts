@@ -10,11 +10,17 @@ export interface CallObserver {
 
 /** Describes the connection of a call and, for an in-process call, where the call came from. */
 export interface CallPeer extends PeerInfo {
-  /** Set for a call from the JSON gateway. A common name does not authenticate there, so the certificate is passed here and not in `tls`. */
+  /**
+   * Set for a call from the JSON gateway. A common name does not authenticate there, so the certificate is passed here
+   * and not in `tls`.
+   */
   readonly gateway?: {
     readonly commonName: string;
     readonly uris?: readonly string[] | undefined;
-    /** Returns whether the client has closed at least its half of the connection, which by itself does not cancel the call. */
+    /**
+     * Returns whether the client has closed at least its half of the connection, which by itself does not cancel the
+     * call.
+     */
     readonly hasLeft?: (() => boolean) | undefined;
   };
   /** Set for a call that another call makes internally, such as the Txn of a Lock call. */
@@ -34,6 +40,9 @@ export interface Caller {
   readonly signal: ClientSignal;
   /** Records metrics for the calls; absent if they are part of an outer call that is already counted. */
   readonly observed?: CallObserver | undefined;
-  /** Returns the sink for a response that the handler writes in pieces. If it is used, the call itself resolves with an empty response. */
+  /**
+   * Returns the sink for a response that the handler writes in pieces. If it is used, the call itself resolves with an
+   * empty response.
+   */
   readonly receivePieces?: ((sizeBytes: number) => PieceReceiver) | undefined;
 }

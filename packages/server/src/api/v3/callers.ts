@@ -65,7 +65,10 @@ export class Callers {
     return requester;
   }
 
-  /** Returns the `Client` of a call, with an empty `user` unless the credentials are valid. Successive calls reuse the object. */
+  /**
+   * Returns the `Client` of a call, with an empty `user` unless the credentials are valid. Successive calls reuse the
+   * object.
+   */
   clientOf(call: Calling): Client {
     const user = this.#userOf(call);
     const peer: CallPeer = call.peer;
@@ -125,7 +128,8 @@ export class Callers {
   #authorizeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {
     const by = this.of(call);
     refuse(judge(by));
-    // A JWT carries its own auth revision. If that is ahead of this cluster's auth revision, another cluster issued the token.
+    // A JWT carries its own auth revision. If that is ahead of this cluster's auth revision, another cluster issued the
+    // token.
     if (by !== nobody && by.authRevision !== this.#auth.store.revision) refuse("authOldRevision");
   }
 
@@ -135,13 +139,15 @@ export class Callers {
     const { tls, gateway }: CallPeer = peer;
     const authRevision = this.#auth.store.revision;
 
-    // As in etcd, a common name does not authenticate on the JSON gateway. A SPIFFE ID does, because a workload has no password.
+    // As in etcd, a common name does not authenticate on the JSON gateway. A SPIFFE ID does, because a workload has no
+    // password.
     if (gateway !== undefined) {
       const username = this.#usesSpiffe ? spiffeIdIn(gateway.uris) : "";
       return username === "" ? nobody : { username, authRevision };
     }
 
-    // A separate gRPC gateway process (recognized by `grpcgateway-accept`) presents its own certificate, not its client's.
+    // A separate gRPC gateway process (recognized by `grpcgateway-accept`) presents its own certificate, not its
+    // client's.
     if (tls?.isVerified !== true || metadata.get("grpcgateway-accept") !== undefined) return nobody;
     return { username: tls.certificate ? certificateName(tls.certificate, this.#usesSpiffe) : "", authRevision };
   }

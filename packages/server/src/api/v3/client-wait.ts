@@ -1,4 +1,7 @@
-/** Tells a proposal whether its client is still waiting, so that a write is not delayed or retried for a client that has given up. */
+/**
+ * Tells a proposal whether its client is still waiting, so that a write is not delayed or retried for a client that has
+ * given up.
+ */
 import type { IsAwaited } from "../../member/index.ts";
 import type { CallPeer } from "./caller.ts";
 

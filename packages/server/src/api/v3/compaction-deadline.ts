@@ -1,10 +1,13 @@
-/** Limits how long a response that is sent at its client's pace can delay a compaction, which waits for the open cursors. */
+/**
+ * Limits how long a response that is sent at its client's pace can delay a compaction, which waits for the open
+ * cursors.
+ */
 import type { RangeCursor } from "../../state/mvcc/index.ts";
 import type { Writable } from "./long-reads.ts";
 
 /**
- * The time for which a compaction waits for a response. etcd also fails a stream whose revision is compacted. It never fails
- * a unary response, which it buffers whole, so that gets longer.
+ * The time for which a compaction waits for a response. etcd also fails a stream whose revision is compacted. It never
+ * fails a unary response, which it buffers whole, so that gets longer.
  */
 export const compactionWaitMs = { stream: 2_000, unary: 10_000 } as const;
 

@@ -1,4 +1,7 @@
-/** Responds to a DeleteRange. The keys are already deleted, so a large response is never rejected for lack of memory or queue space. */
+/**
+ * Responds to a DeleteRange. The keys are already deleted, so a large response is never rejected for lack of memory or
+ * queue space.
+ */
 import { etcdError, raw, writeBytes } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { failCall } from "./fail-call.ts";
@@ -8,7 +11,10 @@ import type { ReadTxnParts } from "./read-txn.ts";
 import { reportWrite } from "./write-txn-response.ts";
 
 const prevKvsTag = 0x1a;
-/** Maximum numbers of bytes and keys that are encoded before yielding. A response with at most `keysMax` keys is sent at once. */
+/**
+ * Maximum numbers of bytes and keys that are encoded before yielding. A response with at most `keysMax` keys is sent at
+ * once.
+ */
 const slice = { bytesMax: 256 * 1024, keysMax: 2048 } as const;
 
 /** Sends a DeleteRange response. One with many previous key-values is sent in pieces, over several time slices. */

@@ -94,8 +94,8 @@ async function observe(queue: KeyQueue, call: StreamCall): Promise<void> {
 }
 
 /**
- * Sends each new value of the leader's key. Returns when that key is deleted or, if `key` is "all", on any event in the election's
- * queue.
+ * Sends each new value of the leader's key. Returns when that key is deleted or, if `key` is "all", on any event in the
+ * election's queue.
  */
 async function followUntilChange(
   queue: KeyQueue,

@@ -10,7 +10,10 @@ type Type = authpb.Permission["permType"];
 
 const onPrefix = (permType: Type) => ({ name: "r", perm: { permType, key: text("/a"), rangeEnd: text("/b") } });
 
-/** Starts a member whose role `r` may read the key `/a`. `seen` has the role's types for the prefix after each batch of entries. */
+/**
+ * Starts a member whose role `r` may read the key `/a`. `seen` has the role's types for the prefix after each batch of
+ * entries.
+ */
 async function fixture() {
   const api = await ApiMember.start();
   await api.ask(Auth.RoleAdd, { name: "r" });

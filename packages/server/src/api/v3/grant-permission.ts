@@ -1,8 +1,8 @@
 /**
- * Grants a permission so that it replaces the role's earlier permission for the same range. Applying a grant replaces only the
- * role's first permission with that start key, and otherwise adds one, so a lower permission would have no effect
- * (etcd-io/etcd#21845). That result is shared with Go members and with stored logs, and cannot change. So the old permission
- * is revoked first, with an entry that every release applies alike.
+ * Grants a permission so that it replaces the role's earlier permission for the same range. Applying a grant replaces
+ * only the role's first permission with that start key, and otherwise adds one, so a lower permission would have no
+ * effect (etcd-io/etcd#21845). That result is shared with Go members and with stored logs, and cannot change. So the
+ * old permission is revoked first, with an entry that every release applies alike.
  */
 import { AuthRoleGrantPermissionRequest, AuthRoleRevokePermissionRequest, authpb, etcdError } from "@etcd-ts/proto";
 import { equalBytes } from "../../lib/bytes.ts";
@@ -32,7 +32,8 @@ export async function grantPermission(
 
   await caughtUp(member);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    // The order of permissions with the same key is not relied on, because Go etcd sorts them with an unstable algorithm.
+    // The order of permissions with the same key is not relied on, because Go etcd sorts them with an unstable
+    // algorithm.
     const before = withSameKey() ?? [];
     const revokesFirst = before.length > 1 && before.some(allowsMore);
     const response = await propose(member, { request, revokesFirst }, options);
@@ -44,7 +45,10 @@ export async function grantPermission(
   throw etcdError("invalidAuthMgmt", { detail: `role ${name} is being changed concurrently; check it and try again` });
 }
 
-/** Proposes the revocation and the grant in one turn. They then share a batch, so the role's users keep the access that remains. */
+/**
+ * Proposes the revocation and the grant in one turn. They then share a batch, so the role's users keep the access that
+ * remains.
+ */
 async function propose(
   member: V3Member,
   { request, revokesFirst }: { request: AuthRoleGrantPermissionRequest; revokesFirst: boolean },

@@ -1,6 +1,6 @@
 /**
- * Tests logins on servers that share a fake journal: what the journal's tables contain, on which servers a token works, and for
- * how long.
+ * Tests logins on servers that share a fake journal: what the journal's tables contain, on which servers a token works,
+ * and for how long.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

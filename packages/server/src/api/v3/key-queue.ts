@@ -45,7 +45,9 @@ export interface Place {
   readonly createRevision: number;
   /** Whether this call created the key; false if the lease was already queued. */
   readonly isNew: boolean;
-  /** The key's current value. If the key already existed, this is its stored value and not the one passed to `enter`. */
+  /**
+   * The key's current value. If the key already existed, this is its stored value and not the one passed to `enter`.
+   */
   readonly value: Uint8Array;
   readonly header: ResponseHeader;
 }
@@ -68,8 +70,8 @@ export class KeyQueue {
   }
 
   /**
-   * Joins the queue with the lease `wanted` (0n grants a new lease), or returns that lease's existing entry. Rejects for an
-   * unknown lease. Completes even if the caller cancels, so that the entry is known and can be removed.
+   * Joins the queue with the lease `wanted` (0n grants a new lease), or returns that lease's existing entry. Rejects
+   * for an unknown lease. Completes even if the caller cancels, so that the entry is known and can be removed.
    */
   async enter(wanted: bigint, value: Uint8Array): Promise<Place> {
     const lease = wanted === 0n ? await this.#newLease() : wanted;
@@ -92,7 +94,8 @@ export class KeyQueue {
 
   /**
    * Waits until an entry is first in the queue. Resolves to the header of the read that showed this, or to the entry's
-   * own header if there was no wait. Resolves to undefined as soon as the entry's key is deleted or its lease has expired.
+   * own header if there was no wait. Resolves to undefined as soon as the entry's key is deleted or its lease has
+   * expired.
    */
   async waitForTurn(place: Place): Promise<ResponseHeader | undefined> {
     const { key, createRevision } = place;
@@ -165,7 +168,10 @@ export class KeyQueue {
     } else if (place.isNew) await this.remove(place, this.#uncancellable);
   }
 
-  /** Returns whether a lease has expired. Its keys do not show that, because they remain until its revocation is applied. */
+  /**
+   * Returns whether a lease has expired. Its keys do not show that, because they remain until its revocation is
+   * applied.
+   */
   async #hasExpired(id: bigint): Promise<boolean> {
     const request = LeaseTimeToLiveRequest.create({ id });
     return (await this.#calls.call(services.Lease.LeaseTimeToLive, request, this.#caller)).ttl < 0;

@@ -1,9 +1,9 @@
 /**
- * Collects the encoded `kvs` field of a RangeResponse in recycled chunks, so that a page of results is read only once and needs no
- * allocation per key.
+ * Collects the encoded `kvs` field of a RangeResponse in recycled chunks, so that a page of results is read only once
+ * and needs no allocation per key.
  *
- * Bounds: a buffer may always hold `smallBytesMax`. It may grow beyond that up to `bufferBytesMax`, but only while all buffers of
- * the member together hold less than `sharedBytesMax` (or less, under a memory limit; see `KvsMemory`).
+ * Bounds: a buffer may always hold `smallBytesMax`. It may grow beyond that up to `bufferBytesMax`, but only while all
+ * buffers of the member together hold less than `sharedBytesMax` (or less, under a memory limit; see `KvsMemory`).
  * A buffer that exceeds these bounds drops its content and only counts bytes from then on.
  */
 import { sizeOfVarint32, writeVarint32 } from "@etcd-ts/proto";
@@ -32,12 +32,18 @@ export class KvsMemory {
   readonly #bytesMax: number;
   #usedBytes = 0;
 
-  /** `responseBytesMax` is the number of bytes that the memory limit allows for all responses. The buffers may use half of that. */
+  /**
+   * `responseBytesMax` is the number of bytes that the memory limit allows for all responses. The buffers may use half
+   * of that.
+   */
   constructor(responseBytesMax = Number.POSITIVE_INFINITY) {
     this.#bytesMax = Math.min(sharedBytesMax, responseBytesMax / 2);
   }
 
-  /** Number of bytes left in the shared budget. It can be negative, because buffers up to `smallBytesMax` ignore the budget. */
+  /**
+   * Number of bytes left in the shared budget. It can be negative, because buffers up to `smallBytesMax` ignore the
+   * budget.
+   */
   get freeBytes(): number {
     return this.#bytesMax - this.#usedBytes;
   }
@@ -64,7 +70,9 @@ export class KvsBuffer {
   #sizeBytes = 0;
   #isComplete = true;
 
-  /** Pass a faster `copy` function if key-values come from shared memory, which `Uint8Array.set` copies byte by byte. */
+  /**
+   * Pass a faster `copy` function if key-values come from shared memory, which `Uint8Array.set` copies byte by byte.
+   */
   constructor(memory: KvsMemory, copy = copyWithSet) {
     this.#memory = memory;
     this.#copy = copy;
@@ -111,7 +119,10 @@ export class KvsBuffer {
     return offset + this.#sizeBytes;
   }
 
-  /** Yields the content of a complete buffer in pieces. Each piece's memory is recycled when the next piece is requested. */
+  /**
+   * Yields the content of a complete buffer in pieces. Each piece's memory is recycled when the next piece is
+   * requested.
+   */
   *drain(): Generator<Uint8Array> {
     this.#isComplete = false;
     while (this.#chunks.length > 0) {

@@ -10,7 +10,10 @@ export const kvsTag = 0x12;
 /** Maximum size in bytes of a message that Go's gRPC lets a server send or a client receive. */
 export const messageBytesMax = 2 ** 31 - 1;
 const scratchBytes = 64 * 1024;
-/** Maximum size in bytes of a scratch buffer that is kept for reuse. It fits a 1 MiB slice of a range plus one more key-value. */
+/**
+ * Maximum size in bytes of a scratch buffer that is kept for reuse. It fits a 1 MiB slice of a range plus one more
+ * key-value.
+ */
 const scratchBytesMax = 2 * 1024 * 1024;
 
 let scratch = new Uint8Array(scratchBytes);
@@ -31,7 +34,10 @@ export function readKvs(cursor: RangeCursor, budget: SliceBudget): Uint8Array {
   return kvs;
 }
 
-/** Returns the encoded fields before and after the key-values. Concatenated protobuf encodings decode as one merged message. */
+/**
+ * Returns the encoded fields before and after the key-values. Concatenated protobuf encodings decode as one merged
+ * message.
+ */
 export function envelopeOf(header: ResponseHeader, { more, count }: RangeCursor): [head: Uint8Array, tail: Uint8Array] {
   const head = raw.RangeResponseRaw.encode({ header, kvs: [], more: false, count: 0 });
   return [head, raw.RangeResponseRaw.encode({ header: undefined, kvs: [], more, count })];

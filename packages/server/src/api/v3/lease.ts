@@ -59,8 +59,8 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
 }
 
 /**
- * Wraps `reply` so that `judge` first checks the caller's permission for the content of the response. If `judge` throws, its error
- * is sent instead.
+ * Wraps `reply` so that `judge` first checks the caller's permission for the content of the response. If `judge`
+ * throws, its error is sent instead.
  */
 function judging<Response>(reply: Reply<Response>, judge: (response: Response) => void): Reply<Response> {
   return (error, response) => {

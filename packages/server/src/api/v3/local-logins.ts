@@ -1,10 +1,11 @@
 /**
- * Logins on a member that cannot replicate a token through the Raft log. The password is checked against local data that may be stale,
- * so a token is valid on this member only, while the users and roles are unchanged, and for a few methods. Each call still needs its
- * usual permission.
+ * Logins on a member that cannot replicate a token through the Raft log. The password is checked against local data
+ * that may be stale, so a token is valid on this member only, while the users and roles are unchanged, and for a few
+ * methods. Each call still needs its usual permission.
  *
  * - An isolated member's token covers reads, status and snapshots, while there is no leader.
- * - A diagnostic token, which `etcdctl doctor` and `witness status` request, covers only the status of the members and the witness. It reads no key.
+ * - A diagnostic token, which `etcdctl doctor` and `witness status` request, covers only the status of the members and
+ *   the witness. It reads no key.
  */
 import { etcdError, methodRulesOf, services } from "@etcd-ts/proto";
 import type { Clock, Random } from "../../ports/index.ts";

@@ -10,14 +10,14 @@ import type { CallEnded } from "./observed-call.ts";
 
 const waitingBytesMax = 1 << 20;
 /**
- * Maximum total size in bytes of buffered `ResponsePiece`s before backpressure applies. The limit is low because the caller
- * converts all buffered pieces in one event loop turn.
+ * Maximum total size in bytes of buffered `ResponsePiece`s before backpressure applies. The limit is low because the
+ * caller converts all buffered pieces in one event loop turn.
  */
 const waitingPieceBytesMax = 64 << 10;
 const framePrefixBytes = 5;
 /**
- * Maximum size in bytes of a message that is reassembled from pieces. It is enough for the largest put that the default limits
- * allow, together with its previous value.
+ * Maximum size in bytes of a message that is reassembled from pieces. It is enough for the largest put that the default
+ * limits allow, together with its previous value.
  */
 const gatheredBytesMax = 4 << 20;
 
@@ -59,8 +59,8 @@ export class LocalStream<Request, Response> implements AsyncIterable<Response> {
   }
 
   /**
-   * Resolves when the handler has consumed all requests and the response buffer has room, or when the call has ended. Only one
-   * caller may wait at a time.
+   * Resolves when the handler has consumed all requests and the response buffer has room, or when the call has ended.
+   * Only one caller may wait at a time.
    */
   writable(): Promise<void> {
     return this.#end.writable();
@@ -109,7 +109,10 @@ function lengthOf(message: Uint8Array | ResponsePiece): number {
 class HandlerEnd implements StreamCall {
   readonly path: string;
   readonly deadlineMs = undefined;
-  /** Maximum size in bytes of a message that is reassembled from the handler's pieces. A larger one reaches the caller in pieces. */
+  /**
+   * Maximum size in bytes of a message that is reassembled from the handler's pieces. A larger one reaches the caller
+   * in pieces.
+   */
   gatheredBytesMax = Number.POSITIVE_INFINITY;
   readonly #caller: Caller;
   readonly #onEnd: CallEnded;

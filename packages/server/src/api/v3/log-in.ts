@@ -69,7 +69,10 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
   throw etcdError("authOldRevision");
 }
 
-/** Like `logIn`, but falls back to a diagnostic token (see `local-logins.ts`) if the login entry is not committed in time. */
+/**
+ * Like `logIn`, but falls back to a diagnostic token (see `local-logins.ts`) if the login entry is not committed in
+ * time.
+ */
 export async function logInToDiagnose(parts: LogInParts, request: LogInRequest): Promise<AuthenticateResponse> {
   const { member, local, log } = parts;
   if (local === undefined) return logIn(parts, request);
@@ -87,7 +90,8 @@ export async function logInToDiagnose(parts: LogInParts, request: LogInRequest):
     throw error;
   });
 
-  // The log may hold an auth change that is already committed but not yet applied on this member, and that revokes this password.
+  // The log may hold an auth change that is already committed but not yet applied on this member, and that revokes this
+  // password.
   if (member.cluster.isolation.hasAuthChange?.() === true) throw etcdError("noLeader");
   if (member.auth.store.revision !== revision) throw etcdError("authOldRevision");
   return { header: undefined, token: local.issue(request.name, "diagnostic") };

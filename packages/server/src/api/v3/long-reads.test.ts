@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { FairScheduler } from "../../features/limits/index.ts";
 import { type LongRead, LongReads } from "./long-reads.ts";
 
-/** Returns a LongReads whose event loop turns run only in `pass`, and the array `seen`, in which reads record their steps. */
+/**
+ * Returns a LongReads whose event loop turns run only in `pass`, and the array `seen`, in which reads record their
+ * steps.
+ */
 function fixture() {
   const turns: (() => void)[] = [];
   const reads = new LongReads((run) => void turns.push(run));

@@ -1,7 +1,7 @@
 /**
- * Runs the reads of the v3 API on the member's `FairScheduler`, so that they do not block the event loop. The concurrency of long
- * reads is limited, because each holds memory; the rest are queued. The size of a slice bounds the latency that reads add to a
- * put or a heartbeat.
+ * Runs the reads of the v3 API on the member's `FairScheduler`, so that they do not block the event loop. The
+ * concurrency of long reads is limited, because each holds memory; the rest are queued. The size of a slice bounds the
+ * latency that reads add to a put or a heartbeat.
  */
 import { errorCodeOfText, etcdError } from "@etcd-ts/proto";
 import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../features/limits/index.ts";
@@ -11,11 +11,17 @@ import type { Refusal } from "../../member/index.ts";
 const readingMax = 16;
 /** Maximum number of long responses that are sent at the same time. Each buffers about 200 KiB. */
 const sendingMax = 256;
-/** Maximum number of transactions that compute the size of their range results at the same time. Each may sort many ranges. */
+/**
+ * Maximum number of transactions that compute the size of their range results at the same time. Each may sort many
+ * ranges.
+ */
 const transactionsMax = 4;
 /** Maximum number of concurrent Snapshot calls. Each reads the whole store twice. */
 const snapshotsMax = 4;
-/** Default queue length of a `Places` semaphore at which reads are rejected. It is doubled for a connection with none queued. */
+/**
+ * Default queue length of a `Places` semaphore at which reads are rejected. It is doubled for a connection with none
+ * queued.
+ */
 const waitingMax = 4096;
 
 /** A response that signals when it can accept more data after backpressure. */
@@ -37,7 +43,9 @@ export interface ReadCaller {
   readonly deadlineMs?: number | undefined;
 }
 
-/** The member's overload protection: its scheduler and memory guard. Without `memory`, reads never wait for free memory. */
+/**
+ * The member's overload protection: its scheduler and memory guard. Without `memory`, reads never wait for free memory.
+ */
 export interface ReadGuards {
   readonly scheduler: FairScheduler;
   readonly memory?: MemoryGuard;
@@ -50,14 +58,17 @@ export class LongReads {
   readonly transactions: Places;
   readonly snapshots: Places;
   /**
-   * Slots for sending the long responses of applied writes. Their queue has no limit of its own, because the limit on pending
-   * proposals already bounds it.
+   * Slots for sending the long responses of applied writes. Their queue has no limit of its own, because the limit on
+   * pending proposals already bounds it.
    */
   readonly afterWrites: Places;
   readonly memory: ReadGuards["memory"];
   readonly #scheduler: FairScheduler;
 
-  /** `guards` may also be a function that defers work to the end of the event loop turn. In that case reads are never throttled. */
+  /**
+   * `guards` may also be a function that defers work to the end of the event loop turn. In that case reads are never
+   * throttled.
+   */
   constructor(guards: ReadGuards | ((run: () => void) => void)) {
     const { scheduler, memory }: ReadGuards =
       typeof guards === "function" ? { scheduler: FairScheduler.untimed(guards) } : guards;
@@ -65,8 +76,8 @@ export class LongReads {
     this.memory = memory;
     const isLight = (connection: string) => scheduler.isLight(connection);
 
-    // A sending slot may use 256 KiB, and a reading slot 1 MiB. Size each of the two pools to about a quarter of the connection
-    // budget.
+    // A sending slot may use 256 KiB, and a reading slot 1 MiB. Size each of the two pools to about a quarter of the
+    // connection budget.
     const fitting = Math.floor((memory?.budgets.connectionBytes ?? Number.POSITIVE_INFINITY) / (1024 * 1024));
     this.reading = new Places(Math.min(readingMax, Math.ceil(fitting / 4)), isLight);
     this.sending = new Places(Math.min(sendingMax, fitting), isLight);
@@ -76,9 +87,9 @@ export class LongReads {
       checksMemory: false,
     });
 
-    // Snapshots skip the memory check, because they stream in little memory and a backup matters most when the member is in trouble.
-    // They are not throttled in favour of writes either: the store cannot reuse pages while a snapshot reads it, so a slow snapshot
-    // would make the file grow.
+    // Snapshots skip the memory check, because they stream in little memory and a backup matters most when the member
+    // is in trouble. They are not throttled in favour of writes either: the store cannot reuse pages while a snapshot
+    // reads it, so a slow snapshot would make the file grow.
     this.snapshots = new Places(snapshotsMax, () => false, { checksMemory: false, isThrottled: false });
   }
 
@@ -88,8 +99,9 @@ export class LongReads {
   }
 
   /**
-   * Calls `start` immediately, or when the scheduler next serves the call's connection. `start` may work for a millisecond before
-   * it responds or calls `run`. Passes any exception to `fail`. Does nothing if the call is cancelled while it waits.
+   * Calls `start` immediately, or when the scheduler next serves the call's connection. `start` may work for a
+   * millisecond before it responds or calls `run`. Passes any exception to `fail`. Does nothing if the call is
+   * cancelled while it waits.
    */
   serve(call: ReadCaller, start: () => void, fail: (error: unknown) => void): void {
     try {
@@ -112,8 +124,9 @@ export class LongReads {
   }
 
   /**
-   * Runs a read synchronously up to its first yield, and then one slice at a time. Before the read gets its first slot, it waits
-   * for free memory. Any exception is passed to `fail`. Returns a function that cancels the read if it has not finished yet.
+   * Runs a read synchronously up to its first yield, and then one slice at a time. Before the read gets its first slot,
+   * it waits for free memory. Any exception is passed to `fail`. Returns a function that cancels the read if it has not
+   * finished yet.
    */
   run(read: LongRead, fail: (error: unknown) => void, call?: ReadCaller): () => void {
     const connection = call?.peer.address ?? "";
@@ -177,7 +190,9 @@ export class LongReads {
   }
 }
 
-/** Returns the error for a request that waited for memory in vain: either memory stayed low, or the member is stopping. */
+/**
+ * Returns the error for a request that waited for memory in vain: either memory stayed low, or the member is stopping.
+ */
 function errorOf({ message }: Refusal): Error {
   return etcdError(errorCodeOfText(message) ?? "memoryLimit");
 }
@@ -199,9 +214,9 @@ interface PlacesOptions {
 }
 
 /**
- * A counting semaphore that is fair between connections. Waiting connections are served round robin. A connection for which
- * `isLight` is true, and which holds no slot, can get one from a reserve as large as the main pool. This way a few slow readers
- * cannot lock everyone else out.
+ * A counting semaphore that is fair between connections. Waiting connections are served round robin. A connection for
+ * which `isLight` is true, and which holds no slot, can get one from a reserve as large as the main pool. This way a
+ * few slow readers cannot lock everyone else out.
  */
 export class Places {
   readonly checksMemory: boolean;
@@ -228,7 +243,9 @@ export class Places {
     return this.#taken < this.#countMax;
   }
 
-  /** Calls `start` as soon as a slot is free, possibly synchronously. Throws "too many requests" if the queue is full. */
+  /**
+   * Calls `start` as soon as a slot is free, possibly synchronously. Throws "too many requests" if the queue is full.
+   */
   take(start: () => void, connection: string): Place {
     const waiting = this.#waiting;
     const mayUseReserve = this.#taken < 2 * this.#countMax && !this.#held.has(connection);

@@ -65,11 +65,15 @@ interface QuotaCall {
   readonly call: UnaryCall;
 }
 
-/** Returns the prefix quotas whose whole prefix the caller may read. Their usage reveals nothing that the caller could not count. */
+/**
+ * Returns the prefix quotas whose whole prefix the caller may read. Their usage reveals nothing that the caller could
+ * not count.
+ */
 function readableQuotas(member: V3Member, { call, router }: QuotaCall): quotapb.PrefixQuota[] {
   return member.state.quotas.prefixes.list().filter(({ prefix }) => {
     const refusal = refusalIn(() => router.callers.mustRead(call, keysBelow(prefix)));
-    // Rethrow errors other than `permissionDenied`: an outdated token must make the client log in again, not hide the quotas.
+    // Rethrow errors other than `permissionDenied`: an outdated token must make the client log in again, not hide the
+    // quotas.
     if (refusal !== undefined && !(refusal instanceof EtcdError && refusal.code === "permissionDenied")) throw refusal;
     return refusal === undefined;
   });
@@ -83,7 +87,8 @@ function propose(
   checkQuotaChange(change);
   const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
   const kind = entryKindOf(change);
-  // Allow a deletion even if a member does not support quotas, because an operator must delete all quotas to add such a member.
+  // Allow a deletion even if a member does not support quotas, because an operator must delete all quotas to add such a
+  // member.
   const refusal = isDeletion && !member.state.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));

@@ -35,7 +35,10 @@ function openStore(backend: MemoryBackend): MvccStore {
   return MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() });
 }
 
-/** Returns a store that holds `values`, and a function `run` that drives a Range or RangeStream call on it to completion. */
+/**
+ * Returns a store that holds `values`, and a function `run` that drives a Range or RangeStream call on it to
+ * completion.
+ */
 function fixture(values: readonly Uint8Array[], given?: MvccStore) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = given ?? openStore(backend);

@@ -89,8 +89,8 @@ function* streamedRange(
   // The stream pins a revision and holds a slot, so disconnect a client that stops reading.
   call.limitStalls();
 
-  // Sorting by anything but the key buffers part of every key-value, so it takes a `reading` slot. Those are scarcer than `sending`
-  // slots.
+  // Sorting by anything but the key buffers part of every key-value, so it takes a `reading` slot. Those are scarcer
+  // than `sending` slots.
   yield request.sortTarget === SortTarget.KEY ? reads.sending : reads.reading;
   const cursor = member.store.openRange(request);
   if (isFailure(cursor)) throw etcdError(cursor.error);

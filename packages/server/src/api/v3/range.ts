@@ -1,7 +1,7 @@
 /**
  * The Range call. A short range is served immediately. A longer one is read in slices at a fixed revision, so that it
- * delays neither writes nor heartbeats. Stored bytes are copied into the response without re-encoding. If the call is on an I/O
- * thread, that thread reads the records which are not in memory.
+ * delays neither writes nor heartbeats. Stored bytes are copied into the response without re-encoding. If the call is
+ * on an I/O thread, that thread reads the records which are not in memory.
  */
 import { etcdError, grpcCodes, RangeRequest, raw } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
@@ -19,17 +19,26 @@ const { RangeResponseRaw } = raw;
 /** Maximum bytes of records and number of keys that a range reads before it first yields. */
 const firstSlice = { bytesMax: 512 * 1024, keysMax: 2048 } as const;
 /**
- * Maximum bytes and keys that a long range reads between two yields, after its first batch. This is a fraction of a millisecond of
- * work.
+ * Maximum bytes and keys that a long range reads between two yields, after its first batch. This is a fraction of a
+ * millisecond of work.
  */
 const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
-/** Maximum bytes and keys read per piece of a response that is being sent: about what a connection buffers before backpressure. */
+/**
+ * Maximum bytes and keys read per piece of a response that is being sent: about what a connection buffers before
+ * backpressure.
+ */
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
 /** Maximum bytes and number of records that are passed to an I/O thread at one time. */
 const batch = { bytesMax: 4 * 1024 * 1024, keysMax: 1024 } as const;
-/** Number of records that a range longer than one batch samples first, to estimate whether an I/O thread can buffer the whole range. */
+/**
+ * Number of records that a range longer than one batch samples first, to estimate whether an I/O thread can buffer the
+ * whole range.
+ */
 const sampleKeys = 32;
-/** Maximum size in bytes of a single key-value that is sent at once, without waiting for its connection's turn in the scheduler. */
+/**
+ * Maximum size in bytes of a single key-value that is sent at once, without waiting for its connection's turn in the
+ * scheduler.
+ */
 const unqueuedBytesMax = 16 * 1024;
 
 /** Returns the handler of KV.Range. */
@@ -69,8 +78,8 @@ function read(from: RangeCall, request: RangeRequest): void {
   if (request.rangeEnd.length > 0) return reads.serve(call, () => readInterval(from, request), failureOf(from));
   const found = unwrap(member.store.range(request));
   if ((found.kvs[0]?.length ?? 0) <= unqueuedBytesMax) return respond(from, found);
-  // The value is large, so queue the call and read the key again when its connection is served. A queued call then holds no value in
-  // memory.
+  // The value is large, so queue the call and read the key again when its connection is served. A queued call then
+  // holds no value in memory.
   const respondNow = () => respond(from, unwrap(member.store.rangeAt(member.store.currentRevision, request)));
   reads.serve(call, respondNow, failureOf(from));
 }
@@ -104,7 +113,10 @@ function readInterval(from: RangeCall, request: RangeRequest): void {
 interface OpenRange {
   cursor: RangeCursor;
   kvs: KvsBuffer;
-  /** The records of the first slice, from `cursor.locate`. Set only if an I/O thread, not this thread, is to collect the key-values. */
+  /**
+   * The records of the first slice, from `cursor.locate`. Set only if an I/O thread, not this thread, is to collect the
+   * key-values.
+   */
   located?: LocatedRecord[];
 }
 
@@ -135,9 +147,9 @@ function respondWhole({ member, call }: RangeCall, { cursor, kvs }: OpenRange): 
 }
 
 /**
- * Serves a range that is too long for one slice. gRPC sends a message's length first, so all key-values are read before any is sent.
- * If the buffer has room for them (see `kvs-buffer.ts`), that is the only pass. If not, the first pass sums their sizes, and a second
- * reads them again as the client takes them.
+ * Serves a range that is too long for one slice. gRPC sends a message's length first, so all key-values are read before
+ * any is sent. If the buffer has room for them (see `kvs-buffer.ts`), that is the only pass. If not, the first pass
+ * sums their sizes, and a second reads them again as the client takes them.
  *
  * The cursor pins the revision for both passes, so compaction and later writes do not affect the result.
  */
@@ -146,7 +158,8 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
   try {
     if (reads.reading.hasRoom && reads.memory?.hasRoomFor("large") !== false) yield reads.reading;
     else {
-      // Close the range, so that it holds no cursor or data while it is queued. It is read again from the start once it gets a slot.
+      // Close the range, so that it holds no cursor or data while it is queued. It is read again from the start once it
+      // gets a slot.
       close(range);
       yield reads.reading;
       range.cursor = unwrap(member.store.openRange(request));
@@ -175,7 +188,10 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
   }
 }
 
-/** Makes the call's I/O thread collect a range. Returns the range's encoded size, or undefined if this thread must read it instead. */
+/**
+ * Makes the call's I/O thread collect a range. Returns the range's encoded size, or undefined if this thread must read
+ * it instead.
+ */
 function* collectOnThread(
   remote: RemoteKvs,
   range: OpenRange,
@@ -262,7 +278,10 @@ function* respondInPieces({ member, reads, call }: RangeCall, range: OpenRange):
   pieces.abort();
 }
 
-/** Yields the encoded key-values from the start of the range. Each piece is valid only until the next `readKvs` call anywhere. */
+/**
+ * Yields the encoded key-values from the start of the range. Each piece is valid only until the next `readKvs` call
+ * anywhere.
+ */
 function* readAgain(cursor: RangeCursor): Generator<Uint8Array> {
   for (cursor.rewind(); !cursor.done; ) yield readKvs(cursor, piece);
 }

@@ -13,7 +13,10 @@ const everything = RequestOp.create({
   requestRange: RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true }),
 });
 
-/** Creates a store with `keys` keys. `call` starts a Txn that reads all of them eight times, and `run` runs the pending turns. */
+/**
+ * Creates a store with `keys` keys. `call` starts a Txn that reads all of them eight times, and `run` runs the pending
+ * turns.
+ */
 function fixture(keys: number) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = MvccStore.open({

@@ -1,7 +1,7 @@
 /**
  * Read-only transactions. They are not proposed, but evaluated locally, after a read index unless they are
- * serializable. A short one is served immediately; a longer one is streamed in slices, so that it delays neither writes nor
- * heartbeats.
+ * serializable. A short one is served immediately; a longer one is streamed in slices, so that it delays neither writes
+ * nor heartbeats.
  */
 import { etcdError, raw, type TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
@@ -55,7 +55,9 @@ function begin(parts: ReadTxnParts, request: TxnRequest): void {
   reads.serve(call, start, fail);
 }
 
-/** Evaluates a read-only transaction and returns its response, or undefined if it exceeds the limits of `firstSlice`. */
+/**
+ * Evaluates a read-only transaction and returns its response, or undefined if it exceeds the limits of `firstSlice`.
+ */
 function readShort(store: MvccStore, request: TxnRequest): raw.TxnResponseRaw | undefined {
   const reading = TxnReading.open(store, request);
   if (isFailure(reading)) throw etcdError(reading.error);
@@ -69,8 +71,8 @@ function readShort(store: MvccStore, request: TxnRequest): raw.TxnResponseRaw | 
 }
 
 /**
- * Serves a read-only transaction in slices. The transaction holds nothing while it waits for a slot, and is evaluated again once
- * it has one.
+ * Serves a read-only transaction in slices. The transaction holds nothing while it waits for a slot, and is evaluated
+ * again once it has one.
  */
 function* longTxn({ member, reads, call }: ReadTxnParts, request: TxnRequest): LongRead {
   const { store } = member;

@@ -105,7 +105,10 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   return calls;
 }
 
-/** Hides the methods that etcd 3.4 lacks from the network. In-process calls, which the dashboard needs, still reach them. */
+/**
+ * Hides the methods that etcd 3.4 lacks from the network. In-process calls, which the dashboard needs, still reach
+ * them.
+ */
 function methodsOf34(server: V3Methods): V3Methods {
   return {
     unary(path, handler) {

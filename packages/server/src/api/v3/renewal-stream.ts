@@ -12,7 +12,9 @@ export const renewalsMax = 1000;
 
 /** The member operations that a keep-alive stream uses. */
 export interface RenewalParts {
-  /** Renews a lease. Resolves to its TTL in seconds, 0 if it does not exist, or the error that prevented the renewal. */
+  /**
+   * Renews a lease. Resolves to its TTL in seconds, 0 if it does not exist, or the error that prevented the renewal.
+   */
   renew(id: bigint): Promise<number | Error>;
   header(): ResponseHeader;
 }

@@ -1,6 +1,6 @@
 /**
- * Request IDs in the v3 API (docs/failover.md): the Requests service, an extension to etcd's API, and the metadata of the writes that
- * carry an ID.
+ * Request IDs in the v3 API (docs/failover.md): the Requests service, an extension to etcd's API, and the metadata of
+ * the writes that carry an ID.
  */
 import { etcdError, requestMetadata } from "@etcd-ts/proto";
 import { Metadata, type UnaryCall } from "@etcd-ts/wire";

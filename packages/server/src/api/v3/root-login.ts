@@ -13,7 +13,10 @@ import type { CallerTokens } from "./caller-tokens.ts";
 export interface RootLoginParts {
   readonly auth: Auth;
   readonly tokens: CallerTokens;
-  /** The password verifier. It must cache correct passwords, because basic authentication sends the password with every request. */
+  /**
+   * The password verifier. It must cache correct passwords, because basic authentication sends the password with every
+   * request.
+   */
   readonly passwords: Passwords;
   /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
@@ -48,7 +51,10 @@ export class RootLogin {
     return this.#parts.auth.store.revision;
   }
 
-  /** Resolves with whether the request comes from a user with the role `root`. Rejects with `PasswordsBusyError` under overload. */
+  /**
+   * Resolves with whether the request comes from a user with the role `root`. Rejects with `PasswordsBusyError` under
+   * overload.
+   */
   async isRoot(request: HttpRequest): Promise<boolean> {
     const header = request.headers["authorization"];
     if (header === undefined) return this.#hasRootRole(this.#certifiedUserOf(request));
@@ -58,7 +64,9 @@ export class RootLogin {
       : this.#isRootPassword(basic, request);
   }
 
-  /** Returns the request's user name if its credentials can be verified without hashing a password, and otherwise "". */
+  /**
+   * Returns the request's user name if its credentials can be verified without hashing a password, and otherwise "".
+   */
   knownUserOf(request: HttpRequest): string {
     if (!this.isEnabled) return "";
     const header = request.headers["authorization"];

@@ -1,6 +1,6 @@
 /**
- * Serves methods that are implemented by further v3 calls on the client's behalf (Lock and Election). As in etcd,
- * etcd errors from those inner calls are returned with the status Unknown, except for a cancellation or a passed deadline.
+ * Serves methods that are implemented by further v3 calls on the client's behalf (Lock and Election). As in etcd, etcd
+ * errors from those inner calls are returned with the status Unknown, except for a cancellation or a passed deadline.
  */
 import { DecodeError, EtcdError, grpcCodes } from "@etcd-ts/proto";
 import type { GrpcStatus, ServerCall } from "@etcd-ts/wire";
@@ -8,7 +8,10 @@ import type { Caller } from "./caller.ts";
 import { LocalCallError } from "./local-calls.ts";
 import type { UnaryHandler } from "./unary.ts";
 
-/** Wraps an async function as a unary handler. `handle` receives a `Caller` for making further calls on the client's behalf. */
+/**
+ * Wraps an async function as a unary handler. `handle` receives a `Caller` for making further calls on the client's
+ * behalf.
+ */
 export function forCaller<Request, Response>(
   handle: (request: Request, caller: Caller) => Promise<NoInfer<Response>>,
 ): UnaryHandler<Request, Response> {
@@ -29,7 +32,10 @@ export function forCaller<Request, Response>(
     });
 }
 
-/** Returns a `Caller` with the identity of this call, for nested in-process calls. Aborting `signal` cancels the nested calls. */
+/**
+ * Returns a `Caller` with the identity of this call, for nested in-process calls. Aborting `signal` cancels the nested
+ * calls.
+ */
 export function callerOf({ metadata, peer, path }: ServerCall, signal: AbortSignal): Caller {
   return { metadata, peer: { ...peer, isNested: true, outerMethod: path }, signal };
 }

@@ -14,7 +14,10 @@ import type { V3Router } from "./unary.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const request = new Uint8Array(0);
 
-/** A fake client that reads only when `take` is called. Its connection signals backpressure once two messages are buffered. */
+/**
+ * A fake client that reads only when `take` is called. Its connection signals backpressure once two messages are
+ * buffered.
+ */
 class SlowClient {
   readonly taken: SnapshotResponse[] = [];
   readonly waiting: Uint8Array[] = [];
@@ -52,7 +55,10 @@ class SlowClient {
   }
 }
 
-/** Registers the Snapshot handler on a fake member. `begin` starts a download, and `settle` runs pending work until none is left. */
+/**
+ * Registers the Snapshot handler on a fake member. `begin` starts a download, and `settle` runs pending work until none
+ * is left.
+ */
 function fixture(clusterVersion: string, log: Logger = silentLogger) {
   const backend = new MemoryBackend();
   const turns: (() => void)[] = [];

@@ -1,8 +1,8 @@
 /**
  * Maintenance.Snapshot: streams a point-in-time copy of the store as an etcd database file, followed by its SHA-256.
- * Each chunk carries the remaining size, and the file's first pages locate its root, so the store is read twice: once to compute
- * the layout, and once to send it. A temporary file would avoid the second pass, but needs as much space again on a disk that may
- * be the reason for the backup.
+ * Each chunk carries the remaining size, and the file's first pages locate its root, so the store is read twice: once
+ * to compute the layout, and once to send it. A temporary file would avoid the second pass, but needs as much space
+ * again on a disk that may be the reason for the backup.
  *
  * The member keeps serving: reading takes about a millisecond per event loop iteration and pauses on backpressure. A
  * snapshot holds a read view of the store and a few hundred KiB of memory, more only while a larger value is being
@@ -49,7 +49,8 @@ export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handler
       onRequest() {
         stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, progress }), fail, call);
       },
-      // `onCancel` also runs when a stalled client is disconnected. The client may not see the reason, so log a warning.
+      // `onCancel` also runs when a stalled client is disconnected. The client may not see the reason, so log a
+      // warning.
       onCancel() {
         const { remainingBytes } = progress;
         if (remainingBytes !== undefined && remainingBytes > 0)

@@ -1,7 +1,7 @@
 /**
- * Sends the response of a transaction with deferred ranges, in bounded memory whatever its size. Protobuf needs every length
- * before the content, so the ranges are read twice: once to measure them, once to send them with backpressure. Their cursors pin
- * the revisions, so compaction and later writes do not affect the result.
+ * Sends the response of a transaction with deferred ranges, in bounded memory whatever its size. Protobuf needs every
+ * length before the content, so the ranges are read twice: once to measure them, once to send them with backpressure.
+ * Their cursors pin the revisions, so compaction and later writes do not affect the result.
  */
 import { etcdError, ResponseHeader, raw, sizeOfVarint32 } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
@@ -29,13 +29,19 @@ interface OpenRange {
   kvsBytes: number;
 }
 
-/** A contiguous part of the encoded response. Each segment is either encoded bytes, or a cursor that supplies a range's key-values. */
+/**
+ * A contiguous part of the encoded response. Each segment is either encoded bytes, or a cursor that supplies a range's
+ * key-values.
+ */
 interface Layout {
   readonly segments: readonly (Uint8Array | RangeCursor)[];
   readonly sizeBytes: number;
 }
 
-/** Computes the size of one transaction's response and sends it. It holds a cursor for each deferred range until it is closed. */
+/**
+ * Computes the size of one transaction's response and sends it. It holds a cursor for each deferred range until it is
+ * closed.
+ */
 export class TxnStream {
   readonly #txn: TxnParts;
   readonly #header: ResponseHeader;
@@ -43,7 +49,10 @@ export class TxnStream {
   /** The ranges whose encoded size is not fully computed yet. */
   readonly #unmeasured = new Set<OpenRange>();
 
-  /** Opens the ranges, which were checked at the store's current revision. The caller must `close` the stream or run `send`. */
+  /**
+   * Opens the ranges, which were checked at the store's current revision. The caller must `close` the stream or run
+   * `send`.
+   */
   constructor(store: MvccStore, txn: TxnParts, header: ResponseHeader) {
     this.#txn = txn;
     this.#header = header;
@@ -51,8 +60,8 @@ export class TxnStream {
   }
 
   /**
-   * Computes the encoded sizes of the remaining ranges, reading at most the bytes and keys that `slice` allows. Returns true once
-   * all sizes are known.
+   * Computes the encoded sizes of the remaining ranges, reading at most the bytes and keys that `slice` allows. Returns
+   * true once all sizes are known.
    */
   measure(): boolean {
     let { bytesMax, keysMax }: { bytesMax: number; keysMax: number } = slice;
@@ -77,7 +86,10 @@ export class TxnStream {
     return joined(Array.from(piecesOf(this.#layoutOf(this.#txn, this.#header)), (piece) => piece.slice()));
   }
 
-  /** Finishes `measure`, sends the response in pieces, and closes the stream. If `reads` is given, it first waits for a `sending` slot. */
+  /**
+   * Finishes `measure`, sends the response in pieces, and closes the stream. If `reads` is given, it first waits for a
+   * `sending` slot.
+   */
   *send(call: UnaryCall, reads?: LongReads): LongRead {
     try {
       while (!this.measure()) yield;
@@ -114,7 +126,9 @@ export class TxnStream {
     }
   }
 
-  /** Returns the layout of a TxnResponse, built field by field. Concatenated protobuf encodings decode as one message. */
+  /**
+   * Returns the layout of a TxnResponse, built field by field. Concatenated protobuf encodings decode as one message.
+   */
   #layoutOf({ succeeded, parts }: TxnParts, header: ResponseHeader): Layout {
     const operations = parts.map((part) => {
       if (part instanceof Uint8Array) return layoutOfBytes(part);
@@ -133,7 +147,9 @@ export class TxnStream {
   }
 }
 
-/** Yields the encoded response in order. A piece may be empty, and is valid only until the next `readKvs` call anywhere. */
+/**
+ * Yields the encoded response in order. A piece may be empty, and is valid only until the next `readKvs` call anywhere.
+ */
 function* piecesOf({ segments }: Layout): Generator<Uint8Array> {
   for (const segment of segments) {
     if (segment instanceof Uint8Array) yield segment;
@@ -150,7 +166,10 @@ function concatenated(layouts: readonly Layout[]): Layout {
   return { segments: layouts.flatMap(({ segments }) => segments), sizeBytes };
 }
 
-/** Returns the layout of a length-delimited protobuf field. A 32-bit length suffices, because a larger response is never sent. */
+/**
+ * Returns the layout of a length-delimited protobuf field. A 32-bit length suffices, because a larger response is never
+ * sent.
+ */
 function field(tag: number, content: Layout): Layout {
   const prefix = new Uint8Array(1 + sizeOfVarint32(content.sizeBytes));
   prefix[0] = tag;

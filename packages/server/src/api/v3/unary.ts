@@ -14,8 +14,8 @@ import type { V3Member } from "./v3-member.ts";
 export type Reply<Response> = (error: Error | undefined, response?: Response) => void;
 
 /**
- * Wraps a reply callback so that it completes the response header. The response of an applied request has only the revision in its
- * header.
+ * Wraps a reply callback so that it completes the response header. The response of an applied request has only the
+ * revision in its header.
  */
 export function completed<Response extends { header: ResponseHeader | undefined }>(
   member: V3Member,

@@ -22,8 +22,8 @@ import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /**
- * The gRPC status that ends a watch stream if a revision is compacted while its events are being sent. Clients resume on
- * `unavailable`, and then learn of the compaction.
+ * The gRPC status that ends a watch stream if a revision is compacted while its events are being sent. Clients resume
+ * on `unavailable`, and then learn of the compaction.
  */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
 
@@ -41,8 +41,8 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
       // Limit unread data, so that events for a slow reader are batched into fewer responses.
       call.limitUnread();
       /**
-       * A function that cancels the wait of a watch creation for memory; set only during that wait. Later requests on the stream
-       * wait too, to keep responses in order.
+       * A function that cancels the wait of a watch creation for memory; set only during that wait. Later requests on
+       * the stream wait too, to keep responses in order.
        */
       let abandonWait: (() => boolean) | undefined;
       const readOn = (): void => {
@@ -75,8 +75,8 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
           if (delay === undefined) return serve(request);
           let isOver = false;
           const abandon = delay.start(call.deadlineMs, (refusal) => {
-            // If the member is stopping, end the stream instead of refusing the watch: clients give up on a refused watch, but resume
-            // a stream that has ended.
+            // If the member is stopping, end the stream instead of refusing the watch: clients give up on a refused
+            // watch, but resume a stream that has ended.
             if (refusal?.code === grpcCodes.unavailable) {
               call.end(refusal);
               return close();
@@ -96,14 +96,16 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
   };
 }
 
-/** Returns the `WatchSink` that sends a stream's responses on its call, and reports buffered bytes to the memory guard. */
+/**
+ * Returns the `WatchSink` that sends a stream's responses on its call, and reports buffered bytes to the memory guard.
+ */
 function sinkOf(
   call: StreamCall,
   { memory, scheduler }: V3Member["overload"],
   handler: { readOn(): void; close(): void },
 ): WatchSink {
-  // Report queued bytes to the memory guard at once, because one event can fill the queues of thousands of streams before any timer
-  // runs.
+  // Report queued bytes to the memory guard at once, because one event can fill the queues of thousands of streams
+  // before any timer runs.
   const queued = (bytes: Uint8Array) => {
     memory.allocated(bytes.length);
     return false;
@@ -115,7 +117,8 @@ function sinkOf(
     pieces: {
       begin: (sizeBytes) => call.beginMessage(sizeBytes),
       write(bytes) {
-        // Report each piece as an allocation: it was read from the store, and occupies memory until it is garbage collected.
+        // Report each piece as an allocation: it was read from the store, and occupies memory until it is garbage
+        // collected.
         memory.allocated(bytes.length);
         return call.sendPiece(bytes);
       },
@@ -149,10 +152,14 @@ interface WatchAllowance {
 
 const unlimited: WatchAllowance = { refusal: () => undefined, hold() {} };
 
-/** Returns the `WatchAllowance` of a stream. The internal watches with which the server waits for a lock or an election do not count. */
+/**
+ * Returns the `WatchAllowance` of a stream. The internal watches with which the server waits for a lock or an election
+ * do not count.
+ */
 function watchAllowanceOf({ callers }: V3Router, { traffic }: V3Member, call: StreamCall): WatchAllowance {
   if ((call.peer as CallPeer).isNested === true) return unlimited;
-  // The client that was identified when the last watch was created. It is saved because its token may expire before its watches end.
+  // The client that was identified when the last watch was created. It is saved because its token may expire before its
+  // watches end.
   let client: Client | undefined;
   return {
     refusal() {

@@ -1,6 +1,6 @@
 /**
- * Responds to a transaction that went through the log. Its writes have taken effect, so its deferred ranges are never rejected for
- * lack of memory or of room in a queue: the client would mistake the rejection for a failed write.
+ * Responds to a transaction that went through the log. Its writes have taken effect, so its deferred ranges are never
+ * rejected for lack of memory or of room in a queue: the client would mistake the rejection for a failed write.
  */
 import { etcdError, type ResponseHeader, raw } from "@etcd-ts/proto";
 import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
@@ -42,8 +42,8 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
 }
 
 /**
- * Reports a write to the request observers before its long response is sent. If the write must not be acknowledged, fails the call
- * and returns false.
+ * Reports a write to the request observers before its long response is sent. If the write must not be acknowledged,
+ * fails the call and returns false.
  */
 export function* reportWrite(call: UnaryCall, summary: Uint8Array): Generator<Writable, boolean, void> {
   if (!(call instanceof AdmittedUnary)) return true;
@@ -60,7 +60,10 @@ export function* reportWrite(call: UnaryCall, summary: Uint8Array): Generator<Wr
   return refusal === undefined;
 }
 
-/** Encodes the response with an empty operation in place of each deferred range. The audit log uses it to record the changes. */
+/**
+ * Encodes the response with an empty operation in place of each deferred range. The audit log uses it to record the
+ * changes.
+ */
 function withoutRanges({ succeeded, parts }: TxnParts, header?: ResponseHeader): Uint8Array {
   const responses = parts.map((part) => {
     if (part instanceof Uint8Array) return part;

@@ -47,7 +47,8 @@ export async function openClientListeners(
     hosts.length === 0 ? undefined : await openTlsMaterial({ config: config.clientTls, hosts, clock, log });
   if (material !== undefined) parts.tlsStatus?.add("client", material);
 
-  // Metrics listeners have their own connection limit, so that liveness probes succeed even while clients have exhausted theirs.
+  // Metrics listeners have their own connection limit, so that liveness probes succeed even while clients have
+  // exhausted theirs.
   const metricsLimit = ClientListener.createMetricsLimit({ clock, log });
   const listeners: ClientListener[] = [];
   const shared = new Map<string, ClientListener>();

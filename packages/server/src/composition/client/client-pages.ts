@@ -82,7 +82,8 @@ export function createClientPages(dialect: Dialect, parts: ClientPagesParts): Ht
 
 /**
  * Mounts the dashboard at `/dashboard/`, and also at `/mod/dashboard/` for 3.7 and when the legacy modules are enabled.
- * If the modules are enabled, a `/mod/dashboard` path that the dashboard does not serve responds as in etcd 0.2 and 0.3.
+ * If the modules are enabled, a `/mod/dashboard` path that the dashboard does not serve responds as in etcd 0.2 and
+ * 0.3.
  */
 function withDashboard(
   pages: HttpHandler,
@@ -130,7 +131,10 @@ function pagesOf(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
   }
 }
 
-/** Returns the handler for a pre-2.0 release. 0.3 always has all modules, and 0.2 its dashboard; the rest need `config.modules`. */
+/**
+ * Returns the handler for a pre-2.0 release. 0.3 always has all modules, and 0.2 its dashboard; the rest need
+ * `config.modules`.
+ */
 function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHandler {
   const { config, member, auth, access } = parts;
   const generation = dialect === "0.2" && !config.modules ? "0.2" : "0.3";

@@ -249,8 +249,8 @@ const requestNames: Readonly<Record<string, string>> = {
 };
 
 /**
- * Logs a unary call slower than `--warning-unary-request-duration`, with etcd's message and fields. Request content is logged only
- * for key-value requests, with values replaced by their size; other requests may contain credentials.
+ * Logs a unary call slower than `--warning-unary-request-duration`, with etcd's message and fields. Request content is
+ * logged only for key-value requests, with values replaced by their size; other requests may contain credentials.
  */
 function logSlowUnary(
   { clock, log }: { clock: Clock; log: Logger },

@@ -1,4 +1,6 @@
-/** Connects the I/O threads to a server: a fixed number of them, or for `--io-threads auto` as many as the load needs. */
+/**
+ * Connects the I/O threads to a server: a fixed number of them, or for `--io-threads auto` as many as the load needs.
+ */
 import type { WireObserver } from "@etcd-ts/wire";
 import {
   ClientTraffic,
@@ -15,7 +17,10 @@ import type { FairScheduler, MemoryGuard } from "../../features/limits/index.ts"
 import type { Clock, Logger, Metrics } from "../../ports/index.ts";
 import { threadMemoryOf } from "./wire-limits.ts";
 
-/** The value of `--io-threads`, and the memory guard, scheduler and connection limit that the threads share with the member. */
+/**
+ * The value of `--io-threads`, and the memory guard, scheduler and connection limit that the threads share with the
+ * member.
+ */
 export interface ClientThreadsParts {
   readonly wanted: ServerConfig["ioThreads"];
   readonly memory: MemoryGuard;
@@ -53,8 +58,8 @@ export class ClientThreads {
   }
 
   /**
-   * If the number of I/O threads is fixed, starts them, so that they initialize while the member waits for a leader. For `auto`,
-   * starts to monitor the client traffic.
+   * If the number of I/O threads is fixed, starts them, so that they initialize while the member waits for a leader.
+   * For `auto`, starts to monitor the client traffic.
    */
   start(server: Pick<IoThreadsOptions, "grpc" | "limits" | "observer">): void {
     const { memory, scheduler, limit, clock, log } = this.#parts;
@@ -81,7 +86,10 @@ export class ClientThreads {
     this.#scaler = new ThreadScaler({ threads, countMax, traffic, clock, log, freeConnections, throttledMs });
   }
 
-  /** Resolves with the `IoThreads` once the threads that are starting are ready, or with undefined if I/O threads are not used. */
+  /**
+   * Resolves with the `IoThreads` once the threads that are starting are ready, or with undefined if I/O threads are
+   * not used.
+   */
   async started(): Promise<IoThreads | undefined> {
     await this.#threads?.started();
     return this.#threads;
@@ -102,7 +110,10 @@ export class ClientThreads {
   }
 }
 
-/** Loads the I/O threads' program. On failure, logs an error and returns undefined, because a member also works without threads. */
+/**
+ * Loads the I/O threads' program. On failure, logs an error and returns undefined, because a member also works without
+ * threads.
+ */
 function loadOrReport(log: Logger): IoThreadsOptions["start"] | undefined {
   try {
     return loadThreadProgram();

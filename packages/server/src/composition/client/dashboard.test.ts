@@ -210,7 +210,8 @@ test("with auth enabled, users must log in, and see only the keys that they may 
   assert.deepEqual((await ask("/dashboard/api/quorum")).json, { hasLeader: true });
   assert.equal((await ask("/dashboard/api/cluster", undefined, { ...pageHeaders, Authorization: "x" })).status, 401);
 
-  // Filtering the rows that a user may see is not a request by that user, so it is neither rate-limited nor audited as denied.
+  // Filtering the rows that a user may see is not a request by that user, so it is neither rate-limited nor audited as
+  // denied.
   const root = (await v3("auth/authenticate", { name: "root", password: "secret" })).json;
   const asRoot = { ...pageHeaders, Authorization: root.token };
   await v3("lease/grant", { ID: 7, TTL: 60 }, asRoot);

@@ -111,8 +111,8 @@ export class Dashboard {
   }
 
   /**
-   * Returns the transport to other members' dashboards. It uses their peer ports, unless the cluster has a `relay` for such
-   * requests. In that case this method also starts to serve the requests that arrive through the relay.
+   * Returns the transport to other members' dashboards. It uses their peer ports, unless the cluster has a `relay` for
+   * such requests. In that case this method also starts to serve the requests that arrive through the relay.
    */
   #connect(peers: PeerClient): DashboardPeers {
     const { relay } = this.#parts.member.cluster;

@@ -35,7 +35,10 @@ interface Method extends GrpcMethodMetrics {
   readonly isUnary: boolean;
   /** The request type under which latency is recorded, unless the handler overrides it. */
   readonly observedAs: string | undefined;
-  /** Metadata of the last call, for which `requests` was looked up. A next call with the same metadata reuses that counter. */
+  /**
+   * Metadata of the last call, for which `requests` was looked up. A next call with the same metadata reuses that
+   * counter.
+   */
   lastMetadata: Metadata | undefined;
   requests: Counter;
 }

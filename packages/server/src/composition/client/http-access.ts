@@ -24,8 +24,8 @@ export interface HttpAccessParts {
 export type RouteProtection = Pick<HttpAccess, "protect" | "onLoginRequired">;
 
 /**
- * Limits of the queue of Basic auth password checks. The queue is separate so that wrong passwords, which anyone can send, do not
- * delay v3 logins.
+ * Limits of the queue of Basic auth password checks. The queue is separate so that wrong passwords, which anyone can
+ * send, do not delay v3 logins.
  */
 const basicAuthLine = { runningMax: 1, waitingMax: 64 };
 const warningIntervalMs = 1_000;
@@ -39,7 +39,10 @@ const warningTexts = {
     "the v2 guest role may write: clients without a login can change v2 keys and fill the storage quota; revoke the role's write permissions",
 } as const;
 
-/** Adds authentication and admission checks to HTTP handlers. Between `start` and `stop`, logs a warning when an API becomes exposed. */
+/**
+ * Adds authentication and admission checks to HTTP handlers. Between `start` and `stop`, logs a warning when an API
+ * becomes exposed.
+ */
 export class HttpAccess {
   readonly #parts: HttpAccessParts;
   readonly #gate: AccessGate;
@@ -60,11 +63,15 @@ export class HttpAccess {
     });
     this.#gate = new AccessGate({ clusterId: member.clusterId, v3, v2: v2Auth.guard, barrier, clock, log });
     this.#userOf = (request) => v2Auth.guard.knownUserOf(request) || v3.knownUserOf(request);
-    // End v2 watches when auth is enabled. Their clients poll again, and the new requests are checked for authorization.
+    // End v2 watches when auth is enabled. Their clients poll again, and the new requests are checked for
+    // authorization.
     if (!parts.config.unsafeAuthV3Only) member.auth.store.onEnabled(() => member.v2.endWatches());
   }
 
-  /** Wraps a handler with the member's admission checks and, unless `--unsafe-auth-v3-only` is set, the access rules of its routes. */
+  /**
+   * Wraps a handler with the member's admission checks and, unless `--unsafe-auth-v3-only` is set, the access rules of
+   * its routes.
+   */
   protect(handler: HttpHandler, routes: GatedRoutes): HttpHandler {
     const { config, member } = this.#parts;
     const gated = config.unsafeAuthV3Only ? handler : this.#gate.protect(handler, routes);
@@ -95,7 +102,10 @@ export class HttpAccess {
     return guestWrites.length > 0 ? [...found, warningTexts.guestWrites] : found;
   }
 
-  /** Logs the warnings that apply now, and polls for new ones, because changes to v2 authentication trigger no notification. */
+  /**
+   * Logs the warnings that apply now, and polls for new ones, because changes to v2 authentication trigger no
+   * notification.
+   */
   start(): void {
     const { clock, log } = this.#parts;
     const warnings = this.warnings();

@@ -40,8 +40,8 @@ export function createOpsOptions(
     contentType: metrics.contentType,
     gzip: gzipText,
     text: () => {
-      // Any log entry can change the cluster version, so read it on each scrape. The metric is omitted until the cluster has a
-      // version.
+      // Any log entry can change the cluster version, so read it on each scrape. The metric is omitted until the
+      // cluster has a version.
       if (membership.clusterVersion !== undefined) setVersion(membership.clusterVersion);
       return metrics.text();
     },

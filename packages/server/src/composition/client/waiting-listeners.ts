@@ -27,7 +27,8 @@ async function open(waiting: Waiting, parts: WaitingListenersParts): Promise<() 
   const { config, clock, log } = parts;
   const pages = new PageServer({ handler: ({ path }) => waitingPage(waiting.report, path), clock, log });
 
-  // Close HTTP/2 connections, because a load-balancing gRPC client would keep sending requests to an endpoint that accepts them.
+  // Close HTTP/2 connections, because a load-balancing gRPC client would keep sending requests to an endpoint that
+  // accepts them.
   const http1Only: ClientTargets = { onHttp1: pages.onHttp1.bind(pages), onHttp2: (stream) => stream.destroy() };
   const listeners = await openClientListeners(parts, [
     ...config.listenClientUrls.map((url) => ({ url, targets: http1Only })),

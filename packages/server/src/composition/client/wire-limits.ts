@@ -6,7 +6,10 @@ import type { Http1Limits, ThreadMemory } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import { type MemoryGuard, memoryPressures, takesUploads } from "../../features/limits/index.ts";
 
-/** Minimum size in bytes of a stream's initial flow control window: one HTTP/2 frame. A larger request takes an extra round trip. */
+/**
+ * Minimum size in bytes of a stream's initial flow control window: one HTTP/2 frame. A larger request takes an extra
+ * round trip.
+ */
 const streamWindowSizeMin = 16 * 1024;
 /** A stream's initial flow-control window is the memory budget for proposals divided by this number. */
 const streamsPerBudget = 1024;
@@ -28,7 +31,8 @@ export function grpcLimitsOf(
   { maxRequestBytes, maxConcurrentStreams, keepAlive }: LimitFlags,
   { proposalBytes } = { proposalBytes: Number.POSITIVE_INFINITY },
 ): Partial<WireLimits> {
-  // With half of the proposal budget as the limit, flow control slows a connection down before its writes would have to wait.
+  // With half of the proposal budget as the limit, flow control slows a connection down before its writes would have to
+  // wait.
   const assemblySizeMax = Math.max(proposalBytes / 2, 2 * (maxRequestBytes + requestOverheadBytes));
   // A stream may send its initial window before the upload pool limits it, so a small memory limit needs small windows.
   const streamWindowSize = Math.max(streamWindowSizeMin, Math.floor(proposalBytes / streamsPerBudget));
@@ -45,7 +49,10 @@ export function grpcLimitsOf(
   };
 }
 
-/** Returns the memory pool that all client connections share for receiving large requests; undefined without a memory limit. */
+/**
+ * Returns the memory pool that all client connections share for receiving large requests; undefined without a memory
+ * limit.
+ */
 export function uploadPoolOf(memory: MemoryGuard, clock: WireClock): UploadPool | undefined {
   const bytesMax = memory.budgets.uploadBytes;
   return Number.isFinite(bytesMax)

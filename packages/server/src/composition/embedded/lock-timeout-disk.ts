@@ -5,7 +5,9 @@
 import { NodeDisk } from "../../adapters/index.ts";
 import type { Clock, DiskFile, OpenMode } from "../../ports/index.ts";
 
-/** Maximum time to wait for a file lock. It is long enough for the graceful shutdown of the directory's previous user. */
+/**
+ * Maximum time to wait for a file lock. It is long enough for the graceful shutdown of the directory's previous user.
+ */
 const lockTimeoutMs = 10_000;
 
 interface LockTimeoutOptions {
@@ -15,7 +17,10 @@ interface LockTimeoutOptions {
   readonly warn: ((message: string) => void) | undefined;
 }
 
-/** A `NodeDisk` whose `open` throws once a file's lock has been unavailable for `lockTimeoutMs`, which ends the member's retries. */
+/**
+ * A `NodeDisk` whose `open` throws once a file's lock has been unavailable for `lockTimeoutMs`, which ends the member's
+ * retries.
+ */
 export class LockTimeoutDisk extends NodeDisk {
   readonly #dataDir: string;
   readonly #options: LockTimeoutOptions;

@@ -66,20 +66,24 @@ export interface EmbeddedOptions {
   /** Flags of `etcd` by name, without dashes. */
   readonly flags?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
-   * `host:port` to listen on for clients; port 0 picks a free one. If omitted, the member listens only on the URLs in `flags`, if any.
+   * `host:port` to listen on for clients; port 0 picks a free one. If omitted, the member listens only on the URLs in
+   * `flags`, if any.
    */
   readonly listen?: string | undefined;
   /** The data directory. If omitted, data is kept in memory. */
   readonly dataDir?: string | undefined;
   /** Initial in-memory data. It is copied, not modified. */
   readonly data?: MemoryData | undefined;
-  /** The `urls` that this member had before a restart. If set, the member listens on the same ports again instead of picking free ones. */
+  /**
+   * The `urls` that this member had before a restart. If set, the member listens on the same ports again instead of
+   * picking free ones.
+   */
   readonly earlierUrls?: readonly string[] | undefined;
   /** An abort signal that cancels the start while the member waits for a quorum. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called when the in-memory store has been opened. It receives a function that copies the store's data, and that works even if
-   * the start then fails.
+   * Called when the in-memory store has been opened. It receives a function that copies the store's data, and that
+   * works even if the start then fails.
    */
   readonly onOpen?: ((copyData: EmbeddedMember["copyData"]) => void) | undefined;
   /** Receives a warning if the start has to wait because another server uses the data directory. */
@@ -145,7 +149,8 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
   try {
     await compaction.record();
 
-    // Publish the actual URLs, because clients use the URLs in the member list, and an ephemeral port is known only after listening.
+    // Publish the actual URLs, because clients use the URLs in the member list, and an ephemeral port is known only
+    // after listening.
     const hasFreePort = config.listenClientUrls.some(({ port }) => Number(port) === 0);
     if (hasFreePort) await Promise.race([server.member.published(urls), cancelled]);
   } catch (error) {
@@ -245,7 +250,9 @@ function peersIn({ network }: EmbeddedWorld): PeerSide {
   };
 }
 
-/** Adapts the host program's logger to `AdjustableLogger`. The host controls the log level, so `setLevel` is a no-op. */
+/**
+ * Adapts the host program's logger to `AdjustableLogger`. The host controls the log level, so `setLevel` is a no-op.
+ */
 class FixedLevelLog implements AdjustableLogger {
   readonly #log: Logger;
 

@@ -40,7 +40,10 @@ import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.
 import { databasePieces, storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
-/** Maximum number of old revisions (about 8 MB of key index) that a restore keeps if `--bump-revision` will compact them anyway. */
+/**
+ * Maximum number of old revisions (about 8 MB of key index) that a restore keeps if `--bump-revision` will compact them
+ * anyway.
+ */
 const restoredHistoryMax = 2 ** 17;
 
 /** The location of a backup archive, the point in time to read from it, and callbacks for progress and warnings. */
@@ -54,7 +57,10 @@ export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
 /** The point in an archive's history that was restored, and its timeline. */
 export interface RestoredPoint extends ArchivePoint {
   readonly timeline: string;
-  /** Whether this point was the end of the archive. If so, the same target may resolve to a later point once the archive has grown. */
+  /**
+   * Whether this point was the end of the archive. If so, the same target may resolve to a later point once the archive
+   * has grown.
+   */
   readonly isAtEnd: boolean;
 }
 
@@ -84,7 +90,9 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
   });
 }
 
-/** Returns a timeline's restorable ranges, without those that retention has pruned since the checkpoints were listed. */
+/**
+ * Returns a timeline's restorable ranges, without those that retention has pruned since the checkpoints were listed.
+ */
 async function rangesOf(overview: TimelineOverview): Promise<RestorableRange[]> {
   const ranges = await restorableRanges(overview);
   for (const [at, { endsInGap, checkpoint }] of [...ranges.entries()].reverse())

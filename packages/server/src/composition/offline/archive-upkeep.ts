@@ -41,7 +41,10 @@ export function setArchiveDefault(source: ArchiveSource): Promise<string> {
   });
 }
 
-/** Reports to `onPruned` the superseded timelines and side branches that ended over `ageMs` ago, and deletes them unless `isDryRun`. */
+/**
+ * Reports to `onPruned` the superseded timelines and side branches that ended over `ageMs` ago, and deletes them unless
+ * `isDryRun`.
+ */
 export function pruneArchive(
   source: ArchiveAccess,
   {

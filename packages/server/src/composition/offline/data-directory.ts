@@ -90,8 +90,8 @@ async function retryWhileLocked<T>(timeoutMs: number, attempt: () => Promise<T>)
 }
 
 /**
- * Defragments the backend of a stopped member, which may be Go etcd. Rejects if the member is still running after `timeoutMs`;
- * 0 waits forever.
+ * Defragments the backend of a stopped member, which may be Go etcd. Rejects if the member is still running after
+ * `timeoutMs`; 0 waits forever.
  */
 export async function defragmentDirectory(dataDir: string, timeoutMs: number): Promise<void> {
   const disk = new NodeDisk();

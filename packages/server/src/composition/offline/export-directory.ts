@@ -16,8 +16,8 @@ import { readQuotaRules } from "../../state/quota/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
 /**
- * The bcrypt cost for hashing the passwords that a member of etcd 3.4 wrote to the WAL in plain text. It is the default of
- * `--bcrypt-cost`.
+ * The bcrypt cost for hashing the passwords that a member of etcd 3.4 wrote to the WAL in plain text. It is the default
+ * of `--bcrypt-cost`.
  */
 const bcryptCost = 10;
 
@@ -29,9 +29,9 @@ export interface DirectoryExport extends ExportOptions {
 }
 
 /**
- * Converts the data directory of a stopped member for the Go etcd release that matches the cluster version (`exportStore`), or saves
- * a snapshot of it (`exportSnapshot`). A journal server's directory always gives a snapshot, by default `member/snap/db`. Rejects if
- * the member is still running after `timeoutMs`; 0 waits forever.
+ * Converts the data directory of a stopped member for the Go etcd release that matches the cluster version
+ * (`exportStore`), or saves a snapshot of it (`exportSnapshot`). A journal server's directory always gives a snapshot,
+ * by default `member/snap/db`. Rejects if the member is still running after `timeoutMs`; 0 waits forever.
  */
 export function exportDirectory(
   options: DirectoryExport,

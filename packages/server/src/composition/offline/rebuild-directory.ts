@@ -4,7 +4,10 @@ import { NodeDisk } from "../../adapters/index.ts";
 import { memberPaths, scheduleRebuild } from "../../member/index.ts";
 import { whileStopped } from "./data-directory.ts";
 
-/** Makes a stopped member rebuild its store at its next start. Rejects when the member still runs after `timeoutMs`; 0 waits forever. */
+/**
+ * Makes a stopped member rebuild its store at its next start. Rejects when the member still runs after `timeoutMs`; 0
+ * waits forever.
+ */
 export async function rebuildDirectory(dataDir: string, timeoutMs: number): Promise<void> {
   const { member } = memberPaths({ dataDir, walDir: undefined });
   if ((await new NodeDisk().stat(member)) === undefined)

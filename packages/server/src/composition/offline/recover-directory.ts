@@ -29,7 +29,9 @@ export interface DirectoryRecovery extends Omit<RecoveryOptions, "dataDir"> {
 /** The flags of `etcdutl recover`. */
 export type DirectoryChoice = Omit<ChoiceOptions, "dataDir"> & BackupChoice & Pick<DirectoryRecovery, "timeoutMs">;
 
-/** Lists the choices for a data directory, or carries one out. Rejects if that is refused, or if the member is running. */
+/**
+ * Lists the choices for a data directory, or carries one out. Rejects if that is refused, or if the member is running.
+ */
 export async function chooseInDirectory(dataDir: string, choice: DirectoryChoice): Promise<void> {
   const ports = requestPortsFor(dataDir);
   if ((await ports.disk.stat(dataDir)) === undefined)
@@ -46,14 +48,17 @@ export async function chooseInDirectory(dataDir: string, choice: DirectoryChoice
   );
 }
 
-/** Stores the decision of `etcdutl rejoin`, and returns the `Quarantine` record. The server may be stopped or waiting. */
+/**
+ * Stores the decision of `etcdutl rejoin`, and returns the `Quarantine` record. The server may be stopped or waiting.
+ */
 export function rejoinDirectory(dataDir: string, { keepsData }: { readonly keepsData: boolean }): Promise<Quarantine> {
   return requestRejoin(new NodeDisk(), { dataDir, keepsData });
 }
 
 /**
- * Makes a stopped member force a new cluster at its next start. With `once`, a directory that does not exist is created, to record
- * the `once` token (not in a dry run). Rejects if the recovery is refused, or if the member is still running after `timeoutMs`.
+ * Makes a stopped member force a new cluster at its next start. With `once`, a directory that does not exist is
+ * created, to record the `once` token (not in a dry run). Rejects if the recovery is refused, or if the member is still
+ * running after `timeoutMs`.
  */
 export async function recoverDirectory(
   dataDir: string,
@@ -73,7 +78,10 @@ export async function recoverDirectory(
   return outcome;
 }
 
-/** Withdraws the recovery request and the decision of a member that is stopped or waiting. Returns whether there was one. */
+/**
+ * Withdraws the recovery request and the decision of a member that is stopped or waiting. Returns whether there was
+ * one.
+ */
 export function cancelDirectoryRecovery(dataDir: string, timeoutMs: number): Promise<boolean> {
   return whileStopped(dataDir, timeoutMs, async (disk) => {
     const wasDecided = await withdrawDecision(disk, dataDir);

@@ -1,4 +1,7 @@
-/** Tests that archives written by earlier releases are fully readable. The expected hashes come from the server that wrote each archive. */
+/**
+ * Tests that archives written by earlier releases are fully readable. The expected hashes come from the server that
+ * wrote each archive.
+ */
 // Not a unit test: a folder archive is read by a child process.
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";

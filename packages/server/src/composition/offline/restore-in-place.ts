@@ -10,7 +10,10 @@ import { formatId } from "../../state/membership/index.ts";
 import { restoreArchive } from "./archive-tools.ts";
 import { setArchiveDefault } from "./archive-upkeep.ts";
 
-/** The backup to restore. The locations default to those of the member's last start, and the timeline to the default one. */
+/**
+ * The backup to restore. The locations default to those of the member's last start, and the timeline to the default
+ * one.
+ */
 export interface BackupChoice extends Locations {
   readonly timeline?: string | undefined;
 }
@@ -18,7 +21,9 @@ export interface BackupChoice extends Locations {
 /** The same bump as that of `etcdutl snapshot restore`, so that clients notice the restore. */
 const revisionBump = 1_000_000_000;
 
-/** Makes a member the only one of a restored cluster, and returns the lines for the operator. The caller has the lock. */
+/**
+ * Makes a member the only one of a restored cluster, and returns the lines for the operator. The caller has the lock.
+ */
 export async function restoreInPlace(
   ports: RequestPorts,
   choice: BackupChoice & { readonly dataDir: string },

@@ -1,4 +1,6 @@
-/** Creates a data directory from the keys of one revision. The store looks as if it had been compacted at that revision. */
+/**
+ * Creates a data directory from the keys of one revision. The store looks as if it had been compacted at that revision.
+ */
 import { KeyValue } from "@etcd-ts/proto";
 import { LmdbBackend, NodeClock, NodeDisk } from "../../adapters/index.ts";
 import { type RestoreOptions, restoreMember } from "../../member/index.ts";
@@ -9,7 +11,10 @@ import { type RestoredMember, unreadMetrics } from "./data-directory.ts";
 
 const commitBytes = 16 * 1024 * 1024;
 
-/** All keys of a cluster at one revision, without duplicates. For a key with a lease, `ttl` is the lease's granted TTL in seconds. */
+/**
+ * All keys of a cluster at one revision, without duplicates. For a key with a lease, `ttl` is the lease's granted TTL
+ * in seconds.
+ */
 export interface RevisionContent {
   readonly revision: number;
   readonly records: AsyncIterable<KeyValue & { readonly ttl?: number | undefined }>;

@@ -1,4 +1,7 @@
-/** Restores to a PostgreSQL journal through a temporary data directory, so that every kind of restore supports a journal as its target. */
+/**
+ * Restores to a PostgreSQL journal through a temporary data directory, so that every kind of restore supports a journal
+ * as its target.
+ */
 import { LmdbBackend, NodeDisk, NodeRandom, openSha256, PostgresJournal } from "../../adapters/index.ts";
 import { checkRestorable, JournalUnavailableError, restoreJournal } from "../../features/journal/index.ts";
 import { memberPaths } from "../../member/index.ts";
@@ -13,7 +16,10 @@ export interface JournalRestore {
   restore(dataDir: string): Promise<void>;
 }
 
-/** Restores into a new journal, and returns its location without the password. Rejects if the database already holds a journal. */
+/**
+ * Restores into a new journal, and returns its location without the password. Rejects if the database already holds a
+ * journal.
+ */
 export async function restoreToJournal({ url, scratchDir, restore }: JournalRestore): Promise<string> {
   const database = new PostgresJournal(url, { log: silentLogger });
   const random = new NodeRandom();

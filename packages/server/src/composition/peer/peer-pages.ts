@@ -47,7 +47,8 @@ export function createPeerPages(
     // Leave the member list to the peer protocol, because joining members request it whichever release is emulated.
     if (path === "/members" && method === "GET") return undefined;
     if (path !== "/version") return dashboard?.servePeer(request) ?? pages(request);
-    // Add the real release in a header, because the cluster version depends on the members' real releases, not on those they emulate.
+    // Add the real release in a header, because the cluster version depends on the members' real releases, not on those
+    // they emulate.
     return Promise.resolve(pages(request)).then((response) => ({
       ...response,
       headers: { ...response.headers, [releaseHeader]: release },

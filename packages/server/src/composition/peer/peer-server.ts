@@ -166,7 +166,8 @@ export class PeerServer {
           return textResponse(200, JSON.stringify({ clusterName: config.initialClusterToken, ...tlsStatus.report() }));
         const early = method === "POST" ? this.#earlyRoutes?.respond({ method, path, body }) : undefined;
         if (early !== undefined) return early;
-        // The signal is never aborted: these routes never block for long, so they need not learn that the client has disconnected.
+        // The signal is never aborted: these routes never block for long, so they need not learn that the client has
+        // disconnected.
         const { signal } = new AbortController();
         const response = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
         if (response === undefined) return endpoint.onRequest(request, body);

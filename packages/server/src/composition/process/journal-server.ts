@@ -1,4 +1,6 @@
-/** The parts of a server that differ with `--journal-url`: its member runs on PostgreSQL, and it has no peer listeners. */
+/**
+ * The parts of a server that differ with `--journal-url`: its member runs on PostgreSQL, and it has no peer listeners.
+ */
 
 import { openSha256, PostgresJournal } from "../../adapters/index.ts";
 import type { JournalConfig } from "../../config/index.ts";

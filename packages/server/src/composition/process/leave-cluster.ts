@@ -1,10 +1,16 @@
-/** Implements `etcd leave`: asks the cluster to remove members, using the join credentials from a member's configuration. */
+/**
+ * Implements `etcd leave`: asks the cluster to remove members, using the join credentials from a member's
+ * configuration.
+ */
 import { requestLeave } from "../../features/autopilot/index.ts";
 import { PeerAuth } from "../../features/joining/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { PeerServer, type PeerServerParts } from "../peer/peer-server.ts";
 
-/** Removes the members with these names or peer URLs, by default the one named in the configuration. Rejects if that fails. */
+/**
+ * Removes the members with these names or peer URLs, by default the one named in the configuration. Rejects if that
+ * fails.
+ */
 export async function leaveCluster(
   parts: PeerServerParts & { readonly disk: Disk },
   members: readonly string[],

@@ -20,7 +20,8 @@ interface RecordingParts {
 
 /**
  * Registers this member in the format of the newest pre-2.0 release it emulates, and for 0.4 writes the initial cluster
- * configuration. Resolves when both are written or rejected, or the member stops, and immediately if it emulates no such release.
+ * configuration. Resolves when both are written or rejected, or the member stops, and immediately if it emulates no
+ * such release.
  */
 export async function recordLegacyMachine(member: FullMember, { config, ...ports }: RecordingParts): Promise<void> {
   const { compat, listenClientUrls, legacyCluster } = config;

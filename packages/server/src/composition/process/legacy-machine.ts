@@ -99,8 +99,8 @@ class LegacyMachine implements Running {
   }
 
   /**
-   * Starts a server, so that this machine is a cluster member. A former standby passes the cluster's peer URLs as `known`, and
-   * returns to standby mode if the start fails for any reason.
+   * Starts a server, so that this machine is a cluster member. A former standby passes the cluster's peer URLs as
+   * `known`, and returns to standby mode if the start fails for any reason.
    */
   async #takePart(config: ServerConfig, known?: readonly string[]): Promise<void> {
     const { ports, log } = this.#parts;

@@ -1,6 +1,7 @@
 /**
- * Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode. Closes
- * them as soon as the member is removed, so that its clients move to other members while it can still finish their requests.
+ * Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode.
+ * Closes them as soon as the member is removed, so that its clients move to other members while it can still finish
+ * their requests.
  */
 import type { FullMember } from "../../features/index.ts";
 import { departureMs } from "../../member/index.ts";
@@ -26,8 +27,8 @@ export class ListenerOpening {
   }
 
   /**
-   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. Never resolves;
-   * rejects if opening fails.
+   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. Never
+   * resolves; rejects if opening fails.
    */
   openWhenIsolated(): Promise<never> {
     const { leaders, isolation } = this.#cluster;
@@ -49,13 +50,17 @@ export class ListenerOpening {
     this.#isServing = true;
   }
 
-  /** Closes the listeners and waits up to `graceMs` for the requests in flight, unless a removal has begun that already. */
+  /**
+   * Closes the listeners and waits up to `graceMs` for the requests in flight, unless a removal has begun that already.
+   */
   close(graceMs: number): Promise<void> {
     this.#isServing = false;
     return this.#draining ?? this.#clients.close(graceMs);
   }
 
-  /** Prevents the listeners from being opened later, and waits for an opening in progress, so that they can be closed. */
+  /**
+   * Prevents the listeners from being opened later, and waits for an opening in progress, so that they can be closed.
+   */
   async giveUp(): Promise<void> {
     this.#stopWatching();
     await this.#opening?.catch(() => {});

@@ -19,7 +19,10 @@ export interface FactSources {
 
 const replicaLagMsMax = 120_000;
 
-/** Returns this member's settings, certificates and problems for `etcdctl doctor`. The result contains no secrets and no store keys. */
+/**
+ * Returns this member's settings, certificates and problems for `etcdctl doctor`. The result contains no secrets and no
+ * store keys.
+ */
 export function localFacts(config: ServerConfig, sources: FactSources): Partial<doctorpb.MemberReport> {
   const backup = sources.member.backupStatus();
   const settings = {
@@ -43,8 +46,8 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
 }
 
 /**
- * Returns the settings that should be equal on all members. If they differ, behaviour depends on which member is the leader or
- * serves the request.
+ * Returns the settings that should be equal on all members. If they differ, behaviour depends on which member is the
+ * leader or serves the request.
  */
 function settingsOf(config: ServerConfig): Record<string, string | number | boolean> {
   const { autoCompaction: compaction, autopilot, backup } = config;

@@ -6,8 +6,8 @@ import { memberPaths } from "../../member/index.ts";
 import type { Disk, Passwords } from "../../ports/index.ts";
 
 /**
- * Returns the root user that the flags describe, if any. On a member's first start, it rejects at once if the password file is unusable.
- * Later, the file is read only if the cluster is still new, so it may be deleted after the bootstrap.
+ * Returns the root user that the flags describe, if any. On a member's first start, it rejects at once if the password
+ * file is unusable. Later, the file is read only if the cluster is still new, so it may be deleted after the bootstrap.
  */
 export async function openInitialRoot(
   config: ServerConfig,

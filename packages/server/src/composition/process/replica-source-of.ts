@@ -3,7 +3,10 @@ import { openArchive } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 
-/** Returns a lazy opener for the `--replica-of` archive, if set. A promoted cluster never calls it, and needs neither archive nor key. */
+/**
+ * Returns a lazy opener for the `--replica-of` archive, if set. A promoted cluster never calls it, and needs neither
+ * archive nor key.
+ */
 export function replicaSourceOf({ replica }: Pick<ServerConfig, "replica">): FullMemberPorts["replicaSource"] {
   return replica && { timeline: replica.timeline, open: () => openArchive(replica) };
 }

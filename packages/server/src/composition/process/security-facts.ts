@@ -30,7 +30,10 @@ function listenersOf(urls: readonly ListenUrl[], { clientCertAuth, trustedCaFile
   });
 }
 
-/** Returns whether a URL listens on TCP at a non-loopback address. The host is an IP address, `localhost`, or empty for all addresses. */
+/**
+ * Returns whether a URL listens on TCP at a non-loopback address. The host is an IP address, `localhost`, or empty for
+ * all addresses.
+ */
 function isBeyondLoopback({ scheme, host }: ListenUrl): boolean {
   return scheme.startsWith("http") && !/^(localhost|(::ffff:)?127\..*|[0:]+1)$/i.test(host);
 }

@@ -96,14 +96,17 @@ export class RemovedError extends Error {
   }
 }
 
-/** Thrown by `startServer` if the member stopped during startup and needs a restart. The caller must start the server again. */
+/**
+ * Thrown by `startServer` if the member stopped during startup and needs a restart. The caller must start the server
+ * again.
+ */
 export class RestartError extends Error {
   override readonly name = "RestartError";
 }
 
 /**
- * Limits of the queue of v2 password checks. Anyone can send a password with any v2 request, so these checks have their own queue
- * and cannot delay v3 logins.
+ * Limits of the queue of v2 password checks. Anyone can send a password with any v2 request, so these checks have their
+ * own queue and cannot delay v3 logins.
  */
 const v2Line = { runningMax: 2, waitingMax: 64 };
 
@@ -194,7 +197,9 @@ function declareVersions({ memberId }: FullMember, { config, metrics, runtime }:
   declareVersionMetrics(metrics, { serverVersion, runtimeVersion: runtime, features, memberId });
 }
 
-/** Publishes the member's attributes, which needs a quorum. Rejects if an embedded member's start is cancelled first. */
+/**
+ * Publishes the member's attributes, which needs a quorum. Rejects if an embedded member's start is cancelled first.
+ */
 function publish(member: FullMember, { place }: ServerParts): Promise<void> {
   const published = member.published();
   return place?.cancelled === undefined ? published : Promise.race([published, place.cancelled]);
@@ -203,8 +208,8 @@ function publish(member: FullMember, { place }: ServerParts): Promise<void> {
 /** Derives the member's options from the configuration, including the version it reports to peers. */
 function memberOptions(config: ServerConfig): JoiningOptions {
   const { compat, reportedVersion } = config;
-  // Report the emulated version to peers only for 3.4 and 3.7, and otherwise 3.7, because peers would reject a release before 3.0 as
-  // too old.
+  // Report the emulated version to peers only for 3.4 and 3.7, and otherwise 3.7, because peers would reject a release
+  // before 3.0 as too old.
   const version = compat === "3.4" || compat === "3.7" ? reportedVersion : reportedVersions["3.7"];
   return {
     ...config,
@@ -238,7 +243,8 @@ async function startMemberBehind(
   };
   try {
     const root = await openInitialRoot(config, { disk: ports.disk, passwords });
-    // An embedded member without a root user need not wait for a peer to create one, because all its peers have the same settings.
+    // An embedded member without a root user need not wait for a peer to create one, because all its peers have the
+    // same settings.
     const initialAuth = root === undefined && parts.place !== undefined ? undefined : { root };
     const all = { ...memberPorts, initialAuth, backup: await openBackup(config) };
     if (config.journal !== undefined)

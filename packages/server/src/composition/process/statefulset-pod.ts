@@ -1,9 +1,11 @@
 /**
- * `etcd statefulset`: runs a member as a pod of the Helm chart's StatefulSet. It derives `--join` and `--bootstrap-expect` from the
- * StatefulSet's current size, and makes the members beyond that size leave. The server itself implements joining and leaving.
+ * `etcd statefulset`: runs a member as a pod of the Helm chart's StatefulSet. It derives `--join` and
+ * `--bootstrap-expect` from the StatefulSet's current size, and makes the members beyond that size leave. The server
+ * itself implements joining and leaving.
  *
- * The size comes from the Kubernetes API, because `kubectl scale` changes no flag: with a stale list, a pod that has lost its volume
- * could bootstrap a second cluster. A pod with data starts without the API. A restart, or a size of 0, never changes the membership.
+ * The size comes from the Kubernetes API, because `kubectl scale` changes no flag: with a stale list, a pod that has
+ * lost its volume could bootstrap a second cluster. A pod with data starts without the API. A restart, or a size of 0,
+ * never changes the membership.
  */
 import { modifiedMs, podDirectory, readPodAddresses, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
 import type { PodConfig, ServerConfig } from "../../config/index.ts";
@@ -54,9 +56,9 @@ export class StatefulSetPod {
   }
 
   /**
-   * Restores the backup or schedules a quorum recovery if one is due, and resolves with the configuration to start with.
-   * `onResized` is called if the StatefulSet's size changes while the volume is still empty, which makes that configuration
-   * obsolete.
+   * Restores the backup or schedules a quorum recovery if one is due, and resolves with the configuration to start
+   * with. `onResized` is called if the StatefulSet's size changes while the volume is still empty, which makes that
+   * configuration obsolete.
    */
   async prepare(onResized: () => void): Promise<ServerConfig> {
     const keep = await this.#trigger.consume();
@@ -79,21 +81,25 @@ export class StatefulSetPod {
     }
   }
 
-  /** While the member is the leader, removes the members whose pods were down during a scale-down. Resolves when the member stops. */
+  /**
+   * While the member is the leader, removes the members whose pods were down during a scale-down. Resolves when the
+   * member stops.
+   */
   async watch(member: Member): Promise<void> {
     this.#member = member;
     void this.#trigger.watch(member);
     for (; !member.stopping; await waitMs(this.#ports.clock, watchMs)) {
       if (!member.isLeader) continue;
-      // List the members before reading the size, so that one added by a concurrent scale-up is never treated as surplus.
+      // List the members before reading the size, so that one added by a concurrent scale-up is never treated as
+      // surplus.
       const members = this.#members();
       await this.#removeSurplus(members, await this.#size());
     }
   }
 
   /**
-   * If this pod is stopping because of a scale-down, removes all members beyond the new size. Await it before shutdown, because
-   * the quorum may need this member.
+   * If this pod is stopping because of a scale-down, removes all members beyond the new size. Await it before shutdown,
+   * because the quorum may need this member.
    */
   async leaveIfSurplus(): Promise<void> {
     // Check for a recovery request now, because the shutdown may follow it before `RecoveryTrigger.watch` has seen it.
@@ -119,7 +125,10 @@ export class StatefulSetPod {
     );
   }
 
-  /** Returns the peer URL of each member that is a pod, by ordinal. Schemes are ignored, because they differ during a switch to TLS. */
+  /**
+   * Returns the peer URL of each member that is a pod, by ordinal. Schemes are ignored, because they differ during a
+   * switch to TLS.
+   */
   #members(): Map<number, string> {
     const address = (url: string) => url.replace(/^\w+:/, "");
     const addresses = this.#peerUrls(ordinalsMax).map(address);
@@ -145,7 +154,10 @@ export class StatefulSetPod {
     );
   }
 
-  /** Restores the backup if all other pods are empty. Returns true if it did so, or if there is already a cluster to join. */
+  /**
+   * Restores the backup if all other pods are empty. Returns true if it did so, or if there is already a cluster to
+   * join.
+   */
   async #restoreIfAllEmpty(size: number, restoreArgs: readonly string[]): Promise<boolean> {
     const { name, dataDir, advertisePeerUrls } = this.#config;
     const responses = await this.#survey(this.#peerUrls(size).slice(1));
@@ -169,7 +181,10 @@ export class StatefulSetPod {
     return surveyPeers(peers.client, { urls, requester: {} }).finally(() => peers.close());
   }
 
-  /** Returns whether the volume has a WAL or a store. The files of an interrupted restore do not count: the next restore discards them. */
+  /**
+   * Returns whether the volume has a WAL or a store. The files of an interrupted restore do not count: the next restore
+   * discards them.
+   */
   async #hasData(): Promise<boolean> {
     const exists = async (path: string) => (await this.#ports.disk.stat(path)) !== undefined;
     const { wal, store, restoreMarker } = memberPaths(this.#config);

@@ -1,9 +1,9 @@
 /**
- * Runs `decide` on the leader and carries out its actions through the ordinary membership and leadership operations. On every member,
- * it serves the health report.
+ * Runs `decide` on the leader and carries out its actions through the ordinary membership and leadership operations. On
+ * every member, it serves the health report.
  *
- * Invariants: only one action runs at a time. Each is decided from a health survey that began in the current term, after the previous
- * action ended.
+ * Invariants: only one action runs at a time. Each is decided from a health survey that began in the current term,
+ * after the previous action ended.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -26,13 +26,18 @@ import { defaultPriority, defaultSettings, isSameSettings } from "./settings.ts"
 import { autopilotExtension } from "./stored-settings.ts";
 
 /**
- * The delay before the next round: `active` while an action may become due, `idle` when `isIdle` is true, and `failed` after a
- * failed action.
+ * The delay before the next round: `active` while an action may become due, `idle` when `isIdle` is true, and `failed`
+ * after a failed action.
  */
 const pausesMs = { active: 1_000, idle: 5_000, failed: 3_000 };
-/** Time after which a request to leave expires unless it is repeated, so that a member never leaves after the requester gave up. */
+/**
+ * Time after which a request to leave expires unless it is repeated, so that a member never leaves after the requester
+ * gave up.
+ */
 const leaveRequestMs = 5_000;
-/** Minimum time for which the target of a leadership transfer must stay leader. Otherwise the transfer counts as failed. */
+/**
+ * Minimum time for which the target of a leadership transfer must stay leader. Otherwise the transfer counts as failed.
+ */
 const shortLeadershipMs = 60_000;
 
 /** The service that promotes joined learners, removes leaving and dead members, and moves leadership. */
@@ -44,7 +49,10 @@ export class Autopilot implements Service {
   /** The time of the last request to leave, by member ID. */
   readonly #leavingMs = new Map<bigint, number>();
   readonly #failedTransfers = new Map<bigint, number>();
-  /** The target and time of the last automatic leadership transfer. It is cleared when a different member becomes leader. */
+  /**
+   * The target and time of the last automatic leadership transfer. It is cleared when a different member becomes
+   * leader.
+   */
   #given: { readonly id: bigint; readonly atMs: number } | undefined;
   /** The health survey of the current term; undefined unless this member is the leader. */
   #survey: HealthSurvey | undefined;
@@ -88,7 +96,10 @@ export class Autopilot implements Service {
     return undefined;
   }
 
-  /** Asks this leader to remove members once that is safe. The caller must authorize the request, and repeat it until they are gone. */
+  /**
+   * Asks this leader to remove members once that is safe. The caller must authorize the request, and repeat it until
+   * they are gone.
+   */
   askToLeave(ids: readonly bigint[]): void {
     const isNew = ids.some((id) => !this.#leavingMs.has(id));
     for (const id of ids) this.#leavingMs.set(id, this.#member.ports.clock.nowMs());
@@ -126,7 +137,8 @@ export class Autopilot implements Service {
     if (!isLeader || lifetime.isOver) return;
     this.#survey = new HealthSurvey(this.#member, this.#cluster);
     this.#surveyTerm = term;
-    // Survey at once: only the previous leader knows whether an operator chose this leader, and it may be about to stop.
+    // Survey at once: only the previous leader knows whether an operator chose this leader, and it may be about to
+    // stop.
     this.#runAfter(0);
   }
 
@@ -147,7 +159,10 @@ export class Autopilot implements Service {
     });
   }
 
-  /** Runs one round: collects the members' health and takes at most one action. Resolves with the delay in ms before the next round. */
+  /**
+   * Runs one round: collects the members' health and takes at most one action. Resolves with the delay in ms before the
+   * next round.
+   */
   async #round(survey: HealthSurvey): Promise<number> {
     const { membership, memberId, lifetime, ports } = this.#member;
     const isCurrent = await survey.collect();
@@ -155,8 +170,8 @@ export class Autopilot implements Service {
     const health = this.#healthOf(survey);
     this.#lastHealth = health;
 
-    // Take no action during a leadership transfer that an operator or a shutdown has started. During a pause of writes, a voter that
-    // seems dead may only be waiting for the operator's decision.
+    // Take no action during a leadership transfer that an operator or a shutdown has started. During a pause of writes,
+    // a voter that seems dead may only be waiting for the operator's decision.
     const mayAct = isCurrent && this.#member.raftStatus().transferee === 0n && this.#member.writePause === undefined;
     const action = mayAct ? decide(health) : undefined;
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
@@ -225,7 +240,10 @@ export class Autopilot implements Service {
     this.#failedTransfers.set(id, (this.#failedTransfers.get(id) ?? 0) + 1);
   }
 
-  /** Returns a member's priority as the next leader. Until the member is stable it is at most the default, in case it keeps crashing. */
+  /**
+   * Returns a member's priority as the next leader. Until the member is stable it is at most the default, in case it
+   * keeps crashing.
+   */
   rankSuccessor(id: bigint): number {
     const member = this.#lastHealth?.members.find((one) => one.id === id);
     if (member === undefined) return defaultPriority;

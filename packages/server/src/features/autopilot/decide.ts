@@ -1,8 +1,8 @@
 /**
  * Decides the leader's next automatic action. The function is pure: time enters as the durations in `ClusterHealth`.
  *
- * Invariants: after a membership change, the healthy voters are a majority of the new voters. Unless a member asked to leave,
- * nothing happens without a healthy majority of the current voters. A witness is never counted.
+ * Invariants: after a membership change, the healthy voters are a majority of the new voters. Unless a member asked to
+ * leave, nothing happens without a healthy majority of the current voters. A witness is never counted.
  */
 import { assert } from "../../lib/assert.ts";
 import type { AutopilotSettings } from "../../member/index.ts";
@@ -56,16 +56,19 @@ export type Action =
   | { readonly type: "store-settings"; readonly settings: AutopilotSettings; readonly reason: string };
 
 /**
- * The thresholds of a slow disk: its fsync latency must be at least `factor` times another member's, and at least `fsyncMsMin`.
- * Leadership is then transferred away from it.
+ * The thresholds of a slow disk: its fsync latency must be at least `factor` times another member's, and at least
+ * `fsyncMsMin`. Leadership is then transferred away from it.
  */
 const muchSlower = { factor: 4, fsyncMsMin: 20 };
 /**
- * The thresholds (see `isMuchSlower`) at which a member's disk is too slow for it to get leadership by priority. They are lower
- * than `muchSlower`, to prevent flapping.
+ * The thresholds (see `isMuchSlower`) at which a member's disk is too slow for it to get leadership by priority. They
+ * are lower than `muchSlower`, to prevent flapping.
  */
 const stillSlower = { factor: 2, fsyncMsMin: 10 };
-/** Number of failed transfers to a member before its required stable period starts to double. It allows for a few manual restarts. */
+/**
+ * Number of failed transfers to a member before its required stable period starts to double. It allows for a few manual
+ * restarts.
+ */
 const failedTransfersFree = 2;
 
 /** Returns the one action to take now, if any. Call it again only after that action has been applied or has failed. */
@@ -99,15 +102,15 @@ function choose(cluster: ClusterHealth): Action | undefined {
   const agreed = pendingSettings(cluster);
   if (agreed !== undefined && cluster.canStoreSettings)
     return { type: "store-settings", settings: agreed, reason: "all responding voters have these flags" };
-  // If the voters agree on new settings that cannot be stored, use the defaults: stored settings that match no member's flags must not
-  // cause an action.
+  // If the voters agree on new settings that cannot be stored, use the defaults: stored settings that match no member's
+  // flags must not cause an action.
   const current = agreed === undefined ? cluster : { ...cluster, settings: defaultSettings };
   return promote(current) ?? removeSurplus(current) ?? removeDead(current) ?? moveLeadership(current);
 }
 
 /**
- * Returns the settings from the voters' flags if all voters that report flags agree, and the cluster has not stored those settings
- * yet. Otherwise returns undefined.
+ * Returns the settings from the voters' flags if all voters that report flags agree, and the cluster has not stored
+ * those settings yet. Otherwise returns undefined.
  */
 export function pendingSettings(cluster: ClusterHealth): AutopilotSettings | undefined {
   const [first, ...others] = votersOf(cluster).flatMap(({ flags }) => flags ?? []);
@@ -115,7 +118,10 @@ export function pendingSettings(cluster: ClusterHealth): AutopilotSettings | und
   return others.every((flags) => isSameSettings(flags, first)) ? first : undefined;
 }
 
-/** Returns whether `slowMs` is at least `factor` times `fastMs`, and at least `fsyncMsMin`. False if either latency is unknown. */
+/**
+ * Returns whether `slowMs` is at least `factor` times `fastMs`, and at least `fsyncMsMin`. False if either latency is
+ * unknown.
+ */
 export function isMuchSlower(
   [slowMs, fastMs]: readonly [number | undefined, number | undefined],
   { factor, fsyncMsMin } = muchSlower,
@@ -129,8 +135,8 @@ export function isStable(member: MemberHealth): boolean {
 }
 
 /**
- * Returns the next action for the members that were asked to leave. Unhealthy members are removed first, which makes the removal
- * of the others safe. The leader leaves last.
+ * Returns the next action for the members that were asked to leave. Unhealthy members are removed first, which makes
+ * the removal of the others safe. The leader leaves last.
  */
 function leave(cluster: ClusterHealth): Action | undefined {
   const voters = votersOf(cluster);
@@ -145,9 +151,9 @@ function leave(cluster: ClusterHealth): Action | undefined {
 }
 
 /**
- * Returns the action that promotes a ready learner, if there is one. If the cluster already has its target number of voters, an
- * unreachable voter is removed first, because dead voters would otherwise accumulate until they are half of all voters. The caller
- * has checked that a majority is healthy, and both steps preserve that.
+ * Returns the action that promotes a ready learner, if there is one. If the cluster already has its target number of
+ * voters, an unreachable voter is removed first, because dead voters would otherwise accumulate until they are half of
+ * all voters. The caller has checked that a majority is healthy, and both steps preserve that.
  */
 function promote(cluster: ClusterHealth): Action | undefined {
   const learner = cluster.members.find(
@@ -218,7 +224,8 @@ function moveLeadership(cluster: ClusterHealth): Action | undefined {
   const byPriority = ({ priority }: MemberHealth) =>
     `its priority is ${priority}, and the leader's is ${leader.priority}`;
   if (leader.priority === 0) {
-    // A leader with priority 0 should hand over soon, so a successor's uptime before this term counts toward its stable period.
+    // A leader with priority 0 should hand over soon, so a successor's uptime before this term counts toward its stable
+    // period.
     const running = successors.filter((member) => member.connectedMs >= periods.leadershipMs);
     const ready = running.filter((member) => isHealthyFor(member, stablePeriodMs(member) - periods.leadershipMs));
     return transfer(ready, byPriority);

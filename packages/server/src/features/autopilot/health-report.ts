@@ -23,7 +23,10 @@ export interface HealthReport {
   readonly wantsPromotion: boolean;
   readonly flags: AutopilotSettings;
   readonly fsyncMs: number | undefined;
-  /** The target of the last `move-leader` request that the member received as leader. `movedAgoMs` is the age of that request. */
+  /**
+   * The target of the last `move-leader` request that the member received as leader. `movedAgoMs` is the age of that
+   * request.
+   */
   readonly movedTo: string | undefined;
   readonly movedAgoMs: number | undefined;
 }

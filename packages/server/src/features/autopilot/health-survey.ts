@@ -1,6 +1,6 @@
 /**
- * Collects the members' health during one term of this leader, and measures for how long each member has been in its current
- * state. A new term starts these durations from zero, so a change of leader can only delay an action.
+ * Collects the members' health during one term of this leader, and measures for how long each member has been in its
+ * current state. A new term starts these durations from zero, so a change of leader can only delay an action.
  *
  * A member that cannot report (Go etcd, an earlier release) is judged by its connection and its Raft progress alone.
  */
@@ -26,7 +26,10 @@ interface Tracked {
 /** Maximum lag in survey rounds: a member is caught up if it has applied the commit index of this many rounds ago. */
 const lagRoundsMax = 2;
 const reportTimeoutMsMin = 2_000;
-/** Maximum time that one round adds to the measured durations. A longer gap means that the leader stalled, not the other members. */
+/**
+ * Maximum time that one round adds to the measured durations. A longer gap means that the leader stalled, not the other
+ * members.
+ */
 const roundMsMax = 5_000;
 
 /** Surveys the members in rounds: call `collect`, then `observe`. */
@@ -54,8 +57,8 @@ export class HealthSurvey {
   }
 
   /**
-   * Requests the other members' health reports, and waits for those of members that are new or responded last time. Resolves with false
-   * if one of the awaited reports timed out, because the others are then too old to act on.
+   * Requests the other members' health reports, and waits for those of members that are new or responded last time.
+   * Resolves with false if one of the awaited reports timed out, because the others are then too old to act on.
    */
   async collect(): Promise<boolean> {
     const { membership, memberId, ports } = this.#member;
@@ -92,7 +95,10 @@ export class HealthSurvey {
     });
   }
 
-  /** Resets the time for which a member counts as having been healthy. Called after each attempt to transfer leadership to it. */
+  /**
+   * Resets the time for which a member counts as having been healthy. Called after each attempt to transfer leadership
+   * to it.
+   */
   distrust(id: bigint): void {
     const tracked = this.#trackedOf(id);
     tracked.health &&= { ...tracked.health, healthyMs: undefined };

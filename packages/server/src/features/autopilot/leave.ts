@@ -1,8 +1,9 @@
 /**
- * Both sides of `etcd leave`: a request on the peer port that asks the leader to remove members. It is authenticated like a join, so it grants no new
- * privilege: a member that may join gets all data and a vote.
+ * Both sides of `etcd leave`: a request on the peer port that asks the leader to remove members. It is authenticated
+ * like a join, so it grants no new privilege: a member that may join gets all data and a vote.
  *
- * The requester repeats the request until the members are gone. The leader keeps no lasting state, so a change of leader loses nothing.
+ * The requester repeats the request until the members are gone. The leader keeps no lasting state, so a change of
+ * leader loses nothing.
  */
 
 import { waitMs } from "../../lib/wait.ts";

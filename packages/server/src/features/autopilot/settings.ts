@@ -11,9 +11,14 @@ export const defaultPriority = 1;
 export const periods = {
   /** Minimum time for which a learner must be healthy before it is promoted. */
   promotionMs: 5_000,
-  /** Minimum time for which a voter must be unreachable before it is removed as surplus, or to make room for a learner. */
+  /**
+   * Minimum time for which a voter must be unreachable before it is removed as surplus, or to make room for a learner.
+   */
   swapMs: 20_000,
-  /** Minimum time for which a member must be healthy before it is given leadership, unless the leader is leaving or has priority 0. */
+  /**
+   * Minimum time for which a member must be healthy before it is given leadership, unless the leader is leaving or has
+   * priority 0.
+   */
   leadershipMs: 15_000,
   /** Maximum to which `leadershipMs` grows for a member that keeps losing the leadership it was given. */
   leadershipMsMax: 600_000,

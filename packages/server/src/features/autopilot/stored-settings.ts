@@ -1,4 +1,7 @@
-/** The replicated record of the cluster-wide autopilot settings. It is written only once a flag differs from its default. */
+/**
+ * The replicated record of the cluster-wide autopilot settings. It is written only once a flag differs from its
+ * default.
+ */
 
 import { DecodeError } from "@etcd-ts/proto";
 import type { AutopilotSettings } from "../../member/index.ts";
@@ -6,12 +9,15 @@ import { replicatedSetting } from "../../state/apply/index.ts";
 import { fieldsOf } from "../joining/index.ts";
 import { settingsOf } from "./settings.ts";
 
-/** The kind of extension log entry that stores the autopilot settings. A member that advertises this kind also serves health reports. */
+/**
+ * The kind of extension log entry that stores the autopilot settings. A member that advertises this kind also serves
+ * health reports.
+ */
 export const autopilotKind = "autopilot";
 
 /**
- * The replicated extension that holds the autopilot settings as JSON. They belong to this cluster only: they are not copied into
- * snapshot files or replicas.
+ * The replicated extension that holds the autopilot settings as JSON. They belong to this cluster only: they are not
+ * copied into snapshot files or replicas.
  */
 export const autopilotExtension = replicatedSetting<AutopilotSettings>({
   kind: autopilotKind,

@@ -45,7 +45,10 @@ export class ArchiveProgress {
     return [this.checkpoints[0], this.checkpoints.at(-1)].map((one) => one && `${one.index}@${one.timeMs}`).join(" ");
   }
 
-  /** Returns whether a new heartbeat makes a full listing necessary: its checkpoints differ from the listed ones, or `isBroken` is true. */
+  /**
+   * Returns whether a new heartbeat makes a full listing necessary: its checkpoints differ from the listed ones, or
+   * `isBroken` is true.
+   */
   isBehind(heartbeat: Heartbeat | undefined): boolean {
     if (heartbeat === undefined || heartbeat === this.#listedFor) return false;
     return heartbeat.checkpoints !== this.checkpointsSummary || this.isBroken;
@@ -70,14 +73,18 @@ export class ArchiveProgress {
     else await this.readAll();
   }
 
-  /** Lists all checkpoints, and the segments after the newest checkpoint. If the listing fails, this object is left unchanged. */
+  /**
+   * Lists all checkpoints, and the segments after the newest checkpoint. If the listing fails, this object is left
+   * unchanged.
+   */
   async readAll(cause?: Heartbeat): Promise<void> {
     const found = new ArchiveProgress(this.timeline);
     found.checkpoints = await this.timeline.checkpoints();
     found.restorable = found.checkpoints.at(-1);
 
     const listed: SegmentInfo[] = [];
-    // A checkpoint can be ahead of the segments, so search from each checkpoint in turn, newest first, until a segment is found.
+    // A checkpoint can be ahead of the segments, so search from each checkpoint in turn, newest first, until a segment
+    // is found.
     for (const index of [...found.checkpoints.map((checkpoint) => checkpoint.index).reverse(), 0]) {
       for await (const segment of this.timeline.segments(index)) {
         listed.push(segment);

@@ -1,11 +1,14 @@
 /**
- * Measures how long changes have waited to become restorable. It uses the monotonic clock, so that steps of the wall clock have no
- * effect.
+ * Measures how long changes have waited to become restorable. It uses the monotonic clock, so that steps of the wall
+ * clock have no effect.
  */
 import type { Clock } from "../../ports/index.ts";
 
 const resolutionMs = 50;
-/** The maximum length of `#marks`. Once it is reached, later changes get the time of the last mark, which overstates the lag. */
+/**
+ * The maximum length of `#marks`. Once it is reached, later changes get the time of the last mark, which overstates the
+ * lag.
+ */
 const marksMax = 4_096;
 
 /** Tracks when the entries that are not yet restorable were applied, to compute the backup's lag. */
@@ -34,7 +37,10 @@ export class BackupLag {
       this.#marks.push({ index: firstIndex, atMs });
   }
 
-  /** Records the index of the newest restorable entry. If the index has moved back, the lag of the lost entries is measured from now. */
+  /**
+   * Records the index of the newest restorable entry. If the index has moved back, the lag of the lost entries is
+   * measured from now.
+   */
   restorable(index: number): void {
     const marks = this.#marks;
     if (index >= this.#lastIndex) marks.length = 0;

@@ -5,9 +5,9 @@
  *      ▲                                             │
  *      └──── another history, or another key ────────┘
  *
- * The leader uploads. Any other member takes over when the archive does not advance, as under a leader that runs without backup,
- * lacks the key or cannot reach the destination. The uploader goes on standby when it sees another member's heartbeat. No lock is
- * needed, because two members of a cluster can only upload the same entries.
+ * The leader uploads. Any other member takes over when the archive does not advance, as under a leader that runs
+ * without backup, lacks the key or cannot reach the destination. The uploader goes on standby when it sees another
+ * member's heartbeat. No lock is needed, because two members of a cluster can only upload the same entries.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -28,7 +28,10 @@ import { SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
 
-/** The state of a member without a timeline. `branch` holds the timeline to leave and its successor, so that a retry reuses the ID. */
+/**
+ * The state of a member without a timeline. `branch` holds the timeline to leave and its successor, so that a retry
+ * reuses the ID.
+ */
 interface Choosing {
   readonly name: "choosing";
   readonly branch: { readonly from: string | undefined; readonly to: TimelineRecord } | undefined;
@@ -66,8 +69,8 @@ const transitions: Record<State["name"], readonly State["name"][]> = {
 /** How often a member on standby lists the segments of a busy cluster, in backup intervals. */
 const standbyListIntervals = 15;
 /**
- * The number of upload intervals that a member without the timeline's encryption key waits before it starts a new timeline with
- * its own key. A cluster's only voter does not wait.
+ * The number of upload intervals that a member without the timeline's encryption key waits before it starts a new
+ * timeline with its own key. A cluster's only voter does not wait.
  */
 const keyChangeIntervals = 45;
 
@@ -83,7 +86,10 @@ export class BackupMachine {
   /** The wall-clock time at which the backup started, if the store was empty then; otherwise undefined. */
   readonly #emptyAtMs: number | undefined;
   #state: State;
-  /** The IDs of this member's keys. `error` is set if the last reload of the key files failed, or if they have not been read yet. */
+  /**
+   * The IDs of this member's keys. `error` is set if the last reload of the key files failed, or if they have not been
+   * read yet.
+   */
   #keys: { readonly ids: readonly string[]; readonly error?: string } = { ids: [], error: notStartedProblem };
   /** Whether a round has failed since the archive was last complete. */
   #hadOutage = false;
@@ -117,7 +123,9 @@ export class BackupMachine {
     return this.#keys.ids[0];
   }
 
-  /** The reason why a default restore may lose more changes than the reported lag implies; undefined if there is none. */
+  /**
+   * The reason why a default restore may lose more changes than the reported lag implies; undefined if there is none.
+   */
   get problem(): string | undefined {
     const state = this.#state;
     if (this.#keys.error !== undefined) return this.#keys.error;
@@ -190,7 +198,8 @@ export class BackupMachine {
   }
 
   async #checkMount(): Promise<void> {
-    // If the folder was remounted, choose the timeline again: the folder may be empty or older, so earlier listings are invalid.
+    // If the folder was remounted, choose the timeline again: the folder may be empty or older, so earlier listings are
+    // invalid.
     const hasReturned = (await this.#mount.check()) === "returned";
     if (hasReturned && this.#state.name !== "choosing") this.#choose(undefined);
   }
@@ -200,8 +209,8 @@ export class BackupMachine {
     try {
       this.#keys = { ids: (await store.reloadKeys?.()) ?? [] };
     } catch (error) {
-      // The store keeps using its previous keys, so continue with their IDs. Before the first successful round the IDs are unknown, so
-      // fail.
+      // The store keeps using its previous keys, so continue with their IDs. Before the first successful round the IDs
+      // are unknown, so fail.
       if (this.#keys.ids.length === 0) throw error;
       this.#keys = { ids: this.#keys.ids, error: (error as Error).message };
     }
@@ -217,7 +226,10 @@ export class BackupMachine {
     );
   }
 
-  /** Adopts the timeline in the replicated timeline record. If the record has none that this cluster may use, proposes a new one. */
+  /**
+   * Adopts the timeline in the replicated timeline record. If the record has none that this cluster may use, proposes a
+   * new one.
+   */
   async #findTimeline({ branch, sinceMs }: Choosing, isLast: boolean): Promise<void> {
     const { member } = this.#context;
     const { state, clusterId, ports } = member;
@@ -248,7 +260,10 @@ export class BackupMachine {
     if (isUsable(record)) this.#enterStandby(this.#targetOf(record));
   }
 
-  /** Chooses a new timeline to replace the recorded one, and returns its record. `shared` is the last point that the two have in common. */
+  /**
+   * Chooses a new timeline to replace the recorded one, and returns its record. `shared` is the last point that the two
+   * have in common.
+   */
   #leave(why: TimelineReason | undefined, shared?: Omit<TimelineParent, "timeline">): TimelineRecord {
     const { member, isPromotedFrom } = this.#context;
     const { state, clusterId, ports } = member;
@@ -264,8 +279,8 @@ export class BackupMachine {
   }
 
   /**
-   * Leaves the timeline if a quorum recovery was interrupted before it recorded a new timeline, because the removed members may
-   * still write to the old one.
+   * Leaves the timeline if a quorum recovery was interrupted before it recorded a new timeline, because the removed
+   * members may still write to the old one.
    */
   #leaveEarlierGeneration(): void {
     const { membership, store, v2 } = this.#context.member.state;
@@ -337,7 +352,10 @@ export class BackupMachine {
     else if (obstacle !== undefined) this.#enterStandby(target);
   }
 
-  /** Runs one round as a standby: tracks the archive's progress, and takes over the upload if no other member is uploading. */
+  /**
+   * Runs one round as a standby: tracks the archive's progress, and takes over the upload if no other member is
+   * uploading.
+   */
   async #standBy(state: Standby, isLast: boolean): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;
@@ -394,8 +412,8 @@ export class BackupMachine {
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
 
-    // A member that lacks pending entries would leave a gap in the archive, so it waits longer, to let any member that has them take
-    // over first.
+    // A member that lacks pending entries would leave a gap in the archive, so it waits longer, to let any member that
+    // has them take over first.
     const hasPeers = state.membership.voters.length !== 1;
     const wouldLeaveGap = progress.archivedIndex !== undefined && recent.hasSkippedAfter(progress.archivedIndex);
     if (hasPeers && wouldLeaveGap) return stalledMs >= 4 * this.#takeOverMs;
@@ -413,7 +431,8 @@ export class BackupMachine {
     const leaderId = member.leader.id;
 
     const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
-    // If this member has applied every entry from index 1, the timeline can start from the empty store. Older entries come from the log.
+    // If this member has applied every entry from index 1, the timeline can start from the empty store. Older entries
+    // come from the log.
     const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);
     if (!target.isCurrent()) this.#choose(undefined);
     else if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);

@@ -18,13 +18,16 @@ export interface BackupStatus {
   readonly lagMs: number;
   /** The reason why a default restore may lose more changes than `lagMs` implies; undefined if there is none. */
   readonly error: string | undefined;
-  /** The ID of the encryption key, which objects carry in plaintext. Undefined without a key, or until the key file is read. */
+  /**
+   * The ID of the encryption key, which objects carry in plaintext. Undefined without a key, or until the key file is
+   * read.
+   */
   readonly keyId: string | undefined;
 }
 
 /**
- * Converts a backup status to the API's response. For undefined, which means that the member has no continuous backup, the
- * response is empty.
+ * Converts a backup status to the API's response. For undefined, which means that the member has no continuous backup,
+ * the response is empty.
  */
 export function backupStatusResponse(status: BackupStatus | undefined): backuppb.BackupStatusResponse {
   if (status === undefined) return backuppb.BackupStatusResponse.create({});

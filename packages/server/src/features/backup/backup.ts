@@ -1,4 +1,7 @@
-/** Continuous backup of one member: buffers applied entries, and runs one round of `BackupMachine` per interval, off the request path. */
+/**
+ * Continuous backup of one member: buffers applied entries, and runs one round of `BackupMachine` per interval, off the
+ * request path.
+ */
 
 import type { Entry } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -55,8 +58,8 @@ export class Backup implements Service {
     this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
     if (!this.#member.isReadOnly) this.#machine.lag.applied(entries[0]!.index, index);
 
-    // Start an upload early if the buffer is half full. Entries that the buffer drops have to be read from the log, which costs far
-    // more.
+    // Start an upload early if the buffer is half full. Entries that the buffer drops have to be read from the log,
+    // which costs far more.
     const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
     if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
 
@@ -64,14 +67,20 @@ export class Backup implements Service {
     void this.#runRound(new Promise((resolve) => ports.clock.afterTurn(resolve)));
   }
 
-  /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */
+  /**
+   * Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot
+   * precedes client writes.
+   */
   async ready(): Promise<void> {
     if (this.#phase.name !== "catchingUp") return;
     this.#member.ports.log.info("starting continuous backup", { url: this.#options.store.url });
     await this.#within(startMsMax, this.#runRound(Promise.resolve()));
   }
 
-  /** Uploads the remaining entries unless that takes too long, and closes the destination. Call it after the last entry is applied. */
+  /**
+   * Uploads the remaining entries unless that takes too long, and closes the destination. Call it after the last entry
+   * is applied.
+   */
   async close(): Promise<void> {
     const phase = this.#phase;
     this.#phase = { name: "stopping" };

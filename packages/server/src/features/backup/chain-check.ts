@@ -1,7 +1,8 @@
 /**
- * Checks in the background that the newest checkpoint and the segments after it can be read. Listings detect deleted objects, and
- * downloading the objects one at a time detects altered ones. Both are throttled, so their cost does not grow with the archive.
- * Objects that have an entry in common are compared, because two copies of a cluster can both upload before either notices the other.
+ * Checks in the background that the newest checkpoint and the segments after it can be read. Listings detect deleted
+ * objects, and downloading the objects one at a time detects altered ones. Both are throttled, so their cost does not
+ * grow with the archive. Objects that have an entry in common are compared, because two copies of a cluster can both
+ * upload before either notices the other.
  */
 
 import { ObjectStoreError } from "../../ports/index.ts";
@@ -17,11 +18,17 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
 import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 
-/** The pause after each LIST request, in upload intervals. A check makes three such requests, plus one per thousand segments. */
+/**
+ * The pause after each LIST request, in upload intervals. A check makes three such requests, plus one per thousand
+ * segments.
+ */
 const intervalsPerList = 30;
 const namesPerList = 1_000;
 const downloadBytesPerInterval = 16 * 1024;
-/** The first pause after another uploader was seen, as a fraction of the usual one. Each later pause is three times as long. */
+/**
+ * The first pause after another uploader was seen, as a fraction of the usual one. Each later pause is three times as
+ * long.
+ */
 const firstPauseFraction = 1 / 27;
 
 /** The checkpoint that is being checked, and the damage that was found in it or after it. */
@@ -66,15 +73,18 @@ export class ChainCheck {
     return this.#splitIndex;
   }
 
-  /** The reason why the newest point cannot be restored until there is a new checkpoint; undefined if no damage was found. */
+  /**
+   * The reason why the newest point cannot be restored until there is a new checkpoint; undefined if no damage was
+   * found.
+   */
   get problem(): string | undefined {
     const base = this.#base;
     return base?.checkpoint.name === this.#progress.checkpoints.at(-1)?.name ? base?.damage : undefined;
   }
 
   /**
-   * Makes the next step list the timeline, and later ones at growing intervals. Call it when another cluster may have written to
-   * the timeline, because its last upload can still be on the way.
+   * Makes the next step list the timeline, and later ones at growing intervals. Call it when another cluster may have
+   * written to the timeline, because its last upload can still be on the way.
    */
   listSoon(): void {
     this.#listAtMs = 0;
@@ -82,8 +92,8 @@ export class ChainCheck {
   }
 
   /**
-   * Runs the checks of the backup that are due. Returns an `Obstacle` if the timeline has objects that this member's keys cannot
-   * decrypt.
+   * Runs the checks of the backup that are due. Returns an `Obstacle` if the timeline has objects that this member's
+   * keys cannot decrypt.
    */
   async step(): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
@@ -136,8 +146,8 @@ export class ChainCheck {
   }
 
   /**
-   * Checks that the newest checkpoint is complete and has this cluster's history, and records its number of parts. Also reads the
-   * oldest manifest, to detect that an old encryption key which is still needed has been removed.
+   * Checks that the newest checkpoint is complete and has this cluster's history, and records its number of parts. Also
+   * reads the oldest manifest, to detect that an old encryption key which is still needed has been removed.
    */
   async #checkCheckpoint(base: Base): Promise<void> {
     const { timeline, checkpoints } = this.#progress;
@@ -159,7 +169,8 @@ export class ChainCheck {
   /** Throws an `ArchiveDivergenceError` if a restore of the newest point would be refused. */
   async #checkNewestPoint({ checkpoint: { name, index }, fingerprint, compared }: Base): Promise<void> {
     const { timeline, listed } = this.#progress;
-    // Damage after the checkpoint is reported, because the segment that replaces it in a restore may be of another history.
+    // Damage after the checkpoint is reported, because the segment that replaces it in a restore may be of another
+    // history.
     const source = { timeline, segments: listed, agreed: compared, isStrict: true };
 
     const base = { owner: `object ${name}`, index, fingerprint };

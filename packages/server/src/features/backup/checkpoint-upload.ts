@@ -1,6 +1,7 @@
 /**
- * Uploads the store as a checkpoint while the member keeps running. The open view keeps the store from reusing its pages, so a slow
- * destination would make it grow. The upload is aborted before that growth endangers the disk or the quota.
+ * Uploads the store as a checkpoint while the member keeps running. The open view keeps the store from reusing its
+ * pages, so a slow destination would make it grow. The upload is aborted before that growth endangers the disk or the
+ * quota.
  */
 
 import { encodeContent, type Member } from "../../member/index.ts";
@@ -18,8 +19,8 @@ import type { SegmentWriter } from "./segment-writer.ts";
 
 const growthCheckMs = 200;
 /**
- * The number of bytes by which the store may grow during an upload, if the disk and the quota allow it. A larger store may double
- * in size.
+ * The number of bytes by which the store may grow during an upload, if the disk and the quota allow it. A larger store
+ * may double in size.
  */
 const growthBytesMin = 256 * 1024 * 1024;
 
@@ -122,7 +123,10 @@ export function applySettingsOf({ options: { heartbeatMs, electionMs, maxLearner
   return { heartbeatMs, electionMs, maxLearners };
 }
 
-/** Returns the revision of the store in a view. A view cannot be read backwards, so the last record is found by bisection. */
+/**
+ * Returns the revision of the store in a view. A view cannot be read backwards, so the last record is found by
+ * bisection.
+ */
 function revisionOf(view: BackendView): number {
   let low = 1;
   let high = Number.MAX_SAFE_INTEGER;

@@ -1,8 +1,10 @@
 /**
- * The applied entries that are not known to be archived, and when they were applied. Every member keeps them, so that any member can
- * continue the archive. The oldest entries are dropped at a size limit; their timestamps stay, in case they are reread from the log.
+ * The applied entries that are not known to be archived, and when they were applied. Every member keeps them, so that
+ * any member can continue the archive. The oldest entries are dropped at a size limit; their timestamps stay, in case
+ * they are reread from the log.
  *
- * Entries are copied into blocks of bytes. As objects they would take twice the memory, and outlive V8's young generation.
+ * Entries are copied into blocks of bytes. As objects they would take twice the memory, and outlive V8's young
+ * generation.
  */
 
 import type { Entry } from "@etcd-ts/raft";
@@ -34,7 +36,10 @@ export class RecentEntries {
   #isComplete = true;
   /** The index of the first entry that the oldest timestamp covers. */
   #stampedFrom = 0;
-  /** The index of the last entry that the member skipped by installing a snapshot; 0 if it has skipped none since its start. */
+  /**
+   * The index of the last entry that the member skipped by installing a snapshot; 0 if it has skipped none since its
+   * start.
+   */
   #lastSkippedIndex = 0;
 
   constructor(limits: RecentLimits) {
@@ -60,7 +65,10 @@ export class RecentEntries {
     return this.#isComplete && this.#stampedFrom === 0;
   }
 
-  /** Appends a batch whose last entry has the index of `stamp`. If there is a gap before the batch, all earlier entries are dropped. */
+  /**
+   * Appends a batch whose last entry has the index of `stamp`. If there is a gap before the batch, all earlier entries
+   * are dropped.
+   */
   add(entries: readonly Entry[], stamp: Stamp): void {
     if (entries[0]!.index !== this.#lastIndex + 1) {
       while (this.#blocks.length > 0) this.#dropBlock();
@@ -81,7 +89,10 @@ export class RecentEntries {
     if (this.#stamps.length > this.#limits.stampsMax) this.#thinStamps();
   }
 
-  /** Returns whether the member has skipped an entry after `index` by installing a snapshot, so that its log lacks that entry. */
+  /**
+   * Returns whether the member has skipped an entry after `index` by installing a snapshot, so that its log lacks that
+   * entry.
+   */
   hasSkippedAfter(index: number): boolean {
     return this.#lastSkippedIndex > index;
   }
@@ -93,7 +104,10 @@ export class RecentEntries {
     if (dropped.length > 0) this.#stampedFrom = dropped.at(-1)!.index + 1;
   }
 
-  /** Returns the entries from `index` on, at least one and up to about `bytesMax`; none if entry `index` is not buffered. */
+  /**
+   * Returns the entries from `index` on, at least one and up to about `bytesMax`; none if entry `index` is not
+   * buffered.
+   */
   from(index: number, bytesMax: number): Entry[] {
     const first = this.#blocks.findLastIndex(({ firstIndex }) => firstIndex <= index);
     const found: Entry[] = [];
@@ -142,7 +156,8 @@ export class RecentEntries {
     if (last !== undefined && last.usedBytes + entryBytes <= last.bytes.length) return last;
 
     const blockBytes = Math.floor(this.#limits.bytesMax / blocksMax);
-    // Give a large entry a block of exactly its size, because a block for several large entries would often stay half empty.
+    // Give a large entry a block of exactly its size, because a block for several large entries would often stay half
+    // empty.
     const bytes = new Uint8Array(entryBytes > blockBytes / 4 ? entryBytes : blockBytes);
     const block = { bytes, view: new DataView(bytes.buffer), firstIndex: index, usedBytes: 0 };
     this.#blocks.push(block);

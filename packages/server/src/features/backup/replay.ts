@@ -29,8 +29,8 @@ export interface ReplayParts {
   readonly backend: Backend;
   readonly timeline: Timeline;
   /**
-   * Maximum number of old revisions to keep. Beyond it, history may be dropped to bound memory use. If this option is set, the
-   * caller must bump the revision and mark it compacted. Default: all history is kept.
+   * Maximum number of old revisions to keep. Beyond it, history may be dropped to bound memory use. If this option is
+   * set, the caller must bump the revision and mark it compacted. Default: all history is kept.
    */
   readonly historyMax?: number | undefined;
   onProgress(progress: ReplayProgress): void;
@@ -57,8 +57,8 @@ interface LoadedCheckpoint {
 /** The requests that can increase the revision. */
 const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteRange", "txn", "leaseRevoke"]);
 /**
- * The number of staged bytes that triggers a backend commit. With small commits and no record cache, most objects die in V8's
- * young generation.
+ * The number of staged bytes that triggers a backend commit. With small commits and no record cache, most objects die
+ * in V8's young generation.
  */
 const commitBytes = 8 * 1024 * 1024;
 const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
@@ -130,9 +130,9 @@ export class Replay {
   }
 
   /**
-   * Applies whole entries up to one of `limits` or the end of the last segment, and returns whether a limit was reached.
-   * `endIndex` is the expected last index, used to report progress. If the call rejects because the archive is corrupt, `point` is
-   * the last entry before the corruption.
+   * Applies whole entries up to one of `limits` or the end of the last segment, and returns whether a limit was
+   * reached. `endIndex` is the expected last index, used to report progress. If the call rejects because the archive is
+   * corrupt, `point` is the last entry before the corruption.
    */
   async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
     const { ports, backend, timeline, onProgress } = this.#parts;
@@ -170,9 +170,9 @@ export class Replay {
   }
 
   /**
-   * Runs the replayed compactions, which are deferred, once the store has grown by a tenth. That keeps the store and its index
-   * about as large as they were in the cluster. Each compaction visits all keys, so running every one would take longer than the
-   * replay itself.
+   * Runs the replayed compactions, which are deferred, once the store has grown by a tenth. That keeps the store and
+   * its index about as large as they were in the cluster. Each compaction visits all keys, so running every one would
+   * take longer than the replay itself.
    */
   async #compactIfGrown(): Promise<void> {
     const { backend, store } = this.state;
@@ -230,8 +230,8 @@ export class Replay {
   }
 
   /**
-   * Returns whether an entry may increase the revision. Warns if the archive did not record the revision after that entry, because
-   * the replay may then stop early.
+   * Returns whether an entry may increase the revision. Warns if the archive did not record the revision after that
+   * entry, because the replay may then stop early.
    */
   #mayEndRevision(entry: Entry, { isLate }: Stamp): boolean {
     const field = fieldOf(entry);
@@ -247,7 +247,10 @@ export class Replay {
     return true;
   }
 
-  /** Applies one entry. Membership changes are applied too, because they advance the v2 index that later v2 requests compare with. */
+  /**
+   * Applies one entry. Membership changes are applied too, because they advance the v2 index that later v2 requests
+   * compare with.
+   */
   #apply(entry: Entry, objectName: string): void {
     const { machine } = this.state;
     try {
@@ -287,7 +290,10 @@ async function* indexed(slices: AsyncIterable<PairSlice>, index: BoundedIndexBui
   }
 }
 
-/** Returns a clock that runs zero-delay timers at the end of the turn. A real timer would add a millisecond to each compaction batch. */
+/**
+ * Returns a clock that runs zero-delay timers at the end of the turn. A real timer would add a millisecond to each
+ * compaction batch.
+ */
 function withoutPauses(clock: Clock): Clock {
   return {
     nowMs: () => clock.nowMs(),

@@ -33,9 +33,10 @@ export type RestoreParts = Omit<ReplayParts, "timeline">;
 const attemptsMax = 10;
 
 /**
- * Loads the newest usable checkpoint before the target, and replays the entries up to the target. The caller closes
- * the result. If the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the
- * newest restorable point before that object. It also throws if the result may have the changes of the other side of a split.
+ * Loads the newest usable checkpoint before the target, and replays the entries up to the target. The caller closes the
+ * result. If the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object
+ * and the newest restorable point before that object. It also throws if the result may have the changes of the other
+ * side of a split.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -146,7 +147,9 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
   );
 }
 
-/** Returns the first checkpoint after `afterIndex` that the restore has not tried, and from which a replay can continue. */
+/**
+ * Returns the first checkpoint after `afterIndex` that the restore has not tried, and from which a replay can continue.
+ */
 async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<CheckpointInfo | undefined> {
   const { timeline, checkpoints: tried } = plan;
   const later = (await timeline.checkpoints()).filter(
@@ -213,8 +216,8 @@ async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded
 }
 
 /**
- * Stages the removal of the archived cluster's members, settings and log position from a restored state, and a record that makes
- * the new cluster start a timeline of its own.
+ * Stages the removal of the archived cluster's members, settings and log position from a restored state, and a record
+ * that makes the new cluster start a timeline of its own.
  */
 export function detachFromCluster({ state: { backend, v2, extensions }, point }: Replay, timeline: string): void {
   for (const bucket of [buckets.members, buckets.membersRemoved]) {
@@ -229,7 +232,8 @@ export function detachFromCluster({ state: { backend, v2, extensions }, point }:
     for (const { key } of backend.slice(buckets.meta, range)) backend.delete(buckets.meta, key);
   }
 
-  // Delete the members but keep the `members` dir of the v2 tree, because its presence shows that the tree records members.
+  // Delete the members but keep the `members` dir of the v2 tree, because its presence shows that the tree records
+  // members.
   const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
   for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath, backupFoldersPath]) {
     if (v2.peek(path) !== undefined)

@@ -14,7 +14,10 @@ export interface Obstacle {
   readonly detail: string;
 }
 
-/** The outcome of `SegmentWriter.check`. `damaged` means that the timeline's end is unreadable, which only a new checkpoint repairs. */
+/**
+ * The outcome of `SegmentWriter.check`. `damaged` means that the timeline's end is unreadable, which only a new
+ * checkpoint repairs.
+ */
 export type Continuity = "continues" | "damaged" | Obstacle;
 
 const segmentBytesMax = 2 * 1024 * 1024;
@@ -33,7 +36,10 @@ export class SegmentWriter {
     this.#progress = progress;
   }
 
-  /** Whether no other member has extended the timeline since this member last checked or extended it, even by a checkpoint. */
+  /**
+   * Whether no other member has extended the timeline since this member last checked or extended it, even by a
+   * checkpoint.
+   */
   get isAtTail(): boolean {
     const { tail, checkpoints } = this.#progress;
     const { appliedIndex } = this.#context.member.state.store;
@@ -67,7 +73,10 @@ export class SegmentWriter {
     return index <= state.store.appliedIndex;
   }
 
-  /** Compares the end of the timeline with this member's log. Unless the result is an `Obstacle`, `upload` may be called afterwards. */
+  /**
+   * Compares the end of the timeline with this member's log. Unless the result is an `Obstacle`, `upload` may be called
+   * afterwards.
+   */
   async check(): Promise<Continuity> {
     const progress = this.#progress;
     await this.#removeDamagedTail();
@@ -102,7 +111,9 @@ export class SegmentWriter {
     return continuity;
   }
 
-  /** Uploads the applied entries that are not archived yet. Skips entries that are no longer in memory or in the log. */
+  /**
+   * Uploads the applied entries that are not archived yet. Skips entries that are no longer in memory or in the log.
+   */
   async upload(): Promise<void> {
     const { member, recent, counters } = this.#context;
     const { ports } = member;
@@ -134,8 +145,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Deletes a corrupt last segment if this member can upload its entries again, unless retention is off. Some S3-compatible servers
-   * keep partial objects after a crash.
+   * Deletes a corrupt last segment if this member can upload its entries again, unless retention is off. Some
+   * S3-compatible servers keep partial objects after a crash.
    */
   async #removeDamagedTail(): Promise<void> {
     const { member, options } = this.#context;

@@ -1,6 +1,7 @@
 /**
- * The cluster's current timeline, as replicated state. It is a node of the v2 tree outside the clients' keys, because every release
- * of etcd can replicate a write to it. Snapshot files do not include that tree, so a cluster restored from one has no record.
+ * The cluster's current timeline, as replicated state. It is a node of the v2 tree outside the clients' keys, because
+ * every release of etcd can replicate a write to it. Snapshot files do not include that tree, so a cluster restored
+ * from one has no record.
  */
 import { Request } from "@etcd-ts/proto";
 import { namespaces, type V2Store } from "../../state/v2/index.ts";
@@ -11,17 +12,22 @@ export const timelineRecordPath: string = `${namespaces.members}/backup`;
 
 /** The timeline that the cluster writes to, and where it came from. */
 export interface TimelineRecord {
-  /** The timeline, as `<cluster ID>/<timeline ID>`. Undefined until a member with a backup URL has chosen a timeline. */
+  /**
+   * The timeline, as `<cluster ID>/<timeline ID>`. Undefined until a member with a backup URL has chosen a timeline.
+   */
   readonly timeline?: string | undefined;
   readonly parent?: TimelineParent | undefined;
   /** Why the timeline was started. Undefined if a release before 1.0 chose the timeline. */
   readonly reason?: TimelineReason | undefined;
   /**
-   * The log index of the last quorum recovery before this timeline began. Undefined if there was none, or if release 1.1 or
-   * earlier wrote the record.
+   * The log index of the last quorum recovery before this timeline began. Undefined if there was none, or if release
+   * 1.1 or earlier wrote the record.
    */
   readonly generationIndex?: number | undefined;
-  /** Whether a member with an encryption key has chosen or written the timeline. If so, keyless uploads need `allowsPlaintext`. */
+  /**
+   * Whether a member with an encryption key has chosen or written the timeline. If so, keyless uploads need
+   * `allowsPlaintext`.
+   */
   readonly isEncrypted?: boolean | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The slow tasks of the uploading member: full snapshots and retention. They run in the background, so segment uploads wait only
- * for a snapshot to open its view of the store.
+ * The slow tasks of the uploading member: full snapshots and retention. They run in the background, so segment uploads
+ * wait only for a snapshot to open its view of the store.
  */
 
 import { encodePairs } from "../../member/index.ts";
@@ -39,7 +39,10 @@ export class Upkeep {
   readonly #target: Maintained;
   readonly #snapshotFailures: FailureLog;
   readonly #pruneFailures: FailureLog;
-  /** Map from a checkpoint's name to the monotonic time at which it was first listed, and its wall-clock age at that time. */
+  /**
+   * Map from a checkpoint's name to the monotonic time at which it was first listed, and its wall-clock age at that
+   * time.
+   */
   #observations = new Map<string, { readonly atMs: number; readonly ageMs: number }>();
   #upload: { readonly task: CheckpointUpload; readonly done: Promise<void> } | undefined;
   #isPruning = false;
@@ -86,7 +89,10 @@ export class Upkeep {
     if (this.#pruneFailures.error !== undefined) this.#pruneAtMs = 0;
   }
 
-  /** Starts the tasks that are due. If a checkpoint upload is among them, resolves once that upload has opened its view of the store. */
+  /**
+   * Starts the tasks that are due. If a checkpoint upload is among them, resolves once that upload has opened its view
+   * of the store.
+   */
   async startDue(): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;
@@ -106,7 +112,10 @@ export class Upkeep {
     this.#upload = { task, done: this.#run(task) };
   }
 
-  /** Writes the checkpoint of the empty store, with which a new cluster's timeline starts. It needs no view of the store. */
+  /**
+   * Writes the checkpoint of the empty store, with which a new cluster's timeline starts. It needs no view of the
+   * store.
+   */
   async writeEmptyCheckpoint(timeMs: number): Promise<void> {
     const { store, path } = this.#target.progress.timeline;
     const name = checkpointName(path, { index: 0, revision: 1, timeMs });

@@ -1,4 +1,7 @@
-/** The work of the member that uploads: segments, heartbeats, snapshots, retention, and the checks behind the backup's status. */
+/**
+ * The work of the member that uploads: segments, heartbeats, snapshots, retention, and the checks behind the backup's
+ * status.
+ */
 
 import { assert, required } from "../../lib/assert.ts";
 import { commitNoOp } from "../../member/index.ts";
@@ -36,14 +39,17 @@ export interface Target {
   /** Returns whether the timeline record still names this timeline. */
   isCurrent(): boolean;
   /**
-   * The latest incarnation of the uploader that is known to have this cluster's history. `ownPoint` is the newest restorable point
-   * that was seen while that incarnation was uploading.
+   * The latest incarnation of the uploader that is known to have this cluster's history. `ownPoint` is the newest
+   * restorable point that was seen while that incarnation was uploading.
    */
   ownIncarnation: string | undefined;
   ownPoint: ArchivePoint | undefined;
 }
 
-/** The result of comparing a timeline with the others, and the number of upload intervals to wait until the next comparison. */
+/**
+ * The result of comparing a timeline with the others, and the number of upload intervals to wait until the next
+ * comparison.
+ */
 interface Comparison {
   readonly problem: string | undefined;
   /** The timelines in the heartbeat's `outlived` list that are no longer in the archive. */
@@ -58,13 +64,19 @@ export const missingKeyProblem =
 
 /** Backup intervals between routine comparisons of the timelines, while this timeline is the default one. */
 const lineageIntervals = 1_800;
-/** The maximum number of backup intervals between comparisons of the timelines, while this timeline is not the default one. */
+/**
+ * The maximum number of backup intervals between comparisons of the timelines, while this timeline is not the default
+ * one.
+ */
 const doubtIntervals = 120;
-/** Backup intervals between searches for a new timeline. Its notice is lost if its cluster stops just after it has begun. */
+/**
+ * Backup intervals between searches for a new timeline. Its notice is lost if its cluster stops just after it has
+ * begun.
+ */
 const searchIntervals = 90;
 /**
- * The maximum length of a heartbeat's `outlived` list. Timelines beyond it are not recorded as side branches, so their standing is
- * undecided until they are pruned.
+ * The maximum length of a heartbeat's `outlived` list. Timelines beyond it are not recorded as side branches, so their
+ * standing is undecided until they are pruned.
  */
 const outlivedMax = 1_000;
 
@@ -83,7 +95,9 @@ export class Uploader {
   readonly #upkeep: Upkeep;
   readonly #chain: ChainCheck;
   #lineage: Comparison = { problem: "the timeline has not been compared with the others yet", pause: 1, dueMs: 0 };
-  /** The paths of the timelines to which this uploader has announced its new timeline, and the time of the announcement. */
+  /**
+   * The paths of the timelines to which this uploader has announced its new timeline, and the time of the announcement.
+   */
   #notified: { readonly paths: readonly string[]; readonly atMs: number } | undefined;
   /** The archive's folders at the last search for a new timeline, and the time of the next search. */
   #folders = { summary: "", dueMs: 0 };
@@ -99,7 +113,10 @@ export class Uploader {
     this.#chain = new ChainCheck(context, target);
   }
 
-  /** The reason why a default restore would not produce this timeline's newest state, or else the last upkeep error, if any. */
+  /**
+   * The reason why a default restore would not produce this timeline's newest state, or else the last upkeep error, if
+   * any.
+   */
   get problem(): string | undefined {
     return this.#restoreProblem ?? this.#upkeep.error;
   }
@@ -113,8 +130,8 @@ export class Uploader {
   }
 
   /**
-   * Becomes the timeline's uploader by writing a heartbeat, or returns the `Obstacle` that prevents it. If `emptyAtMs` is given, a
-   * new cluster's timeline starts with a checkpoint of the empty store at that time.
+   * Becomes the timeline's uploader by writing a heartbeat, or returns the `Obstacle` that prevents it. If `emptyAtMs`
+   * is given, a new cluster's timeline starts with a checkpoint of the empty store at that time.
    */
   async begin(emptyAtMs: number | undefined): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
@@ -127,7 +144,8 @@ export class Uploader {
     if (typeof continuity === "object")
       return this.keyId === "" && continuity.reason === "key change" ? this.#missingKey() : continuity;
 
-    // List the other timelines until this one has a second heartbeat: before that, it may not have been announced to them.
+    // List the other timelines until this one has a second heartbeat: before that, it may not have been announced to
+    // them.
     const all = previous === undefined || previous.beat <= 1 ? await findTimelines(options.store) : [];
     const others = currentTimelines(all).filter(({ timeline }) => timeline.path !== record.timeline);
     const wouldExpose = this.keyId === "" && options.allowsPlaintext !== true && previous === undefined;
@@ -168,14 +186,17 @@ export class Uploader {
     return heartbeats.newest?.incarnation === ownIncarnation;
   }
 
-  /** Uploads the new entries, and does the periodic work that is due. Returns an `Obstacle` if the cluster must leave the timeline. */
+  /**
+   * Uploads the new entries, and does the periodic work that is due. Returns an `Obstacle` if the cluster must leave
+   * the timeline.
+   */
   async step({ isLast }: { readonly isLast: boolean }): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
     const { ports, state } = member;
 
     const { progress, heartbeats, writer } = this.#target;
-    // Check the timeline's continuity again if its end has changed: a listing found that objects were deleted, or added by a release
-    // that writes no heartbeats.
+    // Check the timeline's continuity again if its end has changed: a listing found that objects were deleted, or added
+    // by a release that writes no heartbeats.
     const continuity = writer.isAtTail ? "continues" : await writer.check();
     if (typeof continuity === "object") return continuity;
 
@@ -203,7 +224,8 @@ export class Uploader {
     const { problem, checkpoints } = this.#newestHeartbeat;
     if (problem !== (this.#restoreProblem ?? "") || checkpoints !== progress.checkpointsSummary) await this.#beat({});
 
-    // An idle cluster commits one more entry after a split, so that the other side has none at the index of its next checkpoint.
+    // An idle cluster commits one more entry after a split, so that the other side has none at the index of its next
+    // checkpoint.
     if (state.store.appliedIndex <= this.#chain.splitIndex) await commitNoOp(member);
     if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) this.#upkeep.requestCheckpoint();
     return obstacle;
@@ -256,8 +278,8 @@ export class Uploader {
   }
 
   /**
-   * Writes a heartbeat that reports the timeline as complete, if it is. A linearizable read comes first, because a partitioned member must
-   * not report the timeline as complete, or as outliving another timeline.
+   * Writes a heartbeat that reports the timeline as complete, if it is. A linearizable read comes first, because a
+   * partitioned member must not report the timeline as complete, or as outliving another timeline.
    */
   async #proveComplete(): Promise<void> {
     const { member } = this.#context;
@@ -265,7 +287,8 @@ export class Uploader {
     const { heartbeats, progress } = this.#target;
     const startedMs = ports.clock.nowMs();
 
-    // The time is read before catching up and the index after, so that every change up to that time is at or below the index.
+    // The time is read before catching up and the index after, so that every change up to that time is at or below the
+    // index.
     const { timeMs } = this.#position();
     await caughtUp(member);
     const { index } = this.#position();
@@ -301,8 +324,8 @@ export class Uploader {
       ports.log.warn("the backup is not the archive's default", { problem });
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
 
-    // Double the pause between checks, up to a limit. It grows only gradually because other clusters respond to the notice of a new
-    // timeline within a few intervals.
+    // Double the pause between checks, up to a limit. It grows only gradually because other clusters respond to the
+    // notice of a new timeline within a few intervals.
     const pause =
       all.length === 1
         ? lineageIntervals
@@ -312,14 +335,14 @@ export class Uploader {
     if (standingOf(own, all) !== "undecided") return;
 
     const rivals = currentTimelines(all).filter((one) => one !== own);
-    // If a superseded cluster resumes writing, its successor's timeline is no longer the default for restores. The successor would not
-    // notice this by itself, so alert it.
+    // If a superseded cluster resumes writing, its successor's timeline is no longer the default for restores. The
+    // successor would not notice this by itself, so alert it.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
   }
 
   /**
-   * Sends a `notice` heartbeat again to the timelines that have not reacted to it. A notice is lost if another heartbeat with the
-   * same number is written at the same moment.
+   * Sends a `notice` heartbeat again to the timelines that have not reacted to it. A notice is lost if another
+   * heartbeat with the same number is written at the same moment.
    */
   async #repeatNotices(all: readonly TimelineOverview[]): Promise<void> {
     const { member, options } = this.#context;
@@ -337,8 +360,8 @@ export class Uploader {
   }
 
   /**
-   * Writes a heartbeat, unless this member is no longer the timeline's uploader. If a `notice` heartbeat has just arrived, its
-   * header is kept.
+   * Writes a heartbeat, unless this member is no longer the timeline's uploader. If a `notice` heartbeat has just
+   * arrived, its header is kept.
    */
   async #beat(changes: Partial<Heartbeat>, headerChanges: Partial<TimelineHeader> = {}): Promise<void> {
     const { member, options } = this.#context;

@@ -1,6 +1,7 @@
 /**
- * Verifies a timeline by restoring all of it. Each checkpoint is loaded, and the entries up to the next one are replayed. The result
- * must have the hashes of that next checkpoint, which the cluster produced independently of the segments.
+ * Verifies a timeline by restoring all of it. Each checkpoint is loaded, and the entries up to the next one are
+ * replayed. The result must have the hashes of that next checkpoint, which the cluster produced independently of the
+ * segments.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -61,12 +62,16 @@ interface Checked {
   reached: Reached | undefined;
 }
 
-/** Maximum number of times that the checkpoints are listed. The listing is repeated if retention has meanwhile deleted all listed ones. */
+/**
+ * Maximum number of times that the checkpoints are listed. The listing is repeated if retention has meanwhile deleted
+ * all listed ones.
+ */
 const listingsMax = 10;
 
 /**
- * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an `ArchiveError` that lists
- * all faults and the newest restorable point. Objects of different histories are a fault, even if a later checkpoint follows them.
+ * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an
+ * `ArchiveError` that lists all faults and the newest restorable point. Objects of different histories are a fault,
+ * even if a later checkpoint follows them.
  */
 export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
   const { timeline } = overview;
@@ -87,7 +92,10 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
   return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
 }
 
-/** Checks each checkpoint, oldest first. If retention has deleted a checkpoint meanwhile, returns only the results of later ones. */
+/**
+ * Checks each checkpoint, oldest first. If retention has deleted a checkpoint meanwhile, returns only the results of
+ * later ones.
+ */
 async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise<Checked[]> {
   const { timeline, checkpoints, end } = overview;
   const source = { ...overview, segments: await timeline.listSegments(0), agreed: new Set<string>() };
@@ -159,7 +167,10 @@ async function finish(replay: Replay): Promise<Reached> {
   }
 }
 
-/** Hashes the state for comparison. Users are compared by auth revision, because members can hold different salted hashes of one password. */
+/**
+ * Hashes the state for comparison. Users are compared by auth revision, because members can hold different salted
+ * hashes of one password.
+ */
 async function hashesOf({ store, backend, auth, v2 }: MemberState) {
   const kv = await store.hashKv(0);
   assert(!isFailure(kv), "the current revision can be hashed");

@@ -1,6 +1,7 @@
 /**
- * Removes the secrets from entries before they leave the member: the simple token of a login, which is valid while the cluster runs,
- * and passwords that members older than 3.5 write in plaintext. Replaying the result gives the same stored state.
+ * Removes the secrets from entries before they leave the member: the simple token of a login, which is valid while the
+ * cluster runs, and passwords that members older than 3.5 write in plaintext. Replaying the result gives the same
+ * stored state.
  */
 import {
   AuthUserAddRequest,
@@ -14,8 +15,8 @@ import type { Passwords } from "../../ports/index.ts";
 import { readLogRequest } from "../../state/apply/index.ts";
 
 /**
- * The protobuf tags of `put` and `lease_checkpoint`. An entry whose first tag is between these two, inclusive, has no secrets and
- * is not decoded.
+ * The protobuf tags of `put` and `lease_checkpoint`. An entry whose first tag is between these two, inclusive, has no
+ * secrets and is not decoded.
  */
 const putTag = 0x22;
 const leaseCheckpointTag = 0x5a;

@@ -1,6 +1,7 @@
 /**
- * Retries a request while the discovery service is unavailable, with exponential backoff from 2 to 256 seconds and practically without limit,
- * as etcd does. The operator who bootstraps the cluster sees the warnings and can stop the member.
+ * Retries a request while the discovery service is unavailable, with exponential backoff from 2 to 256 seconds and
+ * practically without limit, as etcd does. The operator who bootstraps the cluster sees the warnings and can stop the
+ * member.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger } from "../../ports/index.ts";

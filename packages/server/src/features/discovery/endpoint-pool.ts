@@ -1,6 +1,7 @@
 /**
- * Selects among the endpoints behind a gateway. Of the reachable ones, those with the best (lowest) priority are used. Within a
- * priority, weights set the shares, and endpoints without a weight are used round-robin (RFC 2782, as in etcd's gateway).
+ * Selects among the endpoints behind a gateway. Of the reachable ones, those with the best (lowest) priority are used.
+ * Within a priority, weights set the shares, and endpoints without a weight are used round-robin (RFC 2782, as in
+ * etcd's gateway).
  */
 import type { Random } from "../../ports/index.ts";
 
@@ -10,7 +11,10 @@ export interface ClientEndpoint {
   readonly port: number;
   /** The SRV priority, from 0 to 65535. Endpoints with a lower value are tried first. */
   readonly priority: number;
-  /** The endpoint's relative share of connections within its priority. Weight 0 is rarely chosen if other endpoints have a weight. */
+  /**
+   * The endpoint's relative share of connections within its priority. Weight 0 is rarely chosen if other endpoints have
+   * a weight.
+   */
   readonly weight: number;
 }
 

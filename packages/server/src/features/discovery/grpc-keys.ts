@@ -126,7 +126,10 @@ export class GrpcKeys implements V3Keys {
     });
   }
 
-  /** Returns the error for a gRPC status, and closes the connection so that the next attempt may reach a healthier member. */
+  /**
+   * Returns the error for a gRPC status, and closes the connection so that the next attempt may reach a healthier
+   * member.
+   */
   #failure(code: number, message: string): Error {
     this.close();
     return passing.has(code) ? new ServiceUnavailableError(message) : new Error(message);

@@ -1,6 +1,7 @@
 /**
- * Joining as before 2.0 (`-C`, `-peers`): on its first start, a machine sends a join request to the peer URL of a running one, and reads the
- * membership from it. The request is idempotent, so an interrupted join is repeated. Permanent errors are reported without a retry.
+ * Joining as before 2.0 (`-C`, `-peers`): on its first start, a machine sends a join request to the peer URL of a
+ * running one, and reads the membership from it. The request is idempotent, so an interrupted join is repeated.
+ * Permanent errors are reported without a retry.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger, PeerClient } from "../../ports/index.ts";
@@ -34,11 +35,17 @@ export class ClusterFullError extends Error {
 
 const attemptsMax = 60;
 const pauseMs = 500;
-/** The pause before polling again after the leader has accepted the join, while the contacted machine has not applied it yet. */
+/**
+ * The pause before polling again after the leader has accepted the join, while the contacted machine has not applied it
+ * yet.
+ */
 const takenInPauseMs = 50;
 const noMorePeers = 103;
 
-/** Resolves with the initial cluster, including this machine. Rejects on a permanent error, or after `attemptsMax` rounds. */
+/**
+ * Resolves with the initial cluster, including this machine. Rejects on a permanent error, or after `attemptsMax`
+ * rounds.
+ */
 export async function joinByPeers(ports: JoinPorts, peers: readonly string[], self: JoiningMachine): Promise<string> {
   const others = peers.filter((peer) => peer !== self.peerUrl);
   if (others.length === 0) throw new Error(`cannot join the cluster through ${peers.join(", ")}: that is this machine`);
@@ -59,7 +66,10 @@ export async function joinByPeers(ports: JoinPorts, peers: readonly string[], se
 
 const takenIn = "added to the cluster, but the peer does not list this member yet";
 
-/** Tries to join through one peer, and returns the initial cluster or a reason to retry. Throws if the failure is permanent. */
+/**
+ * Tries to join through one peer, and returns the initial cluster or a reason to retry. Throws if the failure is
+ * permanent.
+ */
 async function joinThrough(
   ports: JoinPorts,
   peer: string,
@@ -80,7 +90,8 @@ async function joinThrough(
   }
 
   const wanted = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
-  // If this member is already registered, it has lost its Raft state with its disk, so ask to replace the old ID with a new member.
+  // If this member is already registered, it has lost its Raft state with its disk, so ask to replace the old ID with a
+  // new member.
   const body = JSON.stringify(own === undefined ? wanted : { ...wanted, replaces: formatId(own.id) });
   const response = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
   if (response.status === 200) return { reason: takenIn };

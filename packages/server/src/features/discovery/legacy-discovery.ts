@@ -1,6 +1,7 @@
 /**
- * `-discovery URL` before 2.0, without a fixed cluster size. Each machine registers its peer URL below a key of a v2 key space, with a TTL of
- * one week. The machine that creates the hidden key `_state` bootstraps the cluster; the others join through the registered peers.
+ * `-discovery URL` before 2.0, without a fixed cluster size. Each machine registers its peer URL below a key of a v2
+ * key space, with a TTL of one week. The machine that creates the hidden key `_state` bootstraps the cluster; the
+ * others join through the registered peers.
  */
 import type { Clock, Logger, Timer, WebClient } from "../../ports/index.ts";
 import { V2Service } from "./v2-service.ts";
@@ -37,7 +38,10 @@ export class LegacyDiscovery {
     this.#service = new V2Service(ports.web, machine.url);
   }
 
-  /** Returns the peers to join, or none if this machine must bootstrap the cluster. Rejects with a one-line message if discovery fails. */
+  /**
+   * Returns the peers to join, or none if this machine must bootstrap the cluster. Rejects with a one-line message if
+   * discovery fails.
+   */
   async peers(): Promise<readonly string[]> {
     const { name } = this.#machine;
     await this.#write();

@@ -1,7 +1,8 @@
 /**
- * DNS discovery: the SRV records `_etcd-server-ssl._tcp.DOMAIN` (https) and `_etcd-server._tcp.DOMAIN` (http) list the initial members. A
- * record that resolves to an address which this member advertises is this member. DNS has no member names, so the others are numbered until
- * they publish their own. Records are sorted, so that the result does not depend on the order of the DNS response.
+ * DNS discovery: the SRV records `_etcd-server-ssl._tcp.DOMAIN` (https) and `_etcd-server._tcp.DOMAIN` (http) list the
+ * initial members. A record that resolves to an address which this member advertises is this member. DNS has no member
+ * names, so the others are numbered until they publish their own. Records are sorted, so that the result does not
+ * depend on the order of the DNS response.
  */
 
 import type { DnsResolver, Logger } from "../../ports/index.ts";

@@ -1,6 +1,6 @@
 /**
- * The standby mode of 0.4, for a machine whose cluster is full: it takes no part in Raft, polls the membership and the leader, and detects a
- * vacancy. It reports its state to a callback, which persists it.
+ * The standby mode of 0.4, for a machine whose cluster is full: it takes no part in Raft, polls the membership and the
+ * leader, and detects a vacancy. It reports its state to a callback, which persists it.
  */
 import type { Clock, Logger, PeerClient, Timer } from "../../ports/index.ts";
 import { requestPeer } from "./request-peer.ts";
@@ -33,7 +33,9 @@ export interface StandByParts {
   readonly peerUrls: readonly string[];
   /** Persists the state at the start and after each successful poll. The next poll waits for the returned promise. */
   keep(info: StandbyInfo): Promise<void>;
-  /** Called once when the cluster at these peer URLs has a vacancy, or already lists this machine. Polling then stops. */
+  /**
+   * Called once when the cluster at these peer URLs has a vacancy, or already lists this machine. Polling then stops.
+   */
   onPlace(peerUrls: readonly string[]): void;
 }
 

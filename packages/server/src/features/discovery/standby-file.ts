@@ -1,6 +1,6 @@
 /**
- * `standby_info` in the data directory: marks this machine as a standby, and holds the last known state of its cluster. It is replaced
- * atomically, by a rename.
+ * `standby_info` in the data directory: marks this machine as a standby, and holds the last known state of its cluster.
+ * It is replaced atomically, by a rename.
  */
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";

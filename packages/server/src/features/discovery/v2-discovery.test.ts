@@ -18,7 +18,10 @@ class FakeService implements WebClient {
   readonly #nodes = new Map<string, Node>();
   #index = 10;
   #waiting: (() => void)[] = [];
-  /** The number of upcoming requests that fail without effect. `lost` is the number of upcoming writes whose response is lost. */
+  /**
+   * The number of upcoming requests that fail without effect. `lost` is the number of upcoming writes whose response is
+   * lost.
+   */
   failures = 0;
   lost = 0;
   override: ((url: string) => WebResponse | undefined) | undefined;

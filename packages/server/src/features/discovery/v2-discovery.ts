@@ -1,7 +1,7 @@
 /**
- * `--discovery URL`: the initial members find each other below a key of a v2 key space, where an operator has stored the cluster size. Each
- * registers under its ID and waits until enough members have; later ones fail with "cluster is full". The service is needed only for
- * bootstrap.
+ * `--discovery URL`: the initial members find each other below a key of a v2 key space, where an operator has stored
+ * the cluster size. Each registers under its ID and waits until enough members have; later ones fail with "cluster is
+ * full". The service is needed only for bootstrap.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, DiscoveringMember, Logger, WebClient } from "../../ports/index.ts";
@@ -25,7 +25,9 @@ interface Found {
   readonly index: number;
 }
 
-/** Registers this member, waits for the others, and resolves with the initial cluster; rejects with etcd's error texts. */
+/**
+ * Registers this member, waits for the others, and resolves with the initial cluster; rejects with etcd's error texts.
+ */
 export async function discoverV2(ports: V2DiscoveryPorts, url: string, self: DiscoveringMember): Promise<string> {
   const { log } = ports;
   const service = new V2Service(ports.web, url);

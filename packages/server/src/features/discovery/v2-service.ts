@@ -1,6 +1,6 @@
 /**
- * Client of a v2 discovery service. Below the URL of `--discovery` are `_config/size` and one key per initial member, named after its ID.
- * Responses are etcd's v2 JSON; failures of the service are reported with etcd's error texts.
+ * Client of a v2 discovery service. Below the URL of `--discovery` are `_config/size` and one key per initial member,
+ * named after its ID. Responses are etcd's v2 JSON; failures of the service are reported with etcd's error texts.
  */
 import type { WebClient, WebRequest, WebResponse } from "../../ports/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";

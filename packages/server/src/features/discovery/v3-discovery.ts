@@ -1,9 +1,10 @@
 /**
- * `--discovery-token`: the initial members find each other in the v3 key space of another cluster, where an operator has
- * stored the cluster size. The keys are etcd's, so Go members can take part:
+ * `--discovery-token`: the initial members find each other in the v3 key space of another cluster, where an operator
+ * has stored the cluster size. The keys are etcd's, so Go members can take part:
  *
  *   /_etcd/registry/TOKEN/_config/size           the number of initial members
- *   /_etcd/registry/TOKEN/members/ID             NAME=URL,… of one member; those with the lowest create revisions form the cluster
+ *   /_etcd/registry/TOKEN/members/ID             NAME=URL,… of one member; those with the lowest create revisions form
+ *                                                the cluster
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, DiscoveringMember, Logger } from "../../ports/index.ts";
@@ -27,7 +28,9 @@ interface Found {
   readonly revision: number;
 }
 
-/** Registers this member, waits for the others, and resolves with the initial cluster; rejects with etcd's error texts. */
+/**
+ * Registers this member, waits for the others, and resolves with the initial cluster; rejects with etcd's error texts.
+ */
 export async function discoverV3(ports: V3DiscoveryPorts, token: string, self: DiscoveringMember): Promise<string> {
   const { keys, log } = ports;
   const registry = new Registry(keys, token);
@@ -79,7 +82,10 @@ class Registry {
     return this.#keys.waitForChange(this.#members, revision);
   }
 
-  /** Reads the cluster size and the registered members. Rejects if the cluster is full and the key `own` is not among its members. */
+  /**
+   * Reads the cluster size and the registered members. Rejects if the cluster is full and the key `own` is not among
+   * its members.
+   */
   async lookFor(own: string): Promise<Found> {
     const size = await this.#size();
     const { entries, revision } = await this.#keys.list(this.#members);

@@ -1,6 +1,6 @@
 /**
- * The operations that v3 discovery needs: get, list, put, and wait for a change. `grpc-keys.ts` implements them, and tests use a fake. Every
- * call rejects with `ServiceUnavailableError` if a retry may succeed.
+ * The operations that v3 discovery needs: get, list, put, and wait for a change. `grpc-keys.ts` implements them, and
+ * tests use a fake. Every call rejects with `ServiceUnavailableError` if a retry may succeed.
  */
 
 /** A key below a prefix. */

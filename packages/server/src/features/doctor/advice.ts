@@ -1,7 +1,7 @@
 /**
- * The steps that a diagnosis recommends, as data, and their shell commands. A command names the endpoints that it is meant for,
- * and comes with a description of the data that it can lose. It can be pasted and run unchanged, unless its comment says what to
- * fill in.
+ * The steps that a diagnosis recommends, as data, and their shell commands. A command names the endpoints that it is
+ * meant for, and comes with a description of the data that it can lose. It can be pasted and run unchanged, unless its
+ * comment says what to fill in.
  */
 import { shellWord } from "../../lib/shell-word.ts";
 import { recoverCommand } from "../joining/index.ts";
@@ -18,11 +18,15 @@ export type Action =
   | { readonly kind: "compact"; readonly revision: number }
   | { readonly kind: "defragment" | "disarmAlarms" }
   | { readonly kind: "saveSnapshot"; readonly file: string }
-  /** Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running. */
+  /**
+   * Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running.
+   */
   | { readonly kind: "exportData"; readonly dataDir: string; readonly walDir: string; readonly file: string }
   /** The choices of `etcdutl recover`: `--keep cluster`, `--keep this` together with a majority, and `--as-copy`. */
   | ({ readonly kind: "rejoin" | "keepData" | "makeCopy" } & Chosen)
-  /** `--keep this` as the only member, in spite of another history. `hasFence` says that it takes the witness from that. */
+  /**
+   * `--keep this` as the only member, in spite of another history. `hasFence` says that it takes the witness from that.
+   */
   | ({ readonly kind: "overruleRecovery"; readonly walDir: string; readonly hasFence: boolean } & Chosen)
   /** `--keep backup`, with any further `flags`. */
   | ({ readonly kind: "restoreBackup"; readonly flags: readonly string[] } & Chosen)
@@ -68,7 +72,9 @@ export interface Access {
   readonly flags: readonly string[];
   /** Whether the operator logs in with a password. Without a quorum, such a login gives no access to data. */
   readonly usesPassword: boolean;
-  /** Whether an environment variable sets the command timeout, in which case `--command-timeout` must not be passed too. */
+  /**
+   * Whether an environment variable sets the command timeout, in which case `--command-timeout` must not be passed too.
+   */
   readonly hasTimeout: boolean;
 }
 
@@ -81,7 +87,10 @@ export interface Destination {
   readonly endpoints: readonly string[];
 }
 
-/** Returns the advice step that runs a read-only `etcdctl` command. `words` holds the command's arguments, separated by spaces. */
+/**
+ * Returns the advice step that runs a read-only `etcdctl` command. `words` holds the command's arguments, separated by
+ * spaces.
+ */
 export function inspect(words: string): Step {
   return { action: { kind: "inspect", words: words.split(" ") } };
 }
@@ -154,8 +163,8 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
 }
 
 /**
- * Returns a shell expression for `file` that inserts a timestamp before the extension if the file exists. The shell checks, because the
- * command may run later, twice, or on another machine.
+ * Returns a shell expression for `file` that inserts a timestamp before the extension if the file exists. The shell
+ * checks, because the command may run later, twice, or on another machine.
  */
 function unusedName(file: string): string {
   const dot = file.indexOf(".");
@@ -166,7 +175,10 @@ function etcdutlWords(subcommand: string, { dataDir, walDir }: { dataDir: string
   return ["etcdutl", subcommand, "--data-dir", dataDir, ...(walDir ? ["--wal-dir", walDir] : [])];
 }
 
-/** Returns the flag for a longer timeout, because a command on a large store takes longer than the default of five seconds. */
+/**
+ * Returns the flag for a longer timeout, because a command on a large store takes longer than the default of five
+ * seconds.
+ */
 function longTimeout({ hasTimeout }: Access): string {
   return hasTimeout ? "" : " --command-timeout 10m";
 }

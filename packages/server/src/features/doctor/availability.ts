@@ -1,4 +1,6 @@
-/** Determines which voters are available, and how many more may fail. A voter in an unknown state counts as unavailable. */
+/**
+ * Determines which voters are available, and how many more may fail. A voter in an unknown state counts as unavailable.
+ */
 import type { doctorpb } from "@etcd-ts/proto";
 import { assessWitness } from "../witness/index.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -20,7 +22,10 @@ export interface Availability {
   readonly failuresTolerated: number;
 }
 
-/** Returns the available voters, whether they form a quorum, and the number of further failures that the cluster tolerates. */
+/**
+ * Returns the available voters, whether they form a quorum, and the number of further failures that the cluster
+ * tolerates.
+ */
 export function availabilityOf(view: ClusterView): Availability {
   const { members } = view;
   const voters = members.filter(({ isLearner }) => !isLearner);
@@ -30,8 +35,8 @@ export function availabilityOf(view: ClusterView): Availability {
   const sound = voters.filter((voter) => troubleOf(voter, members) === undefined && !refusesRequests(voter));
   for (const voter of sound) if (available.every((other) => !isCut(voter, other))) available.push(voter);
 
-  // A learner that was probed through the standard API has made no linearizable read, so its `isCurrent` does not prove that there is
-  // a leader.
+  // A learner that was probed through the standard API has made no linearizable read, so its `isCurrent` does not prove
+  // that there is a leader.
   const hasLeader = reporting(members).some(
     ({ isLearner, report }) => report.isCurrent && !(isLearner && report.unchecked.length > 0),
   );
@@ -50,7 +55,10 @@ export function witnessOf(voters: readonly Member[]): ReturnType<typeof assessWi
   return assessWitness(witnessId, reports);
 }
 
-/** Returns the reason why a member is unhealthy, as a phrase to follow its name, such as "has no leader"; undefined if it is healthy. */
+/**
+ * Returns the reason why a member is unhealthy, as a phrase to follow its name, such as "has no leader"; undefined if
+ * it is healthy.
+ */
 export function troubleOf({ id, name, error, report }: Member, members: readonly Member[]): string | undefined {
   if (error !== "") return name === "" ? "was added, but has never started" : `is unreachable (${error})`;
   if (report?.leaderId === 0n && !report.isCurrent) return "has no leader";

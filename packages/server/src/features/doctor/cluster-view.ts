@@ -13,7 +13,10 @@ export interface EndpointResult {
   readonly endpoint: string;
   /** Why the endpoint did not respond; absent if it did. */
   readonly error?: string | undefined;
-  /** Set if the endpoint did not respond because its server is waiting for an operator: the problem that the operator must resolve. */
+  /**
+   * Set if the endpoint did not respond because its server is waiting for an operator: the problem that the operator
+   * must resolve.
+   */
   readonly waiting?: doctorpb.Problem | undefined;
   /** Set if that server waits with a quarantined data directory. */
   readonly quarantine?: doctorpb.Quarantine | undefined;
@@ -32,7 +35,10 @@ export interface ClusterView {
   readonly nowMs: number;
 }
 
-/** Returns the view of the most up-to-date endpoint, merged with the others. At least one result must have an examination. */
+/**
+ * Returns the view of the most up-to-date endpoint, merged with the others. At least one result must have an
+ * examination.
+ */
 export function viewOf(results: readonly EndpointResult[]): ClusterView {
   const examinations = results.flatMap(({ examination }) => examination ?? []);
   const [best] = examinations.toSorted(byKnowledge);
@@ -49,32 +55,39 @@ export function givenEndpointOf({ results }: ClusterView, { id }: Member): strin
   return results.find(({ memberId, error }) => memberId === id && error === undefined)?.endpoint;
 }
 
-/** Returns the endpoints for a command to one member: the operator-supplied one that worked, or else its first client URL. */
+/**
+ * Returns the endpoints for a command to one member: the operator-supplied one that worked, or else its first client
+ * URL.
+ */
 export function endpointsOf(view: ClusterView, member: Member): string[] {
   const given = givenEndpointOf(view, member);
   return given === undefined ? member.clientUrls.slice(0, 1) : [given];
 }
 
 /**
- * A comparator that puts examinations whose probe entry committed first, because a member that is cut off from the leader may have
- * an outdated member list.
+ * A comparator that puts examinations whose probe entry committed first, because a member that is cut off from the
+ * leader may have an outdated member list.
  */
 function byKnowledge(left: Examined, right: Examined): number {
   const commits = ({ commit }: Examined) => Number(commit?.error === "");
   return commits(right) - commits(left) || reporting(right.members).length - reporting(left.members).length;
 }
 
-/** Returns `member` updated with what its own endpoint reported: that the member is running, and which peers did not respond to it. */
+/**
+ * Returns `member` updated with what its own endpoint reported: that the member is running, and which peers did not
+ * respond to it.
+ */
 function withOwnWord(member: Member, results: readonly EndpointResult[]): Member {
   const seen = results.find(({ memberId }) => memberId === member.id)?.examination?.members ?? [];
   const own = seen.find(({ id }) => id === member.id)?.report;
 
-  // A member of release 1.1 drops the newer fields of a report that it forwards, so prefer the member's own report in that case.
+  // A member of release 1.1 drops the newer fields of a report that it forwards, so prefer the member's own report in
+  // that case.
   const report = member.report?.version ? member.report : (own ?? member.report);
   if (report === undefined) return member;
 
-  // Report a peer that did not respond as disconnected, because a connection that silently drops packets counts as established until
-  // it times out.
+  // Report a peer that did not respond as disconnected, because a connection that silently drops packets counts as
+  // established until it times out.
   const silent = seen.filter(({ error }) => error !== "").map(({ id }) => doctorpb.PeerLink.create({ id }));
   return { ...member, error: "", report: { ...report, links: [...report.links, ...silent] } };
 }

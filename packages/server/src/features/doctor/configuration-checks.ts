@@ -8,7 +8,10 @@ const dayMs = 86_400_000;
 /** The clock difference between members at which etcd logs a warning. */
 const skewMsMax = 1_000;
 
-/** The step that renews certificates. It has a placeholder, because members cannot know where the operator keeps the CA keys. */
+/**
+ * The step that renews certificates. It has a placeholder, because members cannot know where the operator keeps the CA
+ * keys.
+ */
 const renewal: Step = {
   action: { kind: "shell", words: ["etcdutl", "cert", "renew", "DIR"] },
   condition: "etcdutl init made the certificates. Replace DIR with the folder that it wrote",
@@ -55,7 +58,10 @@ export function* checkCertificates({ members, nowMs }: ClusterView, warningMs: n
     }
 }
 
-/** Reports the two members whose clocks are furthest apart, if the skew exceeds `skewMsMax` even after allowing for network latency. */
+/**
+ * Reports the two members whose clocks are furthest apart, if the skew exceeds `skewMsMax` even after allowing for
+ * network latency.
+ */
 export function* checkClocks({ members }: ClusterView): Iterable<Fault> {
   const clocks = members.flatMap((member) => (member.clock === undefined ? [] : [{ ...member.clock, member }]));
   const [ahead] = clocks.toSorted((a, b) => b.minMs - a.minMs);

@@ -1,4 +1,7 @@
-/** Tests the diagnosis of situations that are hard to produce with real processes. See also `test/src/cluster/doctor.test.ts`. */
+/**
+ * Tests the diagnosis of situations that are hard to produce with real processes. See also
+ * `test/src/cluster/doctor.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backuppb, doctorpb, witnesspb } from "@etcd-ts/proto";

@@ -1,8 +1,10 @@
 /**
- * Turns the facts about a cluster into a diagnosis, with pure functions that `etcdctl doctor`, the dashboard and the simulation share.
+ * Turns the facts about a cluster into a diagnosis, with pure functions that `etcdctl doctor`, the dashboard and the
+ * simulation share.
  *
- * Invariant: `ok` means that an entry committed through every endpoint, and that entries still commit after any `failuresTolerated`
- * members have failed. With skipped checks, it still means that an entry committed through at least one endpoint.
+ * Invariant: `ok` means that an entry committed through every endpoint, and that entries still commit after any
+ * `failuresTolerated` members have failed. With skipped checks, it still means that an entry committed through at least
+ * one endpoint.
  */
 import { formatId } from "../../state/membership/index.ts";
 import { type Access, type Destination, plainAccess, renderStep, type Step } from "./advice.ts";
@@ -41,13 +43,17 @@ export interface DiagnosisOptions {
   readonly skipped?: readonly string[];
   /** How long before its expiry a certificate is reported. */
   readonly certificateWarningMs?: number;
-  /** Whether the `security` check affects the status, as the other checks do. By default, its findings are only notes. */
+  /**
+   * Whether the `security` check affects the status, as the other checks do. By default, its findings are only notes.
+   */
   readonly requiresSecurity?: boolean;
   /** The connection flags for the recommended commands. */
   readonly access?: Access;
 }
 
-/** The default of `certificateWarningMs`. It is 28 days, because cert-manager and ACME clients renew with 30 days left. */
+/**
+ * The default of `certificateWarningMs`. It is 28 days, because cert-manager and ACME clients renew with 30 days left.
+ */
 export const certificateWarningMsDefault = 28 * 86_400_000;
 
 /** The checks that need no report from a member, because its peers report on it or it lacks the feature. */
@@ -101,8 +107,8 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
   const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
   const faults = [...checkWaiting({ members: [], results })];
 
-  // After two separate quorum recoveries, each side waits because of the other. Running the suggested command on both would leave no
-  // member with data.
+  // After two separate quorum recoveries, each side waits because of the other. Running the suggested command on both
+  // would leave no member with data.
   if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
     const summary =
       "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +
@@ -129,7 +135,8 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
   const { skipped = [], access = plainAccess } = options;
   const destination = destinationOf(view, access);
 
-  // For a split cluster, give no other command to paste: it could remove or compact the side that the operator wants to keep.
+  // For a split cluster, give no other command to paste: it could remove or compact the side that the operator wants to
+  // keep.
   const split = findSplit(view.results);
   if (split !== undefined) {
     const summary = "The endpoints belong to different clusters, or to the sides of a split one.";
@@ -201,7 +208,10 @@ function findingOf({ check, severity, message, steps, alternatives = [] }: Fault
   return alternatives.length === 0 ? finding : { ...finding, alternatives: alternatives.map(render) };
 }
 
-/** Returns the endpoints for the recommended commands: the operator's working endpoints, or else the voters' advertised client URLs. */
+/**
+ * Returns the endpoints for the recommended commands: the operator's working endpoints, or else the voters' advertised
+ * client URLs.
+ */
 function destinationOf(view: ClusterView, access: Access): Destination {
   const working = workingResults(view);
   if (working.length > 0) return { access, endpoints: working.map(({ endpoint }) => endpoint) };
@@ -212,7 +222,10 @@ function destinationOf(view: ClusterView, access: Access): Destination {
   return { access, endpoints: advertised.length > 0 ? advertised : responding };
 }
 
-/** Returns each check for which some members supplied no data. Unreachable members are left out, because they have their own finding. */
+/**
+ * Returns each check for which some members supplied no data. Unreachable members are left out, because they have their
+ * own finding.
+ */
 function uncheckedOf({ members }: ClusterView): Unchecked[] {
   return checkNames.flatMap((check) => {
     const lacking = members.filter(({ error, report, clock }) => {

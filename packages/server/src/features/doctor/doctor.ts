@@ -1,6 +1,7 @@
 /**
- * Collects the facts for a diagnosis: this member's report, and those of the others over the peer port. It changes no data, needs no
- * quorum, and every wait is bounded. Only `examine`, which requires the role root, writes to the log; a peer's request does not.
+ * Collects the facts for a diagnosis: this member's report, and those of the others over the peer port. It changes no
+ * data, needs no quorum, and every wait is bounded. Only `examine`, which requires the role root, writes to the log; a
+ * peer's request does not.
  */
 import { AlarmType, doctorpb } from "@etcd-ts/proto";
 import { waitMs, within } from "../../lib/wait.ts";
@@ -14,13 +15,15 @@ import { quarantineOf, strandedProblem, waitingProblem } from "./waiting-problem
 
 const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
-/** The timeout of a check. It is one second less than the timeout of the report, to leave time for sending the report. */
+/**
+ * The timeout of a check. It is one second less than the timeout of the report, to leave time for sending the report.
+ */
 const checkMsMax = reportMsMax - 1_000;
 const waitingMsMax = 1_000;
 
 /**
- * `key` is the gRPC metadata key with which a login asks for a diagnosis-only token. That token is issued if the normal login does
- * not commit within `waitMs`.
+ * `key` is the gRPC metadata key with which a login asks for a diagnosis-only token. That token is issued if the normal
+ * login does not commit within `waitMs`.
  */
 export const diagnosticLogin = { key: "etcd-ts-diagnostic-login", waitMs: 2_000 } as const;
 
@@ -40,12 +43,17 @@ export class Doctor {
     member.report.provide(doctorSection, () => this.#report());
   }
 
-  /** Adds a source of report fields, such as the configuration or an optional feature. The `problems` of all sources are concatenated. */
+  /**
+   * Adds a source of report fields, such as the configuration or an optional feature. The `problems` of all sources are
+   * concatenated.
+   */
   addFacts(facts: () => Facts): void {
     this.#facts.push(facts);
   }
 
-  /** Adds an asynchronous source of report fields. If it fails or times out, the report lists the check as unchecked. */
+  /**
+   * Adds an asynchronous source of report fields. If it fails or times out, the report lists the check as unchecked.
+   */
   addCheck(name: CheckName, check: () => Promise<Facts>): void {
     this.#checks.set(name, check);
   }
@@ -98,15 +106,16 @@ export class Doctor {
       const offset = { minMs: report.finishedMs - Math.ceil(clock.wallMs()), maxMs: report.startedMs - sentMs };
       return { ...known, report, clock: offset };
     } catch (error) {
-      // Log the error, because the examination carries only its message, and the stack trace of a bug would otherwise be lost.
+      // Log the error, because the examination carries only its message, and the stack trace of a bug would otherwise
+      // be lost.
       log.debug("doctor could not examine a member", { member: name, error });
       return { ...known, error: (error as Error).message || "no response", ...(await this.#waitingAt(peerUrls)) };
     }
   }
 
   /**
-   * Resolves with the reason why the server at these URLs is waiting for an operator, and with its quarantine. Both are unset
-   * if it is not waiting or does not respond.
+   * Resolves with the reason why the server at these URLs is waiting for an operator, and with its quarantine. Both are
+   * unset if it is not waiting or does not respond.
    */
   async #waitingAt([url]: readonly string[]): Promise<Partial<doctorpb.ExaminedMember>> {
     if (url === undefined || this.#peerClient === undefined) return {};
@@ -126,15 +135,18 @@ export class Doctor {
     return Promise.all(results);
   }
 
-  /** Requests a member's report over the peer port. Resolves with undefined if the member is running but provides no report. */
+  /**
+   * Requests a member's report over the peer port. Resolves with undefined if the member is running but provides no
+   * report.
+   */
   async #requestReport(id: bigint): Promise<doctorpb.MemberReport | undefined> {
     const member = this.#member;
     const result = await within(member.ports.clock, reportMsMax, member.reportOf(id, doctorSection));
     if (result === undefined) throw new Error("no response on the peer port");
     if (result.state === "failed") throw new Error(result.error);
 
-    // Verify who responded: any process may listen at the address of a dead member, and the older report route does not check the
-    // responder.
+    // Verify who responded: any process may listen at the address of a dead member, and the older report route does not
+    // check the responder.
     if (result.state === "reported") checkAuthor(result.value, { clusterId: member.clusterId, memberId: id });
     else if (!member.cluster.connectionOf(id).isConnected) throw new Error("no peer connection");
     return result.value;
@@ -197,8 +209,8 @@ export class Doctor {
   }
 
   /**
-   * Returns the state of the connection to each peer. A leader first waits for connected peers to store its last entry, because
-   * they lag under load.
+   * Returns the state of the connection to each peer. A leader first waits for connected peers to store its last entry,
+   * because they lag under load.
    */
   async #links(): Promise<doctorpb.PeerLink[]> {
     const member = this.#member;

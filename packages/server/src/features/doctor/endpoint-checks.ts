@@ -5,8 +5,8 @@ import type { ClusterView, EndpointResult } from "./cluster-view.ts";
 import { type CheckName, type Fault, nameOf, type Reporting, reporting } from "./finding.ts";
 
 /**
- * Returns the evidence that the endpoints lead to more than one history, if there is any. A leader change or a restart during the
- * examination can look the same, so a caller should confirm it with a second examination.
+ * Returns the evidence that the endpoints lead to more than one history, if there is any. A leader change or a restart
+ * during the examination can look the same, so a caller should confirm it with a second examination.
  */
 export function findSplit(results: readonly EndpointResult[]): Fault | undefined {
   const members = results.flatMap(({ examination }) => reporting(examination?.members ?? []));
@@ -36,7 +36,9 @@ export function findSplit(results: readonly EndpointResult[]): Fault | undefined
   };
 }
 
-/** Finds the endpoints through which a client cannot write, unless a check that is not `skipped` explains the failure. */
+/**
+ * Finds the endpoints through which a client cannot write, unless a check that is not `skipped` explains the failure.
+ */
 export function* checkEndpoints(view: ClusterView, skipped: readonly string[]): Iterable<Fault> {
   for (const result of view.results) {
     const explaining = checkThatExplains(result, view);
@@ -124,7 +126,10 @@ function copiedMember(members: readonly Reporting[]): string | undefined {
   return copied && `Two processes run as the member ${nameOf(copied)}, so its data directory was copied`;
 }
 
-/** Returns a message if voters follow different leaders. To ignore deposed leaders, only voters with a linearizable read count. */
+/**
+ * Returns a message if voters follow different leaders. To ignore deposed leaders, only voters with a linearizable read
+ * count.
+ */
 function differentLeaders(members: readonly Reporting[]): string | undefined {
   const confirmed = members.filter(({ isLearner, report }) => !isLearner && report.isCurrent && report.leaderId !== 0n);
   const leaderIds = [...new Set(confirmed.map(({ report }) => report.leaderId))];

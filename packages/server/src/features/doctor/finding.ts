@@ -28,7 +28,10 @@ export type CheckName = (typeof checkNames)[number];
 export const catchUpMsMax = 3_000;
 /** The maximum time that a member may take to send its report before it is reported as unreachable. */
 export const reportMsMax = catchUpMsMax + 1_500;
-/** The maximum time to commit an examination's probe entry and collect the reports. A member that fails to report can add a second. */
+/**
+ * The maximum time to commit an examination's probe entry and collect the reports. A member that fails to report can
+ * add a second.
+ */
 export const examinationMsMax = catchUpMsMax + reportMsMax;
 
 /** A problem, and what to do about it. */
@@ -41,7 +44,10 @@ export interface Finding {
   readonly advice: readonly Advice[];
   /** The shell commands of `advice`. */
   readonly commands: readonly string[];
-  /** Other ways to resolve the problem. Each excludes the others and the last step of `advice`, so none is in `commands`. */
+  /**
+   * Other ways to resolve the problem. Each excludes the others and the last step of `advice`, so none is in
+   * `commands`.
+   */
   readonly alternatives?: readonly Advice[];
 }
 
@@ -72,8 +78,8 @@ export interface Unchecked {
 }
 
 /**
- * The doctor's diagnosis of a cluster. Its status is `ok` only if every check that is not skipped ran on every member and found
- * nothing. The `security` check counts only with `requiresSecurity`.
+ * The doctor's diagnosis of a cluster. Its status is `ok` only if every check that is not skipped ran on every member
+ * and found nothing. The `security` check counts only with `requiresSecurity`.
  */
 export interface Diagnosis {
   readonly status: "ok" | "warning" | "critical" | "unknown";

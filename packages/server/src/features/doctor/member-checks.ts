@@ -1,4 +1,7 @@
-/** The doctor's checks of individual members: voters, their connections, learners, and the problems that members report themselves. */
+/**
+ * The doctor's checks of individual members: voters, their connections, learners, and the problems that members report
+ * themselves.
+ */
 import type { doctorpb } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
@@ -78,7 +81,10 @@ export function* checkWaiting({ members, results }: Pick<ClusterView, "members" 
   }
 }
 
-/** Returns whether a peer has reported the same wait of the server at an endpoint. An unknown address may be that of any member. */
+/**
+ * Returns whether a peer has reported the same wait of the server at an endpoint. An unknown address may be that of any
+ * member.
+ */
 function isSeenByPeer({ endpoint, waiting }: EndpointResult, members: readonly Member[]): boolean {
   const owner = ownerOf(endpoint, { members });
   return (owner === undefined ? members : [owner]).some((member) => isSameWait(member.waiting, waiting));

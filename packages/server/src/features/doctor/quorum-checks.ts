@@ -127,7 +127,10 @@ function saveSteps(view: ClusterView, { usesPassword }: Access): Step[] {
   return [{ action, host: nameOf(survivor), condition: "it is stopped" }];
 }
 
-/** Returns the steps of a quorum recovery; none if the survivor does not report its directories (Go etcd, earlier releases). */
+/**
+ * Returns the steps of a quorum recovery; none if the survivor does not report its directories (Go etcd, earlier
+ * releases).
+ */
 function recoverySteps(view: ClusterView, lost: string): Step[] {
   const [survivor] = survivorsOf(view);
   if (!survivor?.report.dataDir) return [];
@@ -137,7 +140,8 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   const host = nameOf(survivor);
   const plan: Step = { action: { kind: "planRecovery", ...files }, host, condition: "it is stopped" };
 
-  // A holder of the witness, or a recovered cluster, has committed writes on its own. Advise only the dry run, which describes them.
+  // A holder of the witness, or a recovered cluster, has committed writes on its own. Advise only the dry run, which
+  // describes them.
   if (isWitnessHeld(view) || isWitnessFenced(view)) return [plan];
 
   const backup = survivor.report.backupUrl ? "the previous command shows no later writes in the backup, " : "";

@@ -1,9 +1,9 @@
 /**
- * Checks, without joining, whether the configuration would allow a join: whether `--join` leads to another member, and whether
- * each voter would accept this member's cluster name and token.
+ * Checks, without joining, whether the configuration would allow a join: whether `--join` leads to another member, and
+ * whether each voter would accept this member's cluster name and token.
  *
- * The token itself is sent to the voters, as in a join. Comparing fingerprints in the doctor's reports would be unsafe, because a
- * fingerprint could be cracked offline.
+ * The token itself is sent to the voters, as in a join. Comparing fingerprints in the doctor's reports would be unsafe,
+ * because a fingerprint could be cracked offline.
  */
 
 import { within } from "../../lib/wait.ts";
@@ -40,7 +40,10 @@ export class RejoinCheck implements Service {
     this.#auth = peerAuth && new PeerAuth(member.ports.disk, peerAuth);
   }
 
-  /** Resolves with the reasons why this member could not rejoin. The list is empty without `--join`, or if there is no other voter. */
+  /**
+   * Resolves with the reasons why this member could not rejoin. The list is empty without `--join`, or if there is no
+   * other voter.
+   */
   async obstacles(): Promise<string[]> {
     const { membership, memberId } = this.#member;
     const others = membership.voters.filter(({ id }) => id !== memberId);
@@ -109,15 +112,16 @@ export class RejoinCheck implements Service {
   }
 
   /**
-   * Checks this member's join token with the voters, and returns their refusals. All connected voters are asked, because any may be
-   * the leader at the time of a join.
+   * Checks this member's join token with the voters, and returns their refusals. All connected voters are asked,
+   * because any may be the leader at the time of a join.
    */
   async #checkToken(auth: PeerAuth, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { cluster, network, ports } = this.#member;
     const token = await auth.token().catch((error: Error) => error);
     if (token instanceof Error) return [token.message];
 
-    // Ask only connected members: any process may listen at the address of a member that is down, and it must not get the token.
+    // Ask only connected members: any process may listen at the address of a member that is down, and it must not get
+    // the token.
     const connected = others.filter(({ id }) => cluster.connectionOf(id).isConnected);
     const request = { method: "POST", path: checkPath, body: json({ token }) } as const;
     const responses = await Promise.all(

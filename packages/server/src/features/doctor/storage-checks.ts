@@ -10,7 +10,10 @@ const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
 /** The minimum free disk space for the WAL: room for two segments, which a member preallocates with 64 MB each. */
 const freeDiskBytesMin = 128 * mebibyte;
-/** The maximum median WAL fsync latency: half the default heartbeat interval. It allows for up to 30 ms of CPU wait on a busy machine. */
+/**
+ * The maximum median WAL fsync latency: half the default heartbeat interval. It allows for up to 30 ms of CPU wait on a
+ * busy machine.
+ */
 const fsyncMsMax = 50;
 const backupLagMsMax = 60_000;
 
@@ -18,7 +21,8 @@ const backupLagMsMax = 60_000;
 export function* checkAlarms(view: ClusterView): Iterable<Fault> {
   const { members } = view;
   const reports = reporting(members).map(({ report }) => report);
-  // Prefer the alarms of up-to-date members, because a member that is behind may still report an alarm that has been disarmed.
+  // Prefer the alarms of up-to-date members, because a member that is behind may still report an alarm that has been
+  // disarmed.
   const current = reports.filter(({ isCurrent }) => isCurrent);
   const alarms = (current.length > 0 ? current : reports).flatMap((report) => report.alarms);
   const names = new Set(alarms.map((alarm) => alarm.name));
@@ -123,7 +127,10 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
     yield { ...warning, message: `The changes of the last ${formatGoDuration(best.lagMs)} cannot be restored yet.` };
 }
 
-/** Returns the steps that inspect a backup. The archive is read on the member's host, which has its credentials, key and mount. */
+/**
+ * Returns the steps that inspect a backup. The archive is read on the member's host, which has its credentials, key and
+ * mount.
+ */
 function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] {
   const { backup, backupUrl, backupKeyFile } = member.report;
   const timeline = backup?.timeline ? ["--timeline", backup.timeline] : [];
@@ -154,7 +161,8 @@ function reclaimSteps(view: ClusterView): Step[] {
   const reports = reporting(members).map(({ report }) => report);
   const revision = Math.max(...reports.map((report) => report.revision));
 
-  // List the endpoints of the responding voters, because `defrag --cluster` would fail at a learner, and at a member that is down.
+  // List the endpoints of the responding voters, because `defrag --cluster` would fail at a learner, and at a member
+  // that is down.
   const voters = members.filter(({ error, isLearner }) => error === "" && !isLearner);
   const defragment: Step = {
     action: { kind: "defragment" },

@@ -1,4 +1,6 @@
-/** Checks that all members admit the same certificates: that they trust the same CAs, and enforce the same revocations. */
+/**
+ * Checks that all members admit the same certificates: that they trust the same CAs, and enforce the same revocations.
+ */
 import type { doctorpb } from "@etcd-ts/proto";
 import type { Step } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -17,7 +19,9 @@ const comparison: Step = {
 };
 const warning = { check: "certificates", severity: "warning", steps: [comparison] } as const;
 
-/** Finds revocation lists that cannot be loaded or are outdated, and members that differ in their CAs or revocations. */
+/**
+ * Finds revocation lists that cannot be loaded or are outdated, and members that differ in their CAs or revocations.
+ */
 export function* checkTrust({ members }: ClusterView): Iterable<Fault> {
   const ports = reporting(members).flatMap((member) => member.report.trust.map((trust) => ({ member, trust })));
   for (const port of ports) for (const message of listProblems(port)) yield { ...warning, message };

@@ -2,7 +2,8 @@
  * The histories that waiting servers see, and the advice for each of those servers.
  *
  * Invariants: if a server may have writes that its cluster lacks, the first step saves them. The steps make at most one
- * choice, and only the one that the server itself suggests. Any other is an alternative, which is never a runnable line.
+ * choice, and only the one that the server itself suggests. Any other is an alternative, which is never a runnable
+ * line.
  */
 import type { doctorpb } from "@etcd-ts/proto";
 import { causeOf, type History, mergeHistories } from "../joining/index.ts";

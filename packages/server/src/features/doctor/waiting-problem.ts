@@ -2,7 +2,10 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { causeOf, decodeWaitingReport, recoverCommand } from "../joining/index.ts";
 
-/** The problem of a member whose server has restarted without its data while the cluster has no leader to admit it again. */
+/**
+ * The problem of a member whose server has restarted without its data while the cluster has no leader to admit it
+ * again.
+ */
 export const strandedProblem: doctorpb.Problem = {
   message:
     "its data directory is empty, and it can join only through a leader: if none is elected, mount its volume again, " +
@@ -13,8 +16,8 @@ export const strandedProblem: doctorpb.Problem = {
 };
 
 /**
- * Converts a `WaitingReport` to a doctor's `Problem`; undefined if the value is not a valid report. The problem is critical if the
- * member may have writes that its cluster lacks, even while it suggests a command that loses nothing.
+ * Converts a `WaitingReport` to a doctor's `Problem`; undefined if the value is not a valid report. The problem is
+ * critical if the member may have writes that its cluster lacks, even while it suggests a command that loses nothing.
  */
 export function waitingProblem(value: unknown): doctorpb.Problem | undefined {
   const report = decodeWaitingReport(value);

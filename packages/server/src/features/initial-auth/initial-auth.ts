@@ -7,7 +7,10 @@ import { isNewCluster, nextStep, type SetupStep } from "./new-cluster.ts";
 
 /** The root user of a new cluster. */
 export interface InitialRoot {
-  /** Resolves with the bcrypt hash of root's password. If absent, root has no password, and can log in only with a client certificate. */
+  /**
+   * Resolves with the bcrypt hash of root's password. If absent, root has no password, and can log in only with a
+   * client certificate.
+   */
   readonly hashPassword?: (() => Promise<string>) | undefined;
 }
 
@@ -25,13 +28,16 @@ const section: ReportSection<{ readonly setsUpRoot: boolean }> = {
 /** The maximum number of times that a member asks its peers before it starts without responses from a majority. */
 const surveysMax = 5;
 
-/** Delays publishing a member's client URLs until authentication is enabled in a new cluster, if any member is configured to enable it. */
+/**
+ * Delays publishing a member's client URLs until authentication is enabled in a new cluster, if any member is
+ * configured to enable it.
+ */
 export class InitialAuth {
   readonly #member: Member;
   readonly #root: InitialRoot | undefined;
   /**
-   * Map from peer ID to whether that peer last reported that it sets up the root user. A peer that has crashed since is still
-   * waited for.
+   * Map from peer ID to whether that peer last reported that it sets up the root user. A peer that has crashed since is
+   * still waited for.
    */
   readonly #responses = new Map<bigint, boolean>();
 
@@ -60,7 +66,10 @@ export class InitialAuth {
     );
   }
 
-  /** Proposes the remaining steps of the root user's setup. Other members may do so too: a repeated step is rejected or changes nothing. */
+  /**
+   * Proposes the remaining steps of the root user's setup. Other members may do so too: a repeated step is rejected or
+   * changes nothing.
+   */
   async #setUp(root: InitialRoot): Promise<void> {
     const { auth, ports, options } = this.#member;
     const hash = await root.hashPassword?.();
@@ -99,7 +108,9 @@ export class InitialAuth {
     }
   }
 
-  /** Asks all peers whether they set up the root user, and waits for their responses for at most one election timeout. */
+  /**
+   * Asks all peers whether they set up the root user, and waits for their responses for at most one election timeout.
+   */
   async #surveyPeers(): Promise<void> {
     const member = this.#member;
     const peers = member.membership.members.filter(({ id }) => id !== member.memberId);
@@ -117,7 +128,10 @@ export class InitialAuth {
     });
   }
 
-  /** Resolves with whether the cluster is new. A cluster never becomes new again, so only `true` is confirmed with a quorum. */
+  /**
+   * Resolves with whether the cluster is new. A cluster never becomes new again, so only `true` is confirmed with a
+   * quorum.
+   */
   async #isNew(): Promise<boolean> {
     const member = this.#member;
     if (isNewCluster(member)) await this.#catchUp();

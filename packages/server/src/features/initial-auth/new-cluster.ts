@@ -6,8 +6,8 @@ import { type Auth, rootName } from "../../state/auth/index.ts";
 export type SetupStep = "authRoleAdd" | "authUserAdd" | "authUserGrantRole" | "authEnable";
 
 /**
- * Returns whether no member has served clients yet. Missing client URLs do not prove that, because a restore resets them and a
- * journal does not store them. So the cluster must also have no data.
+ * Returns whether no member has served clients yet. Missing client URLs do not prove that, because a restore resets
+ * them and a journal does not store them. So the cluster must also have no data.
  */
 export function isNewCluster({ membership, store, lessor, v2, auth }: Member): boolean {
   const hasServed = membership.members.some(({ clientUrls }) => clientUrls.length > 0);
@@ -16,8 +16,9 @@ export function isNewCluster({ membership, store, lessor, v2, auth }: Member): b
 }
 
 /**
- * Returns the next request of the root user's setup. Returns undefined if the setup is complete, or if anything else has ever
- * changed users or roles. The auth revision shows that: it starts at 1 and counts every change, including `auth disable`.
+ * Returns the next request of the root user's setup. Returns undefined if the setup is complete, or if anything else
+ * has ever changed users or roles. The auth revision shows that: it starts at 1 and counts every change, including
+ * `auth disable`.
  */
 export function nextStep({ store }: Auth): SetupStep | undefined {
   if (store.isEnabled) return undefined;

@@ -1,4 +1,7 @@
-/** Decides what a running member with `--join` does once it learns that it was removed. The decision depends on who removed it. */
+/**
+ * Decides what a running member with `--join` does once it learns that it was removed. The decision depends on who
+ * removed it.
+ */
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
 import { formatId, formatLineage, type RemovalCause } from "../../state/membership/index.ts";
@@ -22,7 +25,10 @@ interface RemovalParts {
   readonly hasFollowed: boolean;
 }
 
-/** Decides whether a removed member restarts. Asks the peers for the cause, as a member often misses the entry that removes it. */
+/**
+ * Decides whether a removed member restarts. Asks the peers for the cause, as a member often misses the entry that
+ * removes it.
+ */
 export async function decideAfterRemoval(member: Member, parts: RemovalParts): Promise<AfterRemoval> {
   const { membership, memberId } = member;
   const { client, join, generation, hasFollowed } = parts;
@@ -48,12 +54,14 @@ export async function decideAfterRemoval(member: Member, parts: RemovalParts): P
   const reported = reportedCause(removers);
   if (reported !== undefined) return after(reported);
 
-  // If no peer knows the cause, rejoin at once only after a quorum recovery, or if the member has had no leader since it started.
+  // If no peer knows the cause, rejoin at once only after a quorum recovery, or if the member has had no leader since
+  // it started.
   const lineage = formatLineage(membership.generations);
   const isRecovery = removers.some(({ status }) => (status?.generation ?? lineage) !== lineage);
   if (isRecovery || (removers.length > 0 && !hasFollowed)) return after("automatic");
 
-  // Restart if no peer responded. The peer that reported the removal is then unreachable, and the next start asks for the cause again.
+  // Restart if no peer responded. The peer that reported the removal is then unreachable, and the next start asks for
+  // the cause again.
   return { restarts: !membership.isRemoved(memberId) && !responses.some(({ hasResponded }) => hasResponded) };
 }
 

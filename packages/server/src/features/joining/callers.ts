@@ -1,6 +1,6 @@
 /**
- * Remembers which members have connected to this server's peer port. Such a connection proves that some cluster has a member at
- * this address, whatever `--join` lists.
+ * Remembers which members have connected to this server's peer port. Such a connection proves that some cluster has a
+ * member at this address, whatever `--join` lists.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, LinkHeaders } from "../../ports/index.ts";
@@ -13,8 +13,8 @@ export interface Caller {
 }
 
 /**
- * How long to wait for the members of an existing cluster to connect to this one. A member redials after at most 1 s, and TCP may
- * take another second to repeat a lost SYN.
+ * How long to wait for the members of an existing cluster to connect to this one. A member redials after at most 1 s,
+ * and TCP may take another second to repeat a lost SYN.
  */
 const listenMs = 2_500;
 /** How long a caller is remembered after its last call. It is long enough for the caller to reboot. */
@@ -37,14 +37,17 @@ export class Callers {
     return [...this.#calls.values()].filter(({ atMs }) => this.#clock.nowMs() - atMs < rememberMs);
   }
 
-  /** Whether the peer port has been open for `listenMs`, so that every running member that knows this address has had time to connect. */
+  /**
+   * Whether the peer port has been open for `listenMs`, so that every running member that knows this address has had
+   * time to connect.
+   */
   get hasListened(): boolean {
     return this.#clock.nowMs() >= this.#openedMs + listenMs;
   }
 
   /**
-   * Resolves once the peer port has been open for `listenMs`, so that every running member that knows this address has had time to
-   * connect.
+   * Resolves once the peer port has been open for `listenMs`, so that every running member that knows this address has
+   * had time to connect.
    */
   listen(): Promise<void> {
     return waitMs(this.#clock, Math.max(0, this.#openedMs + listenMs - this.#clock.nowMs()));

@@ -35,7 +35,10 @@ export function waitingLines(dataDir: string, { code, reason, comparison }: Stor
   return [cause, "", ...historyLines(comparison.histories), ...choiceLines(dataDir, comparison.choices)];
 }
 
-/** Describes a member that does not wait, as far as its directory, its witness and its backup show. The caller has the lock. */
+/**
+ * Describes a member that does not wait, as far as its directory, its witness and its backup show. The caller has the
+ * lock.
+ */
 export async function stoppedLines(ports: RequestPorts, { dataDir, walDir, backupUrl }: RecoveryOptions) {
   const result = await requestRecovery(ports, { dataDir, walDir, backupUrl, isDryRun: true }).catch((e: Error) => e);
   if (result instanceof Error)

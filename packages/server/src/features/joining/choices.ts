@@ -1,4 +1,6 @@
-/** The histories that a waiting server sees, and the choices between them. `doctor` and `etcdutl recover` print both. */
+/**
+ * The histories that a waiting server sees, and the choices between them. `doctor` and `etcdutl recover` print both.
+ */
 import { shellWord } from "../../lib/shell-word.ts";
 
 /** The data that an operator can keep. `copy` is that of `--as-copy`. */
@@ -12,7 +14,10 @@ export interface Choice {
   readonly keep: Keep;
   /** The writes that the choice gives up; empty if there are none. */
   readonly loses: string;
-  /** The state that the operator must bring about first, as a clause after "only if"; empty if the choice can succeed now. */
+  /**
+   * The state that the operator must bring about first, as a clause after "only if"; empty if the choice can succeed
+   * now.
+   */
   readonly condition: string;
   /** Whether the choice makes this member the only one, so that the others must join it again. */
   readonly isAlone: boolean;

@@ -1,6 +1,6 @@
 /**
- * Implements `etcdutl recover`. For a waiting server, it reads that server's comparison and stores the operator's decision
- * without the lock of the directory, so the server goes on comparing meanwhile.
+ * Implements `etcdutl recover`. For a waiting server, it reads that server's comparison and stores the operator's
+ * decision without the lock of the directory, so the server goes on comparing meanwhile.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { memberPaths } from "../../member/index.ts";
@@ -31,7 +31,9 @@ export interface ChoiceOptions extends Pick<RecoveryOptions, "dataDir" | "walDir
 const pollMs = 250;
 const others = "run etcdutl recover --keep cluster for each other member that does not join it by itself";
 
-/** Lists the choices for a data directory, or carries one out. Rejects, and changes nothing, if that cannot succeed now. */
+/**
+ * Lists the choices for a data directory, or carries one out. Rejects, and changes nothing, if that cannot succeed now.
+ */
 export async function chooseHistory(ports: ChoicePorts, options: ChoiceOptions): Promise<void> {
   const { dataDir, keep, onReport } = options;
   const waiting = await readWaiting(ports, options);
@@ -78,7 +80,9 @@ export async function chooseHistory(ports: ChoicePorts, options: ChoiceOptions):
   else onReport([`${start} It becomes the only member; then start the others, and ${others}.`]);
 }
 
-/** Makes a stopped member that is not quarantined, or an empty directory, join as a new member once it reaches a leader. */
+/**
+ * Makes a stopped member that is not quarantined, or an empty directory, join as a new member once it reaches a leader.
+ */
 export async function requestReplacement(disk: Disk, dataDir: string): Promise<void> {
   const { store, damagedStore, wal } = memberPaths({ dataDir });
   const found = await Promise.all([store, damagedStore, wal].map((path) => disk.stat(path)));
@@ -100,8 +104,9 @@ export async function withdrawDecision(disk: Disk, dataDir: string): Promise<boo
 }
 
 /**
- * Returns the quarantine of the directory, with a comparison only if its server is running. Before `--keep this` is refused
- * or removes the other members, it awaits the next comparison, because the operator may have just stopped or started some.
+ * Returns the quarantine of the directory, with a comparison only if its server is running. Before `--keep this` is
+ * refused or removes the other members, it awaits the next comparison, because the operator may have just stopped or
+ * started some.
  */
 async function readWaiting(
   { disk, clock }: ChoicePorts,
@@ -123,7 +128,9 @@ async function readWaiting(
   }
 }
 
-/** Returns why a choice cannot succeed on a quarantined directory. `choice` is the server's offer, if it has made one. */
+/**
+ * Returns why a choice cannot succeed on a quarantined directory. `choice` is the server's offer, if it has made one.
+ */
 function refusalOf(
   { code, reason, comparison }: StoredQuarantine,
   { keep, choice }: { readonly keep: Keep; readonly choice: Choice | undefined },

@@ -1,6 +1,7 @@
 /**
- * Decides whether a member may run on its data directory, which has no quarantine. It is a pure function of the evidence.
- * A peer, a witness or a backup that does not respond shows nothing, because a restart must not depend on them.
+ * Decides whether a member may run on its data directory, which has no quarantine. It is a pure function of the
+ * evidence. A peer, a witness or a backup that does not respond shows nothing, because a restart must not depend on
+ * them.
  */
 import { judgeRemoval, type OwnHistory } from "../../member/index.ts";
 import { addressHash, formatId } from "../../state/membership/index.ts";
@@ -124,7 +125,9 @@ function checkShortLog({ history, acceptsShortLog }: RestartEvidence): RestartDe
   return wait(revertedQuarantine(`the WAL is older than the other files (${evidence})`));
 }
 
-/** A member of a cloned cluster whose original happens to be down has running peers, and `--join` leads to none of them. */
+/**
+ * A member of a cloned cluster whose original happens to be down has running peers, and `--join` leads to none of them.
+ */
 function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
   const { self, members, join, listed, known, wasUnlisted } = evidence;
   const oldUrls = members.flatMap(({ peerUrls }) => peerUrls);
@@ -148,8 +151,8 @@ function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | u
 }
 
 /**
- * Finds machines that were restored without any other sign. An uploaded entry is committed, so every majority has it. The
- * member that would complete a majority without it waits, which keeps the others from electing a leader.
+ * Finds machines that were restored without any other sign. An uploaded entry is committed, so every majority has it.
+ * The member that would complete a majority without it waits, which keeps the others from electing a leader.
  */
 function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
   if (backup === undefined || hasMoved(recordedUrls({ self, members }), self.peerUrls)) return undefined;

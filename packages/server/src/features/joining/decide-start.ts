@@ -1,9 +1,10 @@
 /**
  * Decides what a member without data does next, from one round of status requests. The decision is a pure function.
  *
- * Only the member with the lowest name creates a cluster; the others copy its member list. It creates the cluster only after every
- * listed peer has reported that it saw exactly the same member IDs, all without data. IDs are random and never survive a lost
- * disk, so a report from before a disk was wiped cannot count. docs/adr/0029-joining.md has the full argument.
+ * Only the member with the lowest name creates a cluster; the others copy its member list. It creates the cluster only
+ * after every listed peer has reported that it saw exactly the same member IDs, all without data. IDs are random and
+ * never survive a lost disk, so a report from before a disk was wiped cannot count. docs/adr/0029-joining.md has the
+ * full argument.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -29,7 +30,10 @@ export interface StartView {
   readonly responses: readonly StatusResponse[];
   /** The cluster name from this member's flags; empty if they give none. */
   readonly clusterName: string;
-  /** The members that have recently connected to this member; undefined until every running member has had time to connect. */
+  /**
+   * The members that have recently connected to this member; undefined until every running member has had time to
+   * connect.
+   */
   readonly callers: readonly Caller[] | undefined;
 }
 
@@ -81,8 +85,8 @@ function decideBootstrap(view: StartView): StartDecision {
   const byId = new Map([self, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
   const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
 
-  // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap with it. Callers
-  // that have since lost their own data are ignored.
+  // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap
+  // with it. Callers that have since lost their own data are ignored.
   if (callers === undefined) return wait("listening for calls from an existing cluster");
   const emptyUrls = members.flatMap(({ peerUrls }) => peerUrls);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));

@@ -106,7 +106,9 @@ function mayHaveForgotten({ code }: Quarantine): boolean {
   return code === "reverted" || code === "reverted-holder" || code === "copy" || code === "replaced";
 }
 
-/** Returns why a reverted member may not go on by itself; undefined if every write that still exists is within reach. */
+/**
+ * Returns why a reverted member may not go on by itself; undefined if every write that still exists is within reach.
+ */
 function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | undefined {
   const { self, backup } = evidence;
   const isAlone = isSeparate(own, evidence);
@@ -253,7 +255,10 @@ function obstacleToKeeping(
   return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
 }
 
-/** Returns whether a running member descends from a recovery that `own` has missed. Even without a leader, it stops `own`. */
+/**
+ * Returns whether a running member descends from a recovery that `own` has missed. Even without a leader, it stops
+ * `own`.
+ */
 function runsAfterRecovery({ status }: StatusResponse, own: DataCopy): boolean {
   if (status?.state !== "member" || status.copy?.clusterId !== own.clusterId) return false;
 

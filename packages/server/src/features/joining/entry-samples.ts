@@ -1,10 +1,10 @@
 /**
- * Detects logs that have different entries at the same index and term, which Raft assumes to be equal. That happens when a voter
- * whose disk was reverted forgets its vote, and helps to elect a second leader for a term.
+ * Detects logs that have different entries at the same index and term, which Raft assumes to be equal. That happens
+ * when a voter whose disk was reverted forgets its vote, and helps to elect a second leader for a term.
  *
- * Two leaders of a term either begin it at different indexes, or append different requests after their empty first entries. So a
- * term's first two entries identify its leader. The text form of these samples is a list of `term:index:mark`, each followed by
- * `:first` if it is known to begin its term.
+ * Two leaders of a term either begin it at different indexes, or append different requests after their empty first
+ * entries. So a term's first two entries identify its leader. The text form of these samples is a list of
+ * `term:index:mark`, each followed by `:first` if it is known to begin its term.
  */
 import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
@@ -14,7 +14,10 @@ import { type Position, termStartsUpTo } from "./log-summary.ts";
 /** The position of an entry, and a short text that identifies its content. */
 export interface EntrySample extends Position {
   readonly mark: string;
-  /** Whether the entry is known to be the first of its term. This is unknown if the log begins in the middle of that term. */
+  /**
+   * Whether the entry is known to be the first of its term. This is unknown if the log begins in the middle of that
+   * term.
+   */
   readonly isFirst?: boolean;
 }
 
@@ -22,8 +25,8 @@ export interface EntrySample extends Position {
 export const samplesMax = 8;
 
 /**
- * Returns the sample that identifies an entry. It holds the request's ID, not a hash, because the bytes of an entry depend on the
- * release that sent it.
+ * Returns the sample that identifies an entry. It holds the request's ID, not a hash, because the bytes of an entry
+ * depend on the release that sent it.
  */
 export function sampleOf({ index, term, type, data }: Entry): EntrySample {
   if (type !== EntryType.normal) return { index, term, mark: "change" };
@@ -38,8 +41,8 @@ export function sampleOf({ index, term, type, data }: Entry): EntrySample {
 }
 
 /**
- * Returns samples of the committed entries up to index `commit`, oldest first. For each recent term, they cover the first two
- * entries that are still in the log.
+ * Returns samples of the committed entries up to index `commit`, oldest first. For each recent term, they cover the
+ * first two entries that are still in the log.
  */
 export function samplesUpTo(raftLog: MemoryStorage, commit: number): EntrySample[] {
   const indexes = termStartsUpTo(raftLog, commit).flatMap(({ index }) => [index, index + 1]);
@@ -55,13 +58,15 @@ export function contradicts(raftLog: MemoryStorage, sample: EntrySample): boolea
   if (own === undefined) return false;
   if (own.term === sample.term) return own.mark !== sample.mark;
 
-  // The log has an earlier term at the sampled index. If it also has a later entry of the sample's term, that entry is from another
-  // leader: the same leader's log would include the sampled entry.
+  // The log has an earlier term at the sampled index. If it also has a later entry of the sample's term, that entry is
+  // from another leader: the same leader's log would include the sampled entry.
   const isOfTerm = ({ term }: Position) => term === sample.term;
   return own.term < sample.term && termStartsUpTo(raftLog, raftLog.lastIndex()).some(isOfTerm);
 }
 
-/** Returns whether two samples of committed entries contradict each other, so that they cannot come from the same log. */
+/**
+ * Returns whether two samples of committed entries contradict each other, so that they cannot come from the same log.
+ */
 export function areInConflict(left: EntrySample, right: EntrySample): boolean {
   if (left.term !== right.term) return false;
   return left.index === right.index ? left.mark !== right.mark : left.isFirst === true && right.isFirst === true;

@@ -1,4 +1,7 @@
-/** The first start of a member with `--join`: polls the listed peers until it can bootstrap with them or join their cluster. */
+/**
+ * The first start of a member with `--join`: polls the listed peers until it can bootstrap with them or join their
+ * cluster.
+ */
 
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -33,8 +36,8 @@ export interface JoinConfig {
   /** The number of initial members, from `--bootstrap-expect`; 0 if this member never bootstraps a cluster. */
   readonly bootstrapExpect: number;
   /**
-   * The number of replicas of the StatefulSet, if this member is one of its pods. If set, a member that left in a scale-down may
-   * join again.
+   * The number of replicas of the StatefulSet, if this member is one of its pods. If set, a member that left in a
+   * scale-down may join again.
    */
   readonly replicas?: number;
 }
@@ -70,7 +73,10 @@ export class FirstStart {
     this.#waiting = settings.waiting;
   }
 
-  /** Polls until this member can bootstrap or join a cluster, and returns the stored `JoinIntent`. Rejects if the cluster refuses it. */
+  /**
+   * Polls until this member can bootstrap or join a cluster, and returns the stored `JoinIntent`. Rejects if the
+   * cluster refuses it.
+   */
   async run(): Promise<JoinIntent> {
     const { disk, clock } = this.#ports;
     const { name, advertisePeerUrls, dataDir } = this.#options;
@@ -133,8 +139,8 @@ export class FirstStart {
       case "wait":
         return this.#waits(decision.reason);
       case "called": {
-        // Do not join the caller's cluster automatically: the incoming connection is not authenticated, so this member must not send
-        // its join token to that URL.
+        // Do not join the caller's cluster automatically: the incoming connection is not authenticated, so this member
+        // must not send its join token to that URL.
         const { clusterId, peerUrls } = decision.caller;
         return this.#needsOperator(
           "second-cluster",

@@ -1,6 +1,6 @@
 /**
- * The second step of a start: asks the peers, the old witnesses and the backup about an inspected data directory. It asks
- * only what can change the decision, so a member without `--join`, a backup or a new address starts at once.
+ * The second step of a start: asks the peers, the old witnesses and the backup about an inspected data directory. It
+ * asks only what can change the decision, so a member without `--join`, a backup or a new address starts at once.
  */
 import { within } from "../../lib/wait.ts";
 import type { MemberPorts } from "../../member/index.ts";
@@ -24,7 +24,9 @@ export interface Gathering {
   readonly callers: Callers;
   /** The value of `--join`; undefined without it, and if the start must not ask the peers there. */
   readonly join: JoinConfig | undefined;
-  /** `forced` is an operator's decision, on any copy of the data. `resumed` follows a wait that has compared the copies. */
+  /**
+   * `forced` is an operator's decision, on any copy of the data. `resumed` follows a wait that has compared the copies.
+   */
   readonly start: "plain" | "forced" | "resumed";
 }
 

@@ -1,6 +1,6 @@
 /**
- * Checks, while a member runs, that its data directory is the one that its cluster expects at this server: not a copy, not
- * reverted, and not a second cluster. That evidence may have been unreachable at its start.
+ * Checks, while a member runs, that its data directory is the one that its cluster expects at this server: not a copy,
+ * not reverted, and not a second cluster. That evidence may have been unreachable at its start.
  */
 import type { Member, MemberOptions, MemberPorts } from "../../member/index.ts";
 import { DiskError, type LinkHeaders, type PeerClient, type PeerGuard } from "../../ports/index.ts";
@@ -17,7 +17,9 @@ export interface IdentityCheckParts {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;
   readonly inspection: Pick<Inspection, "incarnations" | "clusterId" | "placement" | "survivor">;
-  /** The client for status requests. It must have a short timeout, because a peer that has moved is refused meanwhile. */
+  /**
+   * The client for status requests. It must have a short timeout, because a peer that has moved is refused meanwhile.
+   */
   readonly client: PeerClient;
   readonly callers: Callers;
   quarantine(quarantine: Quarantine): void;
@@ -48,7 +50,9 @@ export class IdentityCheck implements PeerGuard {
     return this.#guard?.refusal(peerId, headers);
   }
 
-  /** Begins the member's next incarnation. Call it before the member runs. A forced start supersedes all earlier ones. */
+  /**
+   * Begins the member's next incarnation. Call it before the member runs. A forced start supersedes all earlier ones.
+   */
   async begin(): Promise<void> {
     const { ports, options, client, inspection, quarantine } = this.#parts;
     const stored = inspection.incarnations;
@@ -75,14 +79,18 @@ export class IdentityCheck implements PeerGuard {
     });
   }
 
-  /** Until the member stops, periodically records the peers' incarnations and examines any other cluster that connects to the member. */
+  /**
+   * Until the member stops, periodically records the peers' incarnations and examines any other cluster that connects
+   * to the member.
+   */
   watch(member: Member): void {
     const { clock } = this.#parts.ports;
     this.#member = member;
 
     let dueMs = clock.nowMs();
     member.events.ticked.subscribe(() => {
-      // Skip the checks without a leader: the member then commits nothing, and may be the first of several to be restored.
+      // Skip the checks without a leader: the member then commits nothing, and may be the first of several to be
+      // restored.
       if (clock.nowMs() < dueMs || member.leaderId === 0n || member.lifetime.isOver) return;
       this.#guard?.tick();
 

@@ -1,12 +1,13 @@
 /**
- * Admits one incarnation of each peer to Raft traffic. The refused incarnations are listed in a header, so that they quarantine
- * themselves.
+ * Admits one incarnation of each peer to Raft traffic. The refused incarnations are listed in a header, so that they
+ * quarantine themselves.
  *
- * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same member ID. A new
- * address is not proof.
+ * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same member ID.
+ * A new address is not proof.
  *
- * An incarnation is recorded as the known one only after it has taken part in Raft at the URLs in the member list. Until then the
- * original member can still return, for example after a clone has won a race or the wrong volume was mounted.
+ * An incarnation is recorded as the known one only after it has taken part in Raft at the URLs in the member list.
+ * Until then the original member can still return, for example after a clone has won a race or the wrong volume was
+ * mounted.
  */
 import { assert } from "../../lib/assert.ts";
 import type { LinkHeaders, PeerClient, PeerGuard } from "../../ports/index.ts";
@@ -16,7 +17,10 @@ import { decodeUrls, hasSameItems, requestStatus } from "./protocol.ts";
 
 const verdicts = ["copy", "reverted"] as const;
 
-/** The reason for refusing an incarnation: another process runs the same member (`copy`), or a later one has run (`reverted`). */
+/**
+ * The reason for refusing an incarnation: another process runs the same member (`copy`), or a later one has run
+ * (`reverted`).
+ */
 export type Verdict = (typeof verdicts)[number];
 
 /** An incarnation, and the URLs that it advertises. */
@@ -29,7 +33,10 @@ export interface IncarnationGuardParts {
   readonly own: Process;
   readonly known: ReadonlyMap<string, Incarnation>;
   readonly membership: Pick<Membership, "member" | "members">;
-  /** The client for status requests. It must have a short timeout, because a peer that has moved is refused until the requests end. */
+  /**
+   * The client for status requests. It must have a short timeout, because a peer that has moved is refused until the
+   * requests end.
+   */
   readonly client: PeerClient;
   isConnected(id: bigint): boolean;
   /** Called when the known incarnations have changed, to store them. */
@@ -52,8 +59,8 @@ const refusalTexts = {
 
 const refusedMax = 16;
 /**
- * The number of ticks for which a peer's incarnation must stay connected before it is recorded. A peer whose log is too short
- * stops sooner than that, and so is never recorded.
+ * The number of ticks for which a peer's incarnation must stay connected before it is recorded. A peer whose log is too
+ * short stops sooner than that, and so is never recorded.
  */
 const probationTicks = 3;
 
@@ -105,8 +112,8 @@ export class IncarnationGuard implements PeerGuard {
   }
 
   /**
-   * Records as known each admitted incarnation that has stayed connected for `probationTicks` and runs at its member's registered
-   * peer URLs. Call it every second while there is a leader.
+   * Records as known each admitted incarnation that has stayed connected for `probationTicks` and runs at its member's
+   * registered peer URLs. Call it every second while there is a leader.
    */
   tick(): void {
     const { membership } = this.#parts;
@@ -130,8 +137,8 @@ export class IncarnationGuard implements PeerGuard {
   }
 
   /**
-   * Admits or refuses a peer's new incarnation. Unless the peer has simply restarted, first checks whether its previous process is
-   * still running.
+   * Admits or refuses a peer's new incarnation. Unless the peer has simply restarted, first checks whether its previous
+   * process is still running.
    */
   #examine(id: bigint, candidate: Process): void {
     if (this.#checking.has(id)) return;
@@ -142,8 +149,8 @@ export class IncarnationGuard implements PeerGuard {
     const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
     const hasNewUrls = !hasSameItems(recorded, candidate.peerUrls);
     const previous = this.#admitted.get(id);
-    // If the candidate is an ancestor of the admitted incarnation, this may be a late request of a process that has exited. It must
-    // prove that it runs before it displaces its successor.
+    // If the candidate is an ancestor of the admitted incarnation, this may be a late request of a process that has
+    // exited. It must prove that it runs before it displaces its successor.
     const mustRespond = previous?.ancestors.includes(candidate.token) === true;
     if (!hasNewUrls && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
 
@@ -162,8 +169,8 @@ export class IncarnationGuard implements PeerGuard {
   #admitUnlessOutdated(id: bigint, candidate: Process): void {
     assert(!this.#refused.has(candidate.token), "a refused incarnation is never admitted");
 
-    // The known incarnation may have changed during the check. If the candidate is outdated now, do not admit it; its next request is
-    // refused.
+    // The known incarnation may have changed during the check. If the candidate is outdated now, do not admit it; its
+    // next request is refused.
     const known = this.#known.get(formatId(id));
     if (known !== undefined && isOutdated(candidate, known)) return;
 

@@ -1,6 +1,6 @@
 /**
- * An incarnation is one run of a data directory. Each start appends a random token to the directory's lineage, so a copy or a
- * reverted disk lacks the tokens of the runs that it has missed.
+ * An incarnation is one run of a data directory. Each start appends a random token to the directory's lineage, so a
+ * copy or a reverted disk lacks the tokens of the runs that it has missed.
  *
  * Invariant: a token is durable in `member/incarnation.json` before any peer sees it.
  */
@@ -13,7 +13,10 @@ import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
 
 /** One run of a data directory, and its lineage. */
 export interface Incarnation {
-  /** The sequence number of the incarnation. It grows by one with each start, but jumps to the time in ms when a lineage begins. */
+  /**
+   * The sequence number of the incarnation. It grows by one with each start, but jumps to the time in ms when a lineage
+   * begins.
+   */
   readonly count: number;
   readonly token: string;
   /** The tokens of the previous runs, newest first. */
@@ -34,8 +37,8 @@ export interface IncarnationRecord {
 const ancestorsMax = 15;
 
 /**
- * Returns the incarnation for the next start. If `supersedes` is true or there is no `previous`, the result makes all earlier
- * incarnations outdated.
+ * Returns the incarnation for the next start. If `supersedes` is true or there is no `previous`, the result makes all
+ * earlier incarnations outdated.
  */
 export function nextIncarnation(
   { clock, random }: Pick<MemberPorts, "clock" | "random">,
@@ -44,7 +47,8 @@ export function nextIncarnation(
   const token = formatId(random.uint64() || 1n);
   const count = (previous?.count ?? 0) + 1;
 
-  // Use the time in milliseconds as the count. It exceeds every earlier count, because no member starts once per millisecond.
+  // Use the time in milliseconds as the count. It exceeds every earlier count, because no member starts once per
+  // millisecond.
   if (previous === undefined || supersedes)
     return { count: Math.max(count, Math.floor(clock.wallMs())), token, ancestors: [] };
 
@@ -54,8 +58,8 @@ export function nextIncarnation(
 }
 
 /**
- * Returns whether the incarnation `candidate` certainly does not descend from `known`, and so has missed that run. A candidate
- * that is too many runs ahead to compare is not outdated.
+ * Returns whether the incarnation `candidate` certainly does not descend from `known`, and so has missed that run. A
+ * candidate that is too many runs ahead to compare is not outdated.
  */
 export function isOutdated(candidate: Incarnation, known: Incarnation): boolean {
   if (candidate.count < known.count) return true;
@@ -112,7 +116,9 @@ export function writeIncarnations(disk: Disk, options: MemberOptions, record: In
   return replaceTextFile(disk, { path: pathOf(options), text: `${JSON.stringify({ ...record, own, peers })}\n` });
 }
 
-/** Records durably that a quarantined directory has its member's current data, and on which terms the member goes on. */
+/**
+ * Records durably that a quarantined directory has its member's current data, and on which terms the member goes on.
+ */
 export async function supersedeIncarnations(
   ports: MemberPorts,
   options: MemberOptions,

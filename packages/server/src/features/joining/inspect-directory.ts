@@ -1,4 +1,7 @@
-/** The first step of a start: opens the data directory, and reads what the later steps need. The member does not run yet. */
+/**
+ * The first step of a start: opens the data directory, and reads what the later steps need. The member does not run
+ * yet.
+ */
 import {
   closeDirectory,
   type MemberOptions,

@@ -1,9 +1,9 @@
 /**
- * `member/join.json` stores the ID that a new member has chosen and, later, its cluster. Each is durable before any peer learns of
- * it, so that an interrupted join or bootstrap can resume.
+ * `member/join.json` stores the ID that a new member has chosen and, later, its cluster. Each is durable before any
+ * peer learns of it, so that an interrupted join or bootstrap can resume.
  *
- * Invariant: an ID is used with at most one WAL, because a member that lost its WAL has forgotten its votes and acknowledged
- * entries.
+ * Invariant: an ID is used with at most one WAL, because a member that lost its WAL has forgotten its votes and
+ * acknowledged entries.
  */
 import { assert } from "../../lib/assert.ts";
 import { type MemberOptions, memberPaths, type StartPlan } from "../../member/index.ts";
@@ -18,7 +18,10 @@ import {
   type Placement,
 } from "./protocol.ts";
 
-/** The stored progress of a member's first start: its chosen identity and, once decided, the cluster that it bootstraps or joins. */
+/**
+ * The stored progress of a member's first start: its chosen identity and, once decided, the cluster that it bootstraps
+ * or joins.
+ */
 export interface JoinIntent {
   readonly self: Participant;
   readonly placement?: Placement | undefined;
@@ -27,8 +30,8 @@ export interface JoinIntent {
 }
 
 /**
- * Returns the stored join intent, or undefined if there is none or it is malformed. The caller then picks a new member ID, which
- * is always safe.
+ * Returns the stored join intent, or undefined if there is none or it is malformed. The caller then picks a new member
+ * ID, which is always safe.
  */
 export async function readIntent(disk: Disk, options: MemberOptions): Promise<JoinIntent | undefined> {
   const fields = fieldsOf((await readTextFile(disk, pathOf(options))) ?? "");
@@ -52,7 +55,10 @@ export function planOf({ self, placement }: JoinIntent): StartPlan {
   return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
 }
 
-/** Makes the next empty start join a cluster, even without `--join`: at these URLs, or else at those of `--initial-cluster`. */
+/**
+ * Makes the next empty start join a cluster, even without `--join`: at these URLs, or else at those of
+ * `--initial-cluster`.
+ */
 export function requestJoin(disk: Disk, dataDir: string, urls: readonly string[]): Promise<void> {
   return replaceTextFile(disk, { path: memberPaths({ dataDir }).joinRequest, text: urls.join("\n") });
 }

@@ -1,25 +1,38 @@
 /** The intervals of this folder that depend on each other. */
 import { assert } from "../../lib/assert.ts";
 
-/** The timeout of a status request before a start. It is short, because a restart must not depend on the peers being up. */
+/**
+ * The timeout of a status request before a start. It is short, because a restart must not depend on the peers being up.
+ */
 export const surveyMs = 2_000;
 
-/** How long a start waits for the end of the backup. The first request to a store also connects, or starts a process. */
+/**
+ * How long a start waits for the end of the backup. The first request to a store also connects, or starts a process.
+ */
 export const backupCheckMs = 5_000;
 
 /**
- * How often a waiting server compares, and stores even an unchanged comparison. `etcdutl recover` allows `settleMs` for a
- * change to show, and takes the server for stopped after `staleMs`.
+ * How often a waiting server compares, and stores even an unchanged comparison. `etcdutl recover` allows `settleMs` for
+ * a change to show, and takes the server for stopped after `staleMs`.
  */
 export const comparisonTiming = { pollMs: 1_000, settleMs: 6_000, refreshMs: 5_000, staleMs: 30_000 } as const;
 
-/** How long a member must be unreachable before a joiner at another address may take its name, or before a dead learner is removed. */
+/**
+ * How long a member must be unreachable before a joiner at another address may take its name, or before a dead learner
+ * is removed.
+ */
 export const goneAfterMs = 30_000;
 
-/** The maximum time between two checks of an unreachable member. After a longer gap, its unreachable time starts again from 0. */
+/**
+ * The maximum time between two checks of an unreachable member. After a longer gap, its unreachable time starts again
+ * from 0.
+ */
 export const checkGapMsMax = 15_000;
 
-/** Returns the pause after a round of requests. It is shorter for the first rounds, when the peers are usually starting too. */
+/**
+ * Returns the pause after a round of requests. It is shorter for the first rounds, when the peers are usually starting
+ * too.
+ */
 export function pauseMsAfter(round: number): number {
   return round < 20 ? 250 : 1_000;
 }

@@ -1,7 +1,7 @@
 /**
  * Starts a Raft member in four steps: it inspects the data directory, gathers the evidence of peers, witnesses and the
- * backup, lets `decide-restart.ts` decide, and acts. A quarantined directory takes the same steps in `quarantine-wait.ts`.
- * It also serves the peer routes for joining, from before the member starts until it stops.
+ * backup, lets `decide-restart.ts` decide, and acts. A quarantined directory takes the same steps in
+ * `quarantine-wait.ts`. It also serves the peer routes for joining, from before the member starts until it stops.
  */
 import { LogMismatchError } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -55,16 +55,25 @@ import { Waiting } from "./waiting.ts";
 export interface JoiningOptions extends MemberOptions {
   readonly join: JoinConfig | undefined;
   readonly peerAuth: PeerAuthConfig;
-  /** The absolute path of the data directory, used in printed commands so that they work in any working directory. Default: `dataDir`. */
+  /**
+   * The absolute path of the data directory, used in printed commands so that they work in any working directory.
+   * Default: `dataDir`.
+   */
   readonly absoluteDataDir?: string;
   /** The absolute path of `--wal-dir`, for the same purpose. Default: `walDir`. */
   readonly absoluteWalDir?: string;
 }
 
-/** Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run` once each. */
+/**
+ * Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run`
+ * once each.
+ */
 export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly waiting: Waiting;
-  /** Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits with 0. */
+  /**
+   * Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits
+   * with 0.
+   */
   wantsRestart = false;
   readonly #ports: Ports;
   readonly #startMember: StartMember<Ports, Started>;
@@ -125,7 +134,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return Promise.resolve(respondToSurvivor(body, storage && { ...storage, appliedIndex }));
   }
 
-  /** Starts the member, like `startMember`. It waits without a limit while the member may not run, or has no cluster. */
+  /**
+   * Starts the member, like `startMember`. It waits without a limit while the member may not run, or has no cluster.
+   */
   async start(callbacks: MemberCallbacks): Promise<Started> {
     const { disk } = this.#ports;
     const { dataDir } = this.#options;
@@ -148,7 +159,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return member;
   }
 
-  /** Starts to accept join requests and to watch the membership. Call it after the audit log has been attached to the member. */
+  /**
+   * Starts to accept join requests and to watch the membership. Call it after the audit log has been attached to the
+   * member.
+   */
   run(member: Member): void {
     assert(this.#guarded !== undefined && this.waiting.report === undefined, "a waiting server runs no member");
     for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
@@ -163,14 +177,16 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   /**
-   * Stops the running member, so that the server starts it again and repeats the startup checks. If `quarantine` is given, the
-   * server then waits for an operator.
+   * Stops the running member, so that the server starts it again and repeats the startup checks. If `quarantine` is
+   * given, the server then waits for an operator.
    */
   restart(quarantine?: Quarantine): void {
     this.#end({ restarts: true, quarantine });
   }
 
-  /** Repeats the steps of a start until the member may run. Each repetition follows a wait, or finds an empty directory. */
+  /**
+   * Repeats the steps of a start until the member may run. Each repetition follows a wait, or finds an empty directory.
+   */
   async #awaitUsableDirectory(): Promise<Inspection> {
     // Forcing a new cluster counts as the operator's decision on a quarantine.
     if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
@@ -224,7 +240,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (quarantine.code === "copy") throw new Error(quarantine.reason);
   }
 
-  /** If the data directory is quarantined, waits until the member may serve or join, and prepares the directory for that. */
+  /**
+   * If the data directory is quarantined, waits until the member may serve or join, and prepares the directory for
+   * that.
+   */
   async #leaveQuarantine(): Promise<void> {
     const ports = this.#ports;
     const options = this.#options;

@@ -1,6 +1,6 @@
 /**
- * The time of a member's last write, by which an operator tells histories apart. The log has no times, so the member notes
- * its own clock in `member/last-write`. The file is never synced: without it, the time is merely unknown.
+ * The time of a member's last write, by which an operator tells histories apart. The log has no times, so the member
+ * notes its own clock in `member/last-write`. The file is never synced: without it, the time is merely unknown.
  */
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { type Member, memberPaths } from "../../member/index.ts";

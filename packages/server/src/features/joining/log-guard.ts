@@ -1,17 +1,20 @@
 /**
- * Compares this member's log with those of its peers whenever they connect (ADR 0034). Raft assumes that a voter has every entry
- * that it has acknowledged. A reverted disk breaks that assumption. The affected member cannot detect this alone, but any peer
- * that has those entries can reveal it.
+ * Compares this member's log with those of its peers whenever they connect (ADR 0034). Raft assumes that a voter has
+ * every entry that it has acknowledged. A reverted disk breaks that assumption. The affected member cannot detect this
+ * alone, but any peer that has those entries can reveal it.
  *
  * Invariants:
  * - A member helps to elect no candidate, itself included, that lacks an entry which a peer has reported as committed.
  * - Nor, after its data was reverted, one that is behind the longest log that it then found (`Resumption`).
- * - A member that has just started lets a connected voter with a later log win, if that takes at most three election timeouts.
- * - A member stops, and keeps its data, if a peer has continued with a history that lacks one of the member's committed entries.
+ * - A member that has just started lets a connected voter with a later log win, if that takes at most three election
+ *   timeouts.
+ * - A member stops, and keeps its data, if a peer has continued with a history that lacks one of the member's committed
+ *   entries.
  * - A member stops, and keeps its data, if its entries of a term come from a different leader than the cluster's
  *   (`entry-samples.ts`).
  *
- * These rules do not make any election fail: with intact disks, a candidate that lacks a committed entry cannot win anyway.
+ * These rules do not make any election fail: with intact disks, a candidate that lacks a committed entry cannot win
+ * anyway.
  */
 import { type Entry, type MemoryStorage, type Message, MessageType } from "@etcd-ts/raft";
 import type { Member, MessageFilter } from "../../member/index.ts";
@@ -45,9 +48,14 @@ const samplesHeader = "x-etcd-log-samples";
 /** The peer header that is present if the sender has a leader. */
 const leaderHeader = "x-etcd-log-leader";
 
-/** How many election timeouts a starting member waits for voters that have neither connected nor refused a connection. */
+/**
+ * How many election timeouts a starting member waits for voters that have neither connected nor refused a connection.
+ */
 const listeningTimeouts = 0.5;
-/** How many election timeouts a member waits for a connected voter with a later log to win, before it supports other candidates. */
+/**
+ * How many election timeouts a member waits for a connected voter with a later log to win, before it supports other
+ * candidates.
+ */
 const deferenceTimeouts = 3;
 
 /** The member that a guard protects, and a callback that stops it. */
@@ -64,14 +72,17 @@ export interface LogGuardParts {
 /** The part of a peer's log that matters for elections. */
 interface PeerLog {
   /**
-   * The end of the peer's log when the peer first connected. It includes every entry that this member acknowledged to that peer
-   * before this member's current start.
+   * The end of the peer's log when the peer first connected. It includes every entry that this member acknowledged to
+   * that peer before this member's current start.
    */
   readonly firstEnd: Position;
   readonly commit: Position;
 }
 
-/** Checks the peers' logs and filters election messages for one running member. Create it before the member receives any peer traffic. */
+/**
+ * Checks the peers' logs and filters election messages for one running member. Create it before the member receives any
+ * peer traffic.
+ */
 export class LogGuard implements PeerGuard, MessageFilter {
   readonly #parts: LogGuardParts;
   readonly #peers = new Map<bigint, PeerLog>();
@@ -80,8 +91,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
   readonly #listensUntilMs: number;
   #defersUntilMs: number | undefined;
   /**
-   * The last log index at the time of a forced start; 0 after a normal start. Until that index is applied, peers get no log
-   * summary, because this member's generation is not up to date yet.
+   * The last log index at the time of a forced start; 0 after a normal start. Until that index is applied, peers get no
+   * log summary, because this member's generation is not up to date yet.
    */
   readonly #forcedIndex: number;
   #commit: Position;
@@ -137,7 +148,10 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return this.#checkHistory(peerId, summary) ?? this.#checkSamples(peerId, summary, headers);
   }
 
-  /** Returns whether Raft may receive a message. Dropping election messages is safe, because the candidate then starts another election. */
+  /**
+   * Returns whether Raft may receive a message. Dropping election messages is safe, because the candidate then starts
+   * another election.
+   */
   admits(message: Message): boolean {
     const { type } = message;
     if (type === MessageType.vote || type === MessageType.preVote)
@@ -165,7 +179,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
     const nowMs = member.ports.clock.nowMs();
     if (this.#isListening()) return false;
 
-    // Let the request pass if the candidate's log is behind this member's, because Raft itself refuses such a candidate.
+    // Let the request pass if the candidate's log is behind this member's, because Raft itself refuses such a
+    // candidate.
     if (isBehind(candidate, this.#end())) return true;
 
     const { resumption } = member.options;
@@ -178,8 +193,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
       return false;
     }
 
-    // Wait for a connected voter with a later log to win, because after a power loss a peer may not know that its last entries were
-    // committed.
+    // Wait for a connected voter with a later log to win, because after a power loss a peer may not know that its last
+    // entries were committed.
     const canWin = (id: bigint) =>
       membership.member(id)?.isLearner === false && member.cluster.connectionOf(id).isConnected;
     if (!peers.some(([id, { firstEnd }]) => isBehind(candidate, firstEnd) && canWin(id))) return true;
@@ -189,8 +204,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
   }
 
   /**
-   * If the peer has committed conflicting entries and its last commit has a later term than this member's, quarantines this member
-   * and returns the reason for refusing the peer.
+   * If the peer has committed conflicting entries and its last commit has a later term than this member's, quarantines
+   * this member and returns the reason for refusing the peer.
    */
   #checkHistory(peerId: bigint, summary: LogSummary): string | undefined {
     const own = this.#commit;
@@ -205,8 +220,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
   }
 
   /**
-   * Checks whether this member and the peer have entries from different leaders of one term. If so, the member without a leader
-   * must stop, or else the one with fewer committed entries.
+   * Checks whether this member and the peer have entries from different leaders of one term. If so, the member without
+   * a leader must stop, or else the one with fewer committed entries.
    */
   #checkSamples(peerId: bigint, summary: LogSummary, headers: LinkHeaders): string | undefined {
     const { member, raftLog } = this.#parts;
@@ -223,15 +238,16 @@ export class LogGuard implements PeerGuard, MessageFilter {
   }
 
   /**
-   * Returns false, and stops the member, if an append from the leader has an entry with the same index and term as a local entry,
-   * but different content.
+   * Returns false, and stops the member, if an append from the leader has an entry with the same index and term as a
+   * local entry, but different content.
    */
   #agreesWith({ from, term, index, entries }: Message): boolean {
     const { member, raftLog } = this.#parts;
     const overlap = raftLog.lastIndex() - index;
     if (overlap <= 0) return true;
 
-    // Skip the comparison for a leader of an earlier term, or a second leader of the current term: Raft itself handles both cases.
+    // Skip the comparison for a leader of an earlier term, or a second leader of the current term: Raft itself handles
+    // both cases.
     const isRival = term === member.term && member.leaderId !== 0n && member.leaderId !== from;
     if (term < member.term || isRival) return true;
 

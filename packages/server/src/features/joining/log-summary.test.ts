@@ -23,8 +23,8 @@ test("findConflict() reports a conflict if the summarized log has a later term a
       const at = seed % terms.length;
       const conflict = findConflict(summaryOf(terms), { index: at + 1, term });
 
-      // Assert nothing if `term` is higher than the log's: a summary has the start of each term but not its end, so it can miss that
-      // conflict.
+      // Assert nothing if `term` is higher than the log's: a summary has the start of each term but not its end, so it
+      // can miss that conflict.
       if (term === terms[at]) assert.equal(conflict, undefined);
       if (term < (terms[at] ?? 0)) assert.notEqual(conflict, undefined);
     }),

@@ -1,6 +1,6 @@
 /**
- * The summary of its log that a member sends to its peers, and how two summaries compare. The text form is a list of `term:index`: first the end
- * of the log, then committed entries, newest first.
+ * The summary of its log that a member sends to its peers, and how two summaries compare. The text form is a list of
+ * `term:index`: first the end of the log, then committed entries, newest first.
  */
 import type { MemoryStorage } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -29,8 +29,8 @@ export function isBehind(left: Position, right: Position): boolean {
 }
 
 /**
- * Returns a committed entry of `summary` that cannot be in the same log as `position`, because terms never decrease along a log.
- * Returns undefined if there is none.
+ * Returns a committed entry of `summary` that cannot be in the same log as `position`, because terms never decrease
+ * along a log. Returns undefined if there is none.
  */
 export function findConflict(summary: LogSummary, position: Position): Position | undefined {
   return [...summary.termStarts, summary.commit].findLast(({ index, term }) =>
@@ -45,7 +45,10 @@ export function positionAt(raftLog: MemoryStorage, index: number): Position {
   return { index, term };
 }
 
-/** Returns the first position of each recent term up to `index`, newest first. The last compacted entry counts as part of the log. */
+/**
+ * Returns the first position of each recent term up to `index`, newest first. The last compacted entry counts as part
+ * of the log.
+ */
 export function termStartsUpTo(raftLog: MemoryStorage, index: number): Position[] {
   const compacted = raftLog.firstIndex() - 1;
   const starts: Position[] = [];

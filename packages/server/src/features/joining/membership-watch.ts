@@ -1,7 +1,8 @@
 /**
- * Keeps a running member with `--join` attached to its cluster. It updates the member's peer URLs in the member list when they
- * have changed, and asks the peers in `--join` for their status while the member is a learner, has no leader, or has not confirmed
- * that its URLs are recorded. Otherwise it only looks for a recovered cluster at the listed URLs that belong to no member.
+ * Keeps a running member with `--join` attached to its cluster. It updates the member's peer URLs in the member list
+ * when they have changed, and asks the peers in `--join` for their status while the member is a learner, has no leader,
+ * or has not confirmed that its URLs are recorded. Otherwise it only looks for a recovered cluster at the listed URLs
+ * that belong to no member.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
@@ -26,7 +27,10 @@ export interface WatchOptions {
   onCopy(evidence: string): void;
 }
 
-/** Keeps the member attached to its cluster and its peer URLs up to date, until the member stops or learns that it was removed. */
+/**
+ * Keeps the member attached to its cluster and its peer URLs up to date, until the member stops or learns that it was
+ * removed.
+ */
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
   const { clock, log } = member.ports;
   const update = new UrlUpdate(member, options);
@@ -65,7 +69,8 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
 }
 
 /**
- * Returns whether this member is a voter with a leader. A learner never times out on its leader, so its `leaderId` may be stale.
+ * Returns whether this member is a voter with a leader. A learner never times out on its leader, so its `leaderId` may
+ * be stale.
  */
 function isFollowing({ leaderId, membership, memberId }: Member): boolean {
   return leaderId !== 0n && membership.member(memberId)?.isLearner === false;
@@ -84,8 +89,8 @@ async function consultPeers(member: Member, { urls, client }: WatchOptions): Pro
 }
 
 /**
- * For each peer that advertises other URLs than the member list has, makes the network dial the advertised URLs too. Returns those
- * peers. If a majority has moved, no update of the member list can commit unless those URLs are dialled.
+ * For each peer that advertises other URLs than the member list has, makes the network dial the advertised URLs too.
+ * Returns those peers. If a majority has moved, no update of the member list can commit unless those URLs are dialled.
  */
 function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly ReadonlyMember[]): ReadonlyMember[] {
   const recordedOf = (id: bigint) => membership.member(id)?.peerUrls ?? [];
@@ -102,7 +107,10 @@ class UrlUpdate {
   isSettled = false;
   readonly #member: Member;
   readonly #options: WatchOptions;
-  /** The audit log reason for a proposed update. It is kept across attempts, because a proposal that times out may still commit. */
+  /**
+   * The audit log reason for a proposed update. It is kept across attempts, because a proposal that times out may still
+   * commit.
+   */
   #reason: string | undefined;
   #loggedProblem: string | undefined;
 
@@ -112,8 +120,8 @@ class UrlUpdate {
   }
 
   /**
-   * Tries once to update the peer URLs in the member list. Logs a failure unless it is the same as the last one. `leader` is the
-   * leader's status, if the leader responded.
+   * Tries once to update the peer URLs in the member list. Logs a failure unless it is the same as the last one.
+   * `leader` is the leader's status, if the leader responded.
    */
   async attempt(leader: PeerStatus | undefined): Promise<void> {
     const member = this.#member;
@@ -131,7 +139,10 @@ class UrlUpdate {
     this.#reason = undefined;
   }
 
-  /** Returns this member's URLs in the member list. Prefers the leader's list, because a member with stale URLs may not catch up. */
+  /**
+   * Returns this member's URLs in the member list. Prefers the leader's list, because a member with stale URLs may not
+   * catch up.
+   */
   async #recordedUrls(leader: PeerStatus | undefined): Promise<readonly string[] | undefined> {
     const member = this.#member;
     if (leader !== undefined) return leader.requesterUrls;
@@ -153,8 +164,8 @@ class UrlUpdate {
     if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
       return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
 
-    // Two members that have swapped addresses would each wait for the other's peer URLs. To break the deadlock, each first releases
-    // its old URLs by registering a placeholder.
+    // Two members that have swapped addresses would each wait for the other's peer URLs. To break the deadlock, each
+    // first releases its old URLs by registering a placeholder.
     const holder = member.membership.members.find(
       ({ id, peerUrls }) => id !== member.memberId && peerUrls.some((url) => own.peerUrls.includes(url)),
     );

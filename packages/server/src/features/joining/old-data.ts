@@ -1,6 +1,7 @@
 /**
- * Renames the data of a removed member, so that the server can join as a new member. Nothing is deleted. The `member` directory is
- * renamed to `removing-…`, and then to `removed-…` once the files in a separate WAL directory have been renamed too.
+ * Renames the data of a removed member, so that the server can join as a new member. Nothing is deleted. The `member`
+ * directory is renamed to `removing-…`, and then to `removed-…` once the files in a separate WAL directory have been
+ * renamed too.
  */
 import { type MemberOptions, memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";

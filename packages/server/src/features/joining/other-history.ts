@@ -1,6 +1,6 @@
 /**
- * Finds a cluster that has continued this member's data after a quorum recovery, and shares no member with this one (ADR 0033). The
- * two exchange no Raft traffic, so only `--join` leads from one to the other.
+ * Finds a cluster that has continued this member's data after a quorum recovery, and shares no member with this one
+ * (ADR 0033). The two exchange no Raft traffic, so only `--join` leads from one to the other.
  */
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
@@ -13,7 +13,10 @@ import {
 } from "../../state/membership/index.ts";
 import { surveyPeers } from "./protocol.ts";
 
-/** Asks the URLs that belong to no member. Returns the evidence if a leader there descends from a recovery that this cluster has missed. */
+/**
+ * Asks the URLs that belong to no member. Returns the evidence if a leader there descends from a recovery that this
+ * cluster has missed.
+ */
 export async function findOtherHistory(
   { membership, clusterId }: Member,
   { urls, client }: { readonly urls: readonly string[]; readonly client: PeerClient },

@@ -1,6 +1,6 @@
 /**
- * The two JSON requests of joining, on the peer port. `POST /cluster/status` changes nothing and, like `/members`, needs no token.
- * `POST /cluster/join` goes to the leader and can be repeated. IDs are hexadecimal strings.
+ * The two JSON requests of joining, on the peer port. `POST /cluster/status` changes nothing and, like `/members`,
+ * needs no token. `POST /cluster/join` goes to the leader and can be repeated. IDs are hexadecimal strings.
  */
 
 import { within } from "../../lib/wait.ts";
@@ -41,18 +41,20 @@ const states = ["empty", "removed", "recovering", "waiting", "member"] as const;
 /** The response to a status request. Fields that do not apply to the state are empty. */
 export interface PeerStatus {
   /**
-   * The responder's state. `removed` is like `empty`, but the data of a removed member is still in the directory. `recovering`
-   * means that a quorum recovery is in progress.
+   * The responder's state. `removed` is like `empty`, but the data of a removed member is still in the directory.
+   * `recovering` means that a quorum recovery is in progress.
    */
   readonly state: (typeof states)[number];
   readonly self: Participant | undefined;
   /**
-   * The reason why the responder is waiting for an operator; undefined if it is not. If it is waiting and has data, `state` is
-   * `waiting`.
+   * The reason why the responder is waiting for an operator; undefined if it is not. If it is waiting and has data,
+   * `state` is `waiting`.
    */
   readonly waiting: WaitingReport | undefined;
   readonly bootstrapExpect: number;
-  /** The sorted IDs of the responder and the peers in its `--join` list, if all of them had no data when it last asked. */
+  /**
+   * The sorted IDs of the responder and the peers in its `--join` list, if all of them had no data when it last asked.
+   */
   readonly emptyIds: readonly string[];
   readonly clusterId: string;
   /** The cluster name that the responder has recorded, or else the name in its `--initial-cluster-token`. */
@@ -61,7 +63,9 @@ export interface PeerStatus {
   readonly incarnation: string;
   /** The initial members of the cluster, if the responder took part in its bootstrap. */
   readonly initialMembers: readonly Participant[];
-  /** The responder's generations, as `formatLineage` encodes them; undefined if its release does not track generations. */
+  /**
+   * The responder's generations, as `formatLineage` encodes them; undefined if its release does not track generations.
+   */
   readonly generation?: string | undefined;
   /** Whether the responder is the leader, as a quorum has confirmed for this request. */
   readonly isLeader: boolean;
@@ -70,7 +74,10 @@ export interface PeerStatus {
   readonly requesterUrls: readonly string[];
   /** Whether a member with the requester's ID has ever served clients. */
   readonly hasRequesterServed: boolean;
-  /** Whether the requester's ID has been removed from the cluster, or a quorum recovery has discarded the entry that added it. */
+  /**
+   * Whether the requester's ID has been removed from the cluster, or a quorum recovery has discarded the entry that
+   * added it.
+   */
   readonly isRequesterRemoved: boolean;
   readonly removalCause: RemovalCause | undefined;
   /** Whether the responder admits a new member only with a join token. */
@@ -88,7 +95,10 @@ export interface StatusResponse {
   readonly hasResponded: boolean;
 }
 
-/** The HTTP statuses of a join request. After `refused`, `duplicate` and `otherCluster`, a retry is useless until an operator acts. */
+/**
+ * The HTTP statuses of a join request. After `refused`, `duplicate` and `otherCluster`, a retry is useless until an
+ * operator acts.
+ */
 export const joinStatuses = {
   ok: 200,
   malformed: 400,
@@ -172,8 +182,8 @@ async function requestAtAllAddresses(
   const reached = responses.filter(({ hasResponded }) => hasResponded);
   if (reached.length === 0) return responses.slice(0, 1);
 
-  // Keep an address that did not respond, as a member that is down, unless the host name is one member's own or no address of that IP
-  // family responded.
+  // Keep an address that did not respond, as a member that is down, unless the host name is one member's own or no
+  // address of that IP family responded.
   if (reached.some(({ status }) => status?.self?.peerUrls.includes(request.url))) return reached;
   return responses.filter(({ isV6 }) => reached.some((other) => other.isV6 === isV6));
 }
@@ -271,7 +281,9 @@ export function objectOf(value: unknown): Record<string, unknown> {
   return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** Parses JSON text and returns the object's fields. Returns an empty object unless the input is a JSON object or array. */
+/**
+ * Parses JSON text and returns the object's fields. Returns an empty object unless the input is a JSON object or array.
+ */
 export function fieldsOf(input: Uint8Array | string): Record<string, unknown> {
   try {
     return objectOf(JSON.parse(typeof input === "string" ? input : new TextDecoder().decode(input)));

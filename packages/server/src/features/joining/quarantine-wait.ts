@@ -46,7 +46,9 @@ export interface WaitParts {
   /** The client for status requests. It must have a short timeout. */
   readonly client: PeerClient;
   readonly waiting: Waiting;
-  /** Carries out a recovery that `etcdutl recover` has requested, if there is one. Resolves with whether it has begun. */
+  /**
+   * Carries out a recovery that `etcdutl recover` has requested, if there is one. Resolves with whether it has begun.
+   */
   beginRecovery(): Promise<boolean>;
 }
 
@@ -139,7 +141,9 @@ export class QuarantineWait {
     this.#witnessTerm = (await term) ?? 0;
   }
 
-  /** Asks the servers at `urls` for their copies. It leaves out this server, but not a running member at its address. */
+  /**
+   * Asks the servers at `urls` for their copies. It leaves out this server, but not a running member at its address.
+   */
   async #survey(urls: readonly string[]): Promise<StatusResponse[]> {
     const { client, options } = this.#parts;
     const responses = await surveyPeers(client, { urls: [...new Set(urls)], requester: { wantsCopy: true } });

@@ -1,9 +1,9 @@
 /**
  * `member/quarantine.json`: the durable refusal to start on a data directory, until `decide-wait.ts` ends it.
  *
- * The operator's decision is an empty file next to it, which the server need not read, so root may create it. A decision
- * never applies to a later quarantine. A waiting server adds its latest comparison to the file, for `etcdutl recover`,
- * which has no credentials for the peer port.
+ * The operator's decision is an empty file next to it, which the server need not read, so root may create it. A
+ * decision never applies to a later quarantine. A waiting server adds its latest comparison to the file, for
+ * `etcdutl recover`, which has no credentials for the peer port.
  */
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";

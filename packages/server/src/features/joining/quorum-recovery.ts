@@ -1,8 +1,8 @@
 /**
  * Decides whether a start forces a new cluster, because of a recovery request or `--force-new-cluster` (ADR 0033).
  *
- * Invariants: a request takes effect only on the state for which it was made, and no request remains after a start. A canceled
- * recovery has not changed the log, and the member starts as usual.
+ * Invariants: a request takes effect only on the state for which it was made, and no request remains after a start. A
+ * canceled recovery has not changed the log, and the member starts as usual.
  */
 import { assert } from "../../lib/assert.ts";
 import {
@@ -38,7 +38,10 @@ import type { StatusResponse } from "./protocol.ts";
 import { readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
 
-/** How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or harmful. */
+/**
+ * How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or
+ * harmful.
+ */
 const peerSearchMs = 3_000;
 
 /** The dependencies of `QuorumRecovery` during a member's start. */
@@ -50,7 +53,9 @@ export interface RecoveryParts {
   record(action: Pick<AutomaticAction, "action" | "reason">): void;
 }
 
-/** Handles a quorum recovery during one start of a server. Call `decide` before the member starts, and `finish` after. */
+/**
+ * Handles a quorum recovery during one start of a server. Call `decide` before the member starts, and `finish` after.
+ */
 export class QuorumRecovery {
   /** Whether a recovery is in progress. This is reported to peers until the member has a leader. */
   isRecovering = false;
@@ -68,7 +73,10 @@ export class QuorumRecovery {
     return { forceNewCluster: this.#obeysFlag || this.isRecovering, recovery: this.#terms };
   }
 
-  /** Checks a quorum recovery that a request file or a flag asks for, and cancels it unless it is safe. Rejects if a drill is not. */
+  /**
+   * Checks a quorum recovery that a request file or a flag asks for, and cancels it unless it is safe. Rejects if a
+   * drill is not.
+   */
   async decide(): Promise<void> {
     const { ports, options } = this.#parts;
     const { disk } = ports;
@@ -82,8 +90,8 @@ export class QuorumRecovery {
     const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
     try {
       const request = await readRequest(disk, dataDir);
-      // Set `isRecovering` before querying the peers. If two members recover at the same time, at least one of them then sees the
-      // other.
+      // Set `isRecovering` before querying the peers. If two members recover at the same time, at least one of them
+      // then sees the other.
       this.isRecovering = request !== undefined;
 
       const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);
@@ -100,7 +108,9 @@ export class QuorumRecovery {
     assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
   }
 
-  /** Checks a request that `etcdutl recover` has made while the server waits. Resolves with whether a recovery begins. */
+  /**
+   * Checks a request that `etcdutl recover` has made while the server waits. Resolves with whether a recovery begins.
+   */
   async decideWhileWaiting(): Promise<boolean> {
     const { ports, options } = this.#parts;
     if ((await readRequest(ports.disk, options.dataDir))?.isImmediate !== true) return false;
@@ -110,8 +120,8 @@ export class QuorumRecovery {
   }
 
   /**
-   * Removes the recovery request after the member has started, and records the WAL directory and backup URL, which a later
-   * recovery needs.
+   * Removes the recovery request after the member has started, and records the WAL directory and backup URL, which a
+   * later recovery needs.
    */
   async finish(): Promise<void> {
     const { ports, options, record } = this.#parts;
@@ -127,8 +137,8 @@ export class QuorumRecovery {
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
     else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
 
-    // On failure, only warn: a member must be able to start on a full disk, and `etcdutl recover-quorum` has flags for these
-    // locations.
+    // On failure, only warn: a member must be able to start on a full disk, and `etcdutl recover-quorum` has flags for
+    // these locations.
     const locations = { walDir, backupUrl: backupUrlOf(ports), keyFile: ports.backup?.keyFile };
     await recordLocations(disk, dataDir, locations).catch((error: Error) =>
       ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
@@ -147,7 +157,10 @@ export class QuorumRecovery {
     this.#terms = undefined;
   }
 
-  /** Returns the reason why the recovery request must be refused. If it is acceptable, sets the `RecoveryTerms` and returns undefined. */
+  /**
+   * Returns the reason why the recovery request must be refused. If it is acceptable, sets the `RecoveryTerms` and
+   * returns undefined.
+   */
   async #checkRequest(request: RecoveryRequest): Promise<string | undefined> {
     const { ports, options } = this.#parts;
     const survivor = await readSurvivor(ports, options);
@@ -172,7 +185,10 @@ export class QuorumRecovery {
     return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery));
   }
 
-  /** Rejects if this start would let the copy of a drill write to its original's backup, where it could become the default. */
+  /**
+   * Rejects if this start would let the copy of a drill write to its original's backup, where it could become the
+   * default.
+   */
   async #protectOriginalBackup(): Promise<void> {
     const { ports, options } = this.#parts;
     const { disk } = ports;
@@ -188,8 +204,8 @@ export class QuorumRecovery {
   }
 
   /**
-   * Returns the reason why `--force-new-cluster` must be ignored, or undefined if it may take effect. A data directory on which
-   * this release has never run is not checked.
+   * Returns the reason why `--force-new-cluster` must be ignored, or undefined if it may take effect. A data directory
+   * on which this release has never run is not checked.
    */
   async #checkFlag(): Promise<string | undefined> {
     const { ports, options } = this.#parts;
@@ -206,9 +222,9 @@ export class QuorumRecovery {
   }
 
   /**
-   * Returns whether to ignore `--force-new-cluster` when the previous start had that flag too. Applying it again would only remove
-   * the members added since. The flag takes effect again only if none of those members has ever served, which is how supervisors
-   * undo a failed `member add`.
+   * Returns whether to ignore `--force-new-cluster` when the previous start had that flag too. Applying it again would
+   * only remove the members added since. The flag takes effect again only if none of those members has ever served,
+   * which is how supervisors undo a failed `member add`.
    */
   async #isLeftOver(survivor: Survivor): Promise<boolean> {
     const { ports, options } = this.#parts;
@@ -267,8 +283,8 @@ export class QuorumRecovery {
 }
 
 /**
- * Returns whether a crash interrupted the quorum recovery that began generation `id`, after the recovery's first write and before
- * any other member joined.
+ * Returns whether a crash interrupted the quorum recovery that began generation `id`, after the recovery's first write
+ * and before any other member joined.
  */
 function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
   const current = membership.generations.at(-1);
@@ -284,7 +300,10 @@ function folderOf(url: string): string {
   return url.split("?")[0]!.replace(/\/+$/, "");
 }
 
-/** Returns the path of the marker file of a start with `--force-new-cluster`. It holds the data directory's path, to detect copies. */
+/**
+ * Returns the path of the marker file of a start with `--force-new-cluster`. It holds the data directory's path, to
+ * detect copies.
+ */
 function flagMarkPath(options: MemberOptions): string {
   return memberPaths(options).forcedMarker;
 }

@@ -1,7 +1,7 @@
 /**
- * `POST /cluster/recovery`: the survivor (the member on which a quorum recovery runs) sends its last log position, and a peer
- * reports whether it has a client write beyond that position. The request changes nothing. A peer responds as soon as its WAL is
- * open, even while its own startup is waiting for the survivor.
+ * `POST /cluster/recovery`: the survivor (the member on which a quorum recovery runs) sends its last log position, and
+ * a peer reports whether it has a client write beyond that position. The request changes nothing. A peer responds as
+ * soon as its WAL is open, even while its own startup is waiting for the survivor.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs, within } from "../../lib/wait.ts";
@@ -24,8 +24,8 @@ export interface RecoveryPeer {
 }
 
 /**
- * Responds to the request of a survivor (the member on which a quorum recovery runs). `own` is undefined while this member's WAL
- * is not open.
+ * Responds to the request of a survivor (the member on which a quorum recovery runs). `own` is undefined while this
+ * member's WAL is not open.
  */
 export function respondToSurvivor(
   body: Uint8Array,
@@ -36,8 +36,8 @@ export function respondToSurvivor(
     return jsonResponse(joinStatuses.malformed, { error: "the request needs an index, a term and a commit index" });
   if (own === undefined) return jsonResponse(joinStatuses.retry, { error: "the member is starting" });
 
-  // Compare the logs as a Raft election does, by term and then by index. Otherwise two survivors with different last entries would
-  // each defer to the other.
+  // Compare the logs as a Raft election does, by term and then by index. Otherwise two survivors with different last
+  // entries would each defer to the other.
   const lastIndex = own.raftLog.lastIndex();
   const lastTerm = own.raftLog.term(lastIndex);
   assert(typeof lastTerm === "number", "a log knows the term of its last entry");
@@ -52,8 +52,8 @@ function isIndex(value: unknown): value is number {
 }
 
 /**
- * Returns the other members that respond within `timeoutMs`. The wait gives members that start at the same time as the survivor a
- * chance to respond.
+ * Returns the other members that respond within `timeoutMs`. The wait gives members that start at the same time as the
+ * survivor a chance to respond.
  */
 export async function findRecoveryPeers(
   { peerClient, clock }: Pick<MemberPorts, "peerClient" | "clock">,

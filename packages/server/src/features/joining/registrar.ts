@@ -1,9 +1,9 @@
 /**
- * The leader's side of a join: adds the new member as a learner. If the new member replaces one that is no longer running, that
- * member is removed first.
+ * The leader's side of a join: adds the new member as a learner. If the new member replaces one that is no longer
+ * running, that member is removed first.
  *
- * Neither step can lose the quorum. A learner does not vote, and a member is removed only after a quorum without it has confirmed
- * this leader. Requests run one at a time, each on the committed member list.
+ * Neither step can lose the quorum. A learner does not vote, and a member is removed only after a quorum without it has
+ * confirmed this leader. Requests run one at a time, each on the committed member list.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -44,7 +44,10 @@ export class Registrar {
   readonly #client: PeerClient;
   readonly #auth: PeerAuth;
   readonly #clusterName: string | undefined;
-  /** Map from the ID of a removal candidate to the times of the first and last consecutive checks that found it unreachable. */
+  /**
+   * Map from the ID of a removal candidate to the times of the first and last consecutive checks that found it
+   * unreachable.
+   */
   readonly #unreachable = new Map<bigint, { readonly sinceMs: number; readonly lastMs: number }>();
   #isBusy = false;
 
@@ -95,7 +98,10 @@ export class Registrar {
     return Promise.all(urls.map((url) => requestStatus(this.#client, { url, requester: {} })));
   }
 
-  /** Returns an error message unless the joiner is reachable at its peer URLs. An unreachable learner would block all later joins. */
+  /**
+   * Returns an error message unless the joiner is reachable at its peer URLs. An unreachable learner would block all
+   * later joins.
+   */
   async #checkUrls({ id, peerUrls }: Participant): Promise<string | undefined> {
     const advice = "check --initial-advertise-peer-urls";
     const responses = await this.#ask(peerUrls);
@@ -106,8 +112,8 @@ export class Registrar {
   }
 
   /**
-   * Returns the existing member that the joiner replaces: one with the joiner's name or one of its peer URLs. Returns undefined if
-   * the joiner's own ID is already registered or removed.
+   * Returns the existing member that the joiner replaces: one with the joiner's name or one of its peer URLs. Returns
+   * undefined if the joiner's own ID is already registered or removed.
    */
   #formerSelf(joiner: Participant): ReadonlyMember | undefined {
     const { membership } = this.#member;
@@ -121,8 +127,8 @@ export class Registrar {
   }
 
   /**
-   * Removes the member that the joiner replaces, if that member is no longer running. Otherwise returns the error response for the
-   * join request.
+   * Removes the member that the joiner replaces, if that member is no longer running. Otherwise returns the error
+   * response for the join request.
    */
   async #replace(
     former: ReadonlyMember,
@@ -155,8 +161,8 @@ export class Registrar {
   }
 
   /**
-   * Removes one learner that has been unreachable for `goneAfterMs`, to free its slot. If that learner runs with `--join`, it
-   * rejoins when it comes back.
+   * Removes one learner that has been unreachable for `goneAfterMs`, to free its slot. If that learner runs with
+   * `--join`, it rejoins when it comes back.
    */
   async #removeDeadLearner(learners: readonly ReadonlyMember[], joiner: Participant): Promise<void> {
     const { cluster } = this.#member;
@@ -172,7 +178,9 @@ export class Registrar {
     }
   }
 
-  /** Records that a member is unreachable at this moment, and returns for how many milliseconds it has been unreachable. */
+  /**
+   * Records that a member is unreachable at this moment, and returns for how many milliseconds it has been unreachable.
+   */
   #unreachableMs(id: bigint): number {
     const nowMs = this.#member.ports.clock.nowMs();
     for (const [other, { lastMs }] of this.#unreachable)

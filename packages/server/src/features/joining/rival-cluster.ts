@@ -1,9 +1,10 @@
 /**
- * Detects that this server's data belongs to a duplicate cluster, and finds the cluster that the server should be part of.
+ * Detects that this server's data belongs to a duplicate cluster, and finds the cluster that the server should be part
+ * of.
  *
- * An incoming connection from another cluster proves little, because addresses are reused. The other cluster must also list every
- * voter of the local cluster, by name and URL. And it must have a quorum; otherwise a leftover member could stop the cluster that
- * was restored to replace its own. `isLoneBootstrap` waives the quorum.
+ * An incoming connection from another cluster proves little, because addresses are reused. The other cluster must also
+ * list every voter of the local cluster, by name and URL. And it must have a quorum; otherwise a leftover member could
+ * stop the cluster that was restored to replace its own. `isLoneBootstrap` waives the quorum.
  */
 
 import type { PeerClient } from "../../ports/index.ts";
@@ -14,9 +15,15 @@ import { type Participant, surveyPeers } from "./protocol.ts";
 export interface RivalSearch {
   readonly urls: readonly string[];
   readonly voters: readonly Omit<Participant, "id">[];
-  /** The cluster IDs that never count as rivals: that of this server's own cluster, and those that an operator has decided to ignore. */
+  /**
+   * The cluster IDs that never count as rivals: that of this server's own cluster, and those that an operator has
+   * decided to ignore.
+   */
   readonly ignoredIds: readonly string[];
-  /** Whether this server bootstrapped alone from an empty disk. If so, another cluster is a rival even if it has no quorum. */
+  /**
+   * Whether this server bootstrapped alone from an empty disk. If so, another cluster is a rival even if it has no
+   * quorum.
+   */
   readonly isLoneBootstrap: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
- * The samples of a member's recent terms (`entry-samples.ts`). They are stored in `member/term-samples`, because a restarted
- * member's log begins at its last snapshot. Without the file, the member only detects fewer conflicts, so a failed write is not an
- * error.
+ * The samples of a member's recent terms (`entry-samples.ts`). They are stored in `member/term-samples`, because a
+ * restarted member's log begins at its last snapshot. Without the file, the member only detects fewer conflicts, so a
+ * failed write is not an error.
  */
 import type { Entry, MemoryStorage } from "@etcd-ts/raft";
 import { type Member, type MemberOptions, memberPaths } from "../../member/index.ts";
@@ -37,8 +37,8 @@ export class TermSamples {
     this.#last = commit;
     this.#storedText = stored;
 
-    // Use the stored samples only for compacted entries, and prefer the log otherwise: a forced start may have replaced an entry whose
-    // commit was not durable.
+    // Use the stored samples only for compacted entries, and prefer the log otherwise: a forced start may have replaced
+    // an entry whose commit was not durable.
     const compacted = parseSamples(stored).filter(({ index }) => index < raftLog.firstIndex());
     const isNeeded = ({ term, isFirst }: EntrySample) =>
       isFirst === true || compacted.filter((one) => one.term === term).length < 2;

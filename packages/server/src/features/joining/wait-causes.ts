@@ -9,13 +9,15 @@ import type { RemovalCause } from "../../state/membership/index.ts";
 export interface WaitCause {
   /** The cause in one sentence, for the manual. */
   readonly summary: string;
-  /** The end of the wait without a choice: a comparison with all voters, the loss of the other history, or other flags. */
+  /**
+   * The end of the wait without a choice: a comparison with all voters, the loss of the other history, or other flags.
+   */
   readonly endsBy: "comparison" | "otherHistoryGone" | "flags" | "nothing";
   /** Whether the member may have acknowledged writes that the serving cluster lacks. */
   readonly mayHaveOwnWrites: boolean;
   /**
-   * How the member goes on with its data: by a plain `restart`, by a restart if a `majority` has its history and a quorum
-   * recovery otherwise, only by a `recovery`, or `never`.
+   * How the member goes on with its data: by a plain `restart`, by a restart if a `majority` has its history and a
+   * quorum recovery otherwise, only by a `recovery`, or `never`.
    */
   readonly keptBy: "restart" | "majority" | "recovery" | "never";
   /** Whether the witness belongs to the other history, so that a recovery must take it over. */

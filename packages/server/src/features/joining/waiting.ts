@@ -1,6 +1,6 @@
 /**
- * The state of a server that cannot start its member until an operator acts. It stays up, serves no clients and does not vote:
- * exiting would only make a supervisor start it again.
+ * The state of a server that cannot start its member until an operator acts. It stays up, serves no clients and does
+ * not vote: exiting would only make a supervisor start it again.
  */
 import type { HttpResponse, Logger } from "../../ports/index.ts";
 import { type Comparison, decodeComparison } from "./choices.ts";
@@ -11,7 +11,9 @@ export interface WaitingReport {
   /** A stable name for the cause, such as `copy`: a `WaitCode`, unless the report is from a later release. */
   readonly code: string;
   readonly reason: string;
-  /** The command that the operator should run on the member's host. Empty if `reason` asks to change the flags instead. */
+  /**
+   * The command that the operator should run on the member's host. Empty if `reason` asks to change the flags instead.
+   */
   readonly command: string;
   /** A description of the data that the suggested command discards; empty if it discards none. */
   readonly loses: string;
@@ -62,7 +64,10 @@ export class Waiting {
   }
 }
 
-/** Returns a waiting server's response on its client and metrics URLs. `/livez` succeeds, because a restart would not help. */
+/**
+ * Returns a waiting server's response on its client and metrics URLs. `/livez` succeeds, because a restart would not
+ * help.
+ */
 export function waitingPage(waiting: WaitingReport | undefined, path: string): HttpResponse {
   if (path === "/livez") return { status: 200, headers: { "Content-Type": "text/plain" }, body: "ok\n" };
 

@@ -1,10 +1,10 @@
 /**
- * Appends records to the journal, one batch at a time. Records that arrive meanwhile form the next batch, so the database sees one
- * commit per server and round trip, not one per request.
+ * Appends records to the journal, one batch at a time. Records that arrive meanwhile form the next batch, so the
+ * database sees one commit per server and round trip, not one per request.
  *
- * A batch with an unknown outcome is sent again under the same ID, which the database stores at most once, without the proposals
- * whose clients have given up. After `giveUpMs` it is abandoned: its requests have timed out by then, but it is
- * still applied if it turns up in the journal.
+ * A batch with an unknown outcome is sent again under the same ID, which the database stores at most once, without the
+ * proposals whose clients have given up. After `giveUpMs` it is abandoned: its requests have timed out by then, but it
+ * is still applied if it turns up in the journal.
  *
  * The queue is bounded: records are refused while it holds `batchBytesMax` bytes or more.
  */
@@ -23,7 +23,10 @@ import {
 } from "./database.ts";
 
 const batchBytesMax = 4 * 1024 * 1024;
-/** The bytes that each record adds to the queue's size beyond its data, so that the number of empty records is bounded too. */
+/**
+ * The bytes that each record adds to the queue's size beyond its data, so that the number of empty records is bounded
+ * too.
+ */
 const recordOverheadBytes = 64;
 const firstRetryMs = 10;
 const retryMsMax = 250;
@@ -43,7 +46,10 @@ export interface AppenderParts {
   origin(): JournalOrigin | undefined;
   /** Returns whether the next batch must send a change hint to the other servers. */
   sendsHint(): boolean;
-  /** Called when an append has ended. `batch` is set if this attempt stored it; otherwise the caller must read the journal. */
+  /**
+   * Called when an append has ended. `batch` is set if this attempt stored it; otherwise the caller must read the
+   * journal.
+   */
   onAppended(batch: (StoredBatch & { readonly digest: Uint8Array }) | undefined, tookMs: number): void;
   /** Called when a batch is known to be committed, or has been abandoned with an unknown outcome. */
   onOutcome(isCommitted: boolean): void;
@@ -51,7 +57,9 @@ export interface AppenderParts {
   onFatal(error: Error): void;
 }
 
-/** Records that were added together. If `submission` is set, the records are its proposals, and share one kind and term. */
+/**
+ * Records that were added together. If `submission` is set, the records are its proposals, and share one kind and term.
+ */
 interface Group {
   readonly records: readonly JournalRecord[];
   readonly submission?: Submission | undefined;
@@ -95,8 +103,8 @@ export class Appender {
   }
 
   /**
-   * Tries to begin a new term, in a separate batch that is sent ahead of the queued records. Replaces an earlier claim that has
-   * not been sent yet.
+   * Tries to begin a new term, in a separate batch that is sent ahead of the queued records. Replaces an earlier claim
+   * that has not been sent yet.
    */
   claim(term: JournalTerm): void {
     this.#claim = term;
@@ -173,8 +181,8 @@ export class Appender {
   }
 
   /**
-   * Removes from a batch the proposals whose clients have given up. The batch keeps its ID, so the database stores either this
-   * version or an earlier one, never both.
+   * Removes from a batch the proposals whose clients have given up. The batch keeps its ID, so the database stores
+   * either this version or an earlier one, never both.
    */
   #dropAbandoned(batch: Batch): void {
     const { groups, request } = batch;
@@ -192,7 +200,8 @@ export class Appender {
     for (let retries = 0; ; retries++) {
       try {
         const result = await database.append({ ...batch.request, origin: origin() });
-        // Propose again only if the first attempt was refused. If a retry is refused, an earlier attempt may still have been stored.
+        // Propose again only if the first attempt was refused. If a retry is refused, an earlier attempt may still have
+        // been stored.
         if (result === "refused" && retries === 0)
           for (const group of batch.groups.toReversed()) group.submission?.repeat();
         return result;

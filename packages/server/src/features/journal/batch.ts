@@ -1,5 +1,6 @@
 /**
- * The encoding of a batch, and the hash chain. A batch is its ID followed by one record per log index, with big-endian integers:
+ * The encoding of a batch, and the hash chain. A batch is its ID followed by one record per log index, with big-endian
+ * integers:
  *
  *   | 8 bytes writer | 8 bytes sequence |   then for each record   | 1 byte kind | 4 bytes length | 8 bytes term, for a duty | data |
  *
@@ -8,11 +9,16 @@
 import { assert } from "../../lib/assert.ts";
 import type { OpenDigest } from "../../ports/index.ts";
 
-/** The kinds of record. Each takes one log index; those that are not applied reach the state machine as empty entries. */
+/**
+ * The kinds of record. Each takes one log index; those that are not applied reach the state machine as empty entries.
+ */
 export const recordKinds = {
   /** An ordinary log entry, which is applied whatever the current term is. */
   entry: 0,
-  /** A log entry that only the leader may propose. It is applied only if it was committed in the term that the record names. */
+  /**
+   * A log entry that only the leader may propose. It is applied only if it was committed in the term that the record
+   * names.
+   */
   duty: 1,
   /** A message from one server to others. */
   message: 2,

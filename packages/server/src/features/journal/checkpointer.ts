@@ -1,9 +1,10 @@
 /**
- * Writes checkpoints and trims the journal, on the leader only. A checkpoint is the content of the store, as Raft members send it to
- * each other (`member/snapshot/store-content.ts`). The database fences each step by the term, so a former leader publishes nothing.
+ * Writes checkpoints and trims the journal, on the leader only. A checkpoint is the content of the store, as Raft
+ * members send it to each other (`member/snapshot/store-content.ts`). The database fences each step by the term, so a
+ * former leader publishes nothing.
  *
- * A checkpoint is not due until the batches since the last one are as large as that checkpoint, which bounds both the journal's size
- * and the share of the database's writes that checkpoints take.
+ * A checkpoint is not due until the batches since the last one are as large as that checkpoint, which bounds both the
+ * journal's size and the share of the database's writes that checkpoints take.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -15,9 +16,15 @@ import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers } from "./live-servers.ts";
 import { readPosition } from "./position-record.ts";
 
-/** The number of appended bytes after which a checkpoint may be taken, even if fewer than `snapshotCount` entries were appended. */
+/**
+ * The number of appended bytes after which a checkpoint may be taken, even if fewer than `snapshotCount` entries were
+ * appended.
+ */
 const worthwhileBytes = 64 * 1024 * 1024;
-/** The estimated overhead in bytes of a database row and its indexes. It is counted per entry, as each entry may be a batch of its own. */
+/**
+ * The estimated overhead in bytes of a database row and its indexes. It is counted per entry, as each entry may be a
+ * batch of its own.
+ */
 const rowBytes = 200;
 const retryMs = 5_000;
 const sweepEveryMs = 60_000;
@@ -56,8 +63,8 @@ export class Checkpointer {
     const isDue = clock.nowMs() >= this.#notBeforeMs && this.#isDue(journal.head);
     if (!isDue && clock.nowMs() < this.#sweepAtMs) return;
 
-    // Forget `#writtenIndex`: by now the journal head should show the last checkpoint. If it does not, a database failover has lost
-    // that checkpoint.
+    // Forget `#writtenIndex`: by now the journal head should show the last checkpoint. If it does not, a database
+    // failover has lost that checkpoint.
     if (!isDue) this.#writtenIndex = 0;
     this.#running = (isDue ? this.#checkpoint() : this.#sweep())
       .catch((error: Error) => {
@@ -109,7 +116,10 @@ export class Checkpointer {
     await this.#sweep();
   }
 
-  /** Returns the index to trim the journal to. Keeps entries for servers that lag or restart, but none from before the previous checkpoint. */
+  /**
+   * Returns the index to trim the journal to. Keeps entries for servers that lag or restart, but none from before the
+   * previous checkpoint.
+   */
   #trimmedIndexFor(index: number): number {
     const { local, journal, servers } = this.#parts;
     const { options } = local;

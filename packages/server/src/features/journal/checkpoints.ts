@@ -1,11 +1,19 @@
-/** Stores a stream as the chunks of a checkpoint, and reads it back. The caller supplies the content and its checksum. */
+/**
+ * Stores a stream as the chunks of a checkpoint, and reads it back. The caller supplies the content and its checksum.
+ */
 import { joined } from "../../lib/bytes.ts";
 import { type Checkpoint, type CheckpointDraft, type JournalDatabase, JournalUnavailableError } from "./database.ts";
 
-/** The target size of a chunk in bytes. It is small enough that writing a chunk delays the commit of an append only briefly. */
+/**
+ * The target size of a chunk in bytes. It is small enough that writing a chunk delays the commit of an append only
+ * briefly.
+ */
 const chunkBytes = 1024 * 1024;
 
-/** Writes the chunks of a draft and returns its ID, chunk count and size. Returns undefined if the draft stops being valid. */
+/**
+ * Writes the chunks of a draft and returns its ID, chunk count and size. Returns undefined if the draft stops being
+ * valid.
+ */
 export async function writeChunks(
   database: JournalDatabase,
   { draft, content }: { readonly draft: CheckpointDraft; readonly content: AsyncIterable<Uint8Array> },

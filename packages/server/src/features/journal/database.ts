@@ -1,8 +1,9 @@
 /**
- * The port to the database that holds a journal. Each method is atomic, and holds no lock while it waits for this server.
+ * The port to the database that holds a journal. Each method is atomic, and holds no lock while it waits for this
+ * server.
  *
- * Any method may reject with `JournalUnavailableError`. The outcome is then unknown: the operation may have taken effect, and may
- * still do so later. Every operation is therefore safe to repeat. Any other rejection is permanent.
+ * Any method may reject with `JournalUnavailableError`. The outcome is then unknown: the operation may have taken
+ * effect, and may still do so later. Every operation is therefore safe to repeat. Any other rejection is permanent.
  */
 
 /** The version of the tables and of the batch encoding. */
@@ -44,8 +45,8 @@ export interface JournalHead extends JournalPosition, JournalTerm {
 }
 
 /**
- * A committed batch. Its position is that of its last entry. Its term is the term in which it was committed, or the new term if
- * the batch begins one.
+ * A committed batch. Its position is that of its last entry. Its term is the term in which it was committed, or the new
+ * term if the batch begins one.
  */
 export interface StoredBatch extends JournalPosition, JournalTerm {
   readonly data: Uint8Array;
@@ -53,7 +54,10 @@ export interface StoredBatch extends JournalPosition, JournalTerm {
 
 /** Identifies the database instance that served a read. */
 export interface JournalOrigin {
-  /** An ID of the journal's tables. Physical copies and standbys have the same ID; a database that was loaded from a dump does not. */
+  /**
+   * An ID of the journal's tables. Physical copies and standbys have the same ID; a database that was loaded from a
+   * dump does not.
+   */
   readonly tables: string;
   /** The PostgreSQL timeline ID, which increases when a standby is promoted. */
   readonly timeline: number;
@@ -73,16 +77,18 @@ export interface AppendRequest {
   /** The SHA-256 of `data`. The new chain hash is the SHA-256 of the previous chain hash followed by this digest. */
   readonly digest: Uint8Array;
   /**
-   * A journal index that the writer read before its first attempt at this append. The append is refused if the journal ends before
-   * this index or has been trimmed beyond it, because an earlier attempt could then not be recognized.
+   * A journal index that the writer read before its first attempt at this append. The append is refused if the journal
+   * ends before this index or has been trimmed beyond it, because an earlier attempt could then not be recognized.
    */
   readonly afterIndex: number;
   /**
-   * The database in which the writer has verified its history. If the append reaches another database, it stores nothing and rejects with
-   * `JournalUnavailableError`. If undefined, any database is accepted.
+   * The database in which the writer has verified its history. If the append reaches another database, it stores
+   * nothing and rejects with `JournalUnavailableError`. If undefined, any database is accepted.
    */
   readonly origin?: JournalOrigin | undefined;
-  /** The new term that this batch begins, if any. The append is refused unless the current term is the one before it. */
+  /**
+   * The new term that this batch begins, if any. The append is refused unless the current term is the one before it.
+   */
   readonly claim: JournalTerm | undefined;
   /** Whether the append sends a change hint to the other servers, so that they read the journal. */
   readonly notifies: boolean;
@@ -137,19 +143,31 @@ export interface CheckpointPublication {
   readonly checkpoint: Checkpoint;
   /** The new `trimmedIndex`, unless the current one is greater. */
   readonly trimmedIndex: number;
-  /** The chain hash with which a restored journal begins at the checkpoint. Setting it also clears the journal's stop reason. */
+  /**
+   * The chain hash with which a restored journal begins at the checkpoint. Setting it also clears the journal's stop
+   * reason.
+   */
   readonly initialHash?: Uint8Array;
 }
 
-/** One server's connections to the database. If an operation rejects with `JournalUnavailableError`, its outcome is unknown. */
+/**
+ * One server's connections to the database. If an operation rejects with `JournalUnavailableError`, its outcome is
+ * unknown.
+ */
 export interface JournalDatabase {
   /** The name of the database for use in messages. It contains no password. */
   readonly location: string;
-  /** Whether the database is delivering change hints to this server. Without them, the server must poll the journal more often. */
+  /**
+   * Whether the database is delivering change hints to this server. Without them, the server must poll the journal more
+   * often.
+   */
   readonly hasHints: boolean;
   /** Sets the listener for hints that another writer has appended up to an index. Hints may be lost. */
   onHint(listener: (hint: { readonly writer: bigint; readonly index: number }) => void): void;
-  /** Returns the head, or undefined if the database holds no journal. Checks that this server has the privileges it needs. */
+  /**
+   * Returns the head, or undefined if the database holds no journal. Checks that this server has the privileges it
+   * needs.
+   */
   open(): Promise<JournalHead | undefined>;
   /** Creates an empty journal unless one exists. Concurrent calls are safe: only the first takes effect. */
   create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason" | "compactsByDefault">): Promise<void>;
@@ -157,24 +175,31 @@ export interface JournalDatabase {
   /** Commits a write that changes nothing, over the connection and with the privileges and durability of an append. */
   probeWrite(): Promise<void>;
   /**
-   * Does all the periodic work of an idle server in one transaction: commits as `probeWrite` does, renews this session's
-   * row, and returns the head. It never creates a row or shortens its life, so a late pulse is harmless.
+   * Does all the periodic work of an idle server in one transaction: commits as `probeWrite` does, renews this
+   * session's row, and returns the head. It never creates a row or shortens its life, so a late pulse is harmless.
    */
   pulse(heartbeat: Omit<Heartbeat, "takesOver">): Promise<Pulse>;
   read(afterIndex: number): Promise<JournalReading>;
   /** Stops the journal by setting its stop reason, unless it already has one. */
   stopJournal(clusterId: bigint, reason: string): Promise<void>;
-  /** Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID. */
+  /**
+   * Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID.
+   */
   heartbeat(heartbeat: Heartbeat): Promise<readonly ServerRecord[] | "taken">;
   /** Deletes the rows that have expired, and this server's own row if `self` is given. */
   removeServers(self?: Pick<ServerRecord, "id" | "session">): Promise<void>;
-  /** Begins a draft checkpoint, and deletes the chunks of abandoned drafts. Returns undefined if the leader's term is over. */
+  /**
+   * Begins a draft checkpoint, and deletes the chunks of abandoned drafts. Returns undefined if the leader's term is
+   * over.
+   */
   beginCheckpoint(leader: Omit<CheckpointDraft, "id">): Promise<CheckpointDraft | undefined>;
   /** Stores a chunk. Returns false if the draft is no longer valid. */
   writeChunk(draft: CheckpointDraft, chunk: { readonly number: number; readonly data: Uint8Array }): Promise<boolean>;
   /** Makes a draft the journal's checkpoint. Returns false, and changes nothing, if the draft is no longer valid. */
   publishCheckpoint(draft: CheckpointDraft, publication: CheckpointPublication): Promise<boolean>;
-  /** Returns one chunk of a checkpoint, or undefined if the chunk has been deleted because there is a newer checkpoint. */
+  /**
+   * Returns one chunk of a checkpoint, or undefined if the chunk has been deleted because there is a newer checkpoint.
+   */
   readChunk(checkpointId: number, number: number): Promise<Uint8Array | undefined>;
   /** Deletes the batches up to `trimmedIndex` and the chunks of older checkpoints, and lets their space be reused. */
   trim(): Promise<void>;
@@ -182,7 +207,9 @@ export interface JournalDatabase {
   close(): Promise<void>;
 }
 
-/** Thrown if the database did not respond, or cannot serve requests at the moment. The operation may have taken effect. */
+/**
+ * Thrown if the database did not respond, or cannot serve requests at the moment. The operation may have taken effect.
+ */
 export class JournalUnavailableError extends Error {
   override readonly name = "JournalUnavailableError";
 }

@@ -1,6 +1,7 @@
 /**
- * The operations of a journal server that involve other servers. Requests for the leader go through the `Mailbox`; versions and
- * progress come from the servers' database rows. Operations that exist only under Raft fail with an error that says what to do instead.
+ * The operations of a journal server that involve other servers. Requests for the leader go through the `Mailbox`;
+ * versions and progress come from the servers' database rows. Operations that exist only under Raft fail with an error
+ * that says what to do instead.
  */
 
 import { type EtcdError, etcdError, membershippb } from "@etcd-ts/proto";
@@ -52,7 +53,10 @@ export function releaseIn(info: ServerInfo | undefined): PeerRelease | undefined
   return info && { version: info.version, isOurs: true, extensions: info.extensions };
 }
 
-/** Implements the cluster operations on a journal. See `ClusterOperations` for the documentation of its methods and fields. */
+/**
+ * Implements the cluster operations on a journal. See `ClusterOperations` for the documentation of its methods and
+ * fields.
+ */
 export class JournalCluster implements ClusterOperations {
   readonly changes = {
     add: noMembershipChange,
@@ -62,7 +66,10 @@ export class JournalCluster implements ClusterOperations {
     promote: noMembershipChange,
   };
   readonly downgrades = { validate: noDowngrade, enable: noDowngrade, cancel: noDowngrade };
-  /** Isolated mode is never active. A server that cannot reach the database at startup does not serve: its store is only a cache. */
+  /**
+   * Isolated mode is never active. A server that cannot reach the database at startup does not serve: its store is only
+   * a cache.
+   */
   readonly isolation = { isActive: false, begin: () => false, end: () => {}, onEnd: () => () => {} };
   readonly leases: ClusterOperations["leases"];
   readonly leadership: ClusterOperations["leadership"];
@@ -113,8 +120,8 @@ export class JournalCluster implements ClusterOperations {
       transferToSuccessor: () => this.#transferToSuccessor(),
     };
 
-    // Report the connection to the leader as always up: with a journal, no request passes through the leader, so a lost connection
-    // never causes a timeout.
+    // Report the connection to the leader as always up: with a journal, no request passes through the leader, so a lost
+    // connection never causes a timeout.
     const network = { activeSinceMs: () => Number.NEGATIVE_INFINITY };
     this.leaders = new LeaderHistory({ ...shared, ...options, network });
     this.#versions = new VersionMonitor({
@@ -178,8 +185,8 @@ export class JournalCluster implements ClusterOperations {
   }
 
   /**
-   * Gets a lease's TTL from the leader. The lease's keys are not requested from the leader, to keep them out of the journal; they
-   * are read locally once earlier entries are applied.
+   * Gets a lease's TTL from the leader. The lease's keys are not requested from the leader, to keep them out of the
+   * journal; they are read locally once earlier entries are applied.
    */
   async #timeToLive(id: bigint, { keys }: { readonly keys: boolean }) {
     const { core } = this.#parts;
@@ -210,8 +217,8 @@ export class JournalCluster implements ClusterOperations {
   }
 
   /**
-   * Transfers leadership to another server. A failure is harmless: once this server's row is removed from the database, another
-   * server claims the next term.
+   * Transfers leadership to another server. A failure is harmless: once this server's row is removed from the database,
+   * another server claims the next term.
    */
   async #transferToSuccessor(): Promise<void> {
     const { memberId, options } = this.#parts.core.local;

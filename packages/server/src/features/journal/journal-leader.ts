@@ -1,8 +1,8 @@
 /**
  * Tracks which server is the leader. Terms begin in the journal, so every server sees the same terms in the same order.
  *
- * A server leads in its term only until it is interrupted. After a restart, a checkpoint load or lost contact with the database,
- * it needs a new term, which fences off any leader-only entry of the old term that is still in flight.
+ * A server leads in its term only until it is interrupted. After a restart, a checkpoint load or lost contact with the
+ * database, it needs a new term, which fences off any leader-only entry of the old term that is still in flight.
  */
 
 import type { LeaderView, LocalState } from "../../member/index.ts";
@@ -56,7 +56,10 @@ export class JournalLeader implements LeaderView {
     this.#update();
   }
 
-  /** Marks this server as caught up. Call it when the server has applied everything up to a journal head that it has just read. */
+  /**
+   * Marks this server as caught up. Call it when the server has applied everything up to a journal head that it has
+   * just read.
+   */
   caughtUp(): void {
     this.#isCurrent = true;
     this.#update();

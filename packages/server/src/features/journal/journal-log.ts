@@ -1,13 +1,13 @@
 /**
- * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
- * indexes come from the `Tail`. Messages between servers, and leader-only entries that were committed after their term ended, are
- * delivered as empty entries.
+ * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed
+ * entries and read indexes come from the `Tail`. Messages between servers, and leader-only entries that were committed
+ * after their term ended, are delivered as empty entries.
  *
- * While a large entry is applied in slices, later entries queue up. Messages and term changes are handled ahead of that queue, as
- * they are under Raft.
+ * While a large entry is applied in slices, later entries queue up. Messages and term changes are handled ahead of that
+ * queue, as they are under Raft.
  *
- * The journal is polled on every tick, unless hints report changes and a recent read or pulse has shown that none was missed.
- * Between ticks, `PollSchedule` chooses between change hints and extra polls.
+ * The journal is polled on every tick, unless hints report changes and a recent read or pulse has shown that none was
+ * missed. Between ticks, `PollSchedule` chooses between change hints and extra polls.
  */
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
@@ -33,8 +33,8 @@ import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;
 /**
- * The maximum number of bytes that are read from the journal while the store is busy. Reading continues up to this limit, because
- * lease renewals and liveness depend on it.
+ * The maximum number of bytes that are read from the journal while the store is busy. Reading continues up to this
+ * limit, because lease renewals and liveness depend on it.
  */
 const busyBytesMax = 16 * 1024 * 1024;
 /** The estimated memory use of an entry in bytes, apart from its data. */
@@ -49,16 +49,16 @@ interface Delivery {
 }
 
 /**
- * Returns the liveness timeout in milliseconds. A server counts as live for this long after a heartbeat, and keeps its leader for
- * this long without contact with the database.
+ * Returns the liveness timeout in milliseconds. A server counts as live for this long after a heartbeat, and keeps its
+ * leader for this long without contact with the database.
  */
 export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
   return 2 * electionMs;
 }
 
 /**
- * Returns how long a pulse stands in for heartbeats and polls. That is a little longer than the time between two pulses, so
- * the separate statements resume as soon as one is late.
+ * Returns how long a pulse stands in for heartbeats and polls. That is a little longer than the time between two
+ * pulses, so the separate statements resume as soon as one is late.
  */
 export function pulseValidityMs(options: { readonly electionMs: number }): number {
   return 0.35 * livenessMs(options);
@@ -77,8 +77,8 @@ export interface JournalLogParts {
   /** Sends a pulse. Returns undefined, and sends nothing, if this server needs separate heartbeats at the moment. */
   pulse(): Promise<Pulse> | undefined;
   /**
-   * Receives a message that a server wrote to the journal. The entries before it have been applied, unless a large entry is
-   * delaying them.
+   * Receives a message that a server wrote to the journal. The entries before it have been applied, unless a large
+   * entry is delaying them.
    */
   onMessage(data: Uint8Array): void;
 }
@@ -93,7 +93,10 @@ export class JournalLog implements ReplicatedLog {
   readonly #tail: Tail;
   readonly #polls: PollSchedule;
   readonly #writes: WriteMonitor;
-  /** The queue of deliveries to apply; the first is being applied. It is empty between event loop turns, unless the consumer is paused. */
+  /**
+   * The queue of deliveries to apply; the first is being applied. It is empty between event loop turns, unless the
+   * consumer is paused.
+   */
   readonly #deliveries: Delivery[] = [];
   /** The journal position that was stored before the first queued `Delivery` began to be applied. */
   #positionBefore: JournalPosition;
@@ -102,11 +105,17 @@ export class JournalLog implements ReplicatedLog {
   #onVerified = (): void => {};
   #attached: LogConsumer | undefined;
   #head: JournalHead;
-  /** The index that this server must apply to count as caught up: the head's index in the first read after startup or lost contact. */
+  /**
+   * The index that this server must apply to count as caught up: the head's index in the first read after startup or
+   * lost contact.
+   */
   #catchUpIndex: number | undefined;
   /** A lower bound for the commit time of every entry that has not been applied yet. */
   #completeMs = Number.NEGATIVE_INFINITY;
-  /** A journal head that this server has read but not applied yet. Every entry after `index` was committed after `timeMs`. */
+  /**
+   * A journal head that this server has read but not applied yet. Every entry after `index` was committed after
+   * `timeMs`.
+   */
   #milestone: { readonly index: number; readonly timeMs: number } | undefined;
   #contactMs = 0;
   #warnedMs: number | undefined;
@@ -149,8 +158,8 @@ export class JournalLog implements ReplicatedLog {
     this.#writes = new WriteMonitor({
       ...shared,
       timeoutMs: livenessMs(options),
-      // Keep-alives sent to other servers arrive through journal commits, so time in which nothing can be committed must not count
-      // against a lease's TTL.
+      // Keep-alives sent to other servers arrive through journal commits, so time in which nothing can be committed
+      // must not count against a lease's TTL.
       onCommitDue: (committed) => void state.lessor.clock.during(committed),
       isAppending: () => !this.#appender.isIdle,
       appendEmptyEntry: () => this.propose([noBytes]),
@@ -197,12 +206,18 @@ export class JournalLog implements ReplicatedLog {
     return this.#appender.isIdle;
   }
 
-  /** Whether this server has committed to the journal within the timeout. If not, it reports no leader and does not act as leader. */
+  /**
+   * Whether this server has committed to the journal within the timeout. If not, it reports no leader and does not act
+   * as leader.
+   */
   get isWritable(): boolean {
     return this.#writes.isWritable;
   }
 
-  /** Whether half of the timeout has passed without a read or without a commit, so that this server may soon lose contact. */
+  /**
+   * Whether half of the timeout has passed without a read or without a commit, so that this server may soon lose
+   * contact.
+   */
   get isLate(): boolean {
     return Math.max(this.#contactAgeMs, this.#writes.silenceMs) > livenessMs(this.#parts.local.options) / 2;
   }
@@ -345,7 +360,8 @@ export class JournalLog implements ReplicatedLog {
   }
 
   #onHead(head: JournalHead, askedMs: number): void {
-    // Check for lost contact first: after a pause of this process, a response can arrive before the tick that would notice the pause.
+    // Check for lost contact first: after a pause of this process, a response can arrive before the tick that would
+    // notice the pause.
     this.#checkContact();
     this.#parts.metrics.reads.inc();
     this.#head = head;
@@ -369,8 +385,8 @@ export class JournalLog implements ReplicatedLog {
   }
 
   /**
-   * Delivers the batches up to `#milestone` first, and then the rest separately, because the rest are known to have been committed
-   * after the milestone's time.
+   * Delivers the batches up to `#milestone` first, and then the rest separately, because the rest are known to have
+   * been committed after the milestone's time.
    */
   #deliverInParts(batches: readonly VerifiedBatch[]): void {
     const milestoneIndex = this.#milestone?.index ?? 0;
@@ -406,18 +422,21 @@ export class JournalLog implements ReplicatedLog {
     while (this.#deliveries.length > 0 && !this.#isStopped) {
       const { entries, last } = this.#firstDelivery;
       this.#positionBefore = this.#storedPosition;
-      // Stage the new position before applying the entries, because a backend commit can begin as soon as the last entry is applied,
-      // though not before.
+      // Stage the new position before applying the entries, because a backend commit can begin as soon as the last
+      // entry is applied, though not before.
       this.#storePosition(last);
       if (!this.#applyFirst(() => this.#consumer.apply(entries))) return;
     }
   }
 
-  /** Starts or continues to apply the first `Delivery` in the queue, and returns whether all of its entries are applied. */
+  /**
+   * Starts or continues to apply the first `Delivery` in the queue, and returns whether all of its entries are applied.
+   */
   #applyFirst(apply: () => void): boolean {
     const { last, committedAfterMs } = this.#firstDelivery;
     try {
-      // A login entry has no timestamp, so its token's TTL counts from the earliest moment at which the entry can have been committed.
+      // A login entry has no timestamp, so its token's TTL counts from the earliest moment at which the entry can have
+      // been committed.
       this.#parts.local.state.auth.tokens.backdate(committedAfterMs, apply);
     } finally {
       // If an entry could not be applied, reset the stored position, so that the next start reads its batch again.

@@ -139,8 +139,8 @@ function connect(parts: JournalParts & Peers): Replication {
     status: () => statusOf(core, journal),
     start: () => {
       journal.poll();
-      // Read the journal before the first heartbeat, so that this server can claim a vacant term, and so that a diverged clone fails
-      // before it displaces another server.
+      // Read the journal before the first heartbeat, so that this server can claim a vacant term, and so that a
+      // diverged clone fails before it displaces another server.
       void journal.verified.then(() => servers.beat());
     },
     publish: (clientUrls) => publish({ ...parts, clientUrls }),
@@ -174,7 +174,9 @@ function statusOf({ local, leader, requests }: MemberCore, journal: JournalLog):
   };
 }
 
-/** Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point. */
+/**
+ * Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point.
+ */
 async function publish(parts: JournalParts & Peers & { readonly clientUrls: readonly string[] }) {
   const { core, journal, servers, clientUrls } = parts;
   const { ports, options, lifetime } = core.local;
@@ -190,7 +192,10 @@ async function publish(parts: JournalParts & Peers & { readonly clientUrls: read
   throw core.local.lifetime.failure ?? new Error("the server stopped before it had caught up with the journal");
 }
 
-/** Notifies the other servers that this one is shutting down. It waits for the database for at most two election timeouts. */
+/**
+ * Notifies the other servers that this one is shutting down. It waits for the database for at most two election
+ * timeouts.
+ */
 async function leave(parts: JournalParts & Peers): Promise<void> {
   const { ports, options } = parts.core.local;
   await new Promise<void>((resolve) => {
@@ -248,8 +253,8 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
 const cachedDigestsMax = 10_000;
 
 /**
- * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of the token's random
- * part. Digests are used only while every live server supports them.
+ * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of
+ * the token's random part. Digests are used only while every live server supports them.
  */
 function createTokenDigests(openDigest: OpenDigest, servers: LiveServers): TokenDigests {
   const cache = new Map<string, string>();

@@ -1,6 +1,6 @@
 /**
- * The membership of a journal cluster. Its members are the servers that are currently alive: they come and go without a log entry,
- * and are not stored. The cluster version is replicated, as under Raft.
+ * The membership of a journal cluster. Its members are the servers that are currently alive: they come and go without a
+ * log entry, and are not stored. The cluster version is replicated, as under Raft.
  */
 import { compareIds, Membership, type ReadonlyMember } from "../../state/membership/index.ts";
 

@@ -1,12 +1,13 @@
 /**
- * Keeps this server's row in the database alive, and tracks the other live servers. A row expires on the database's clock, so
- * servers never compare their own clocks. When the leader's row has expired, or says that the leader has lost contact with the
- * journal, every server that has caught up claims the next term, and the first claim to commit wins.
+ * Keeps this server's row in the database alive, and tracks the other live servers. A row expires on the database's
+ * clock, so servers never compare their own clocks. When the leader's row has expired, or says that the leader has lost
+ * contact with the journal, every server that has caught up claims the next term, and the first claim to commit wins.
  *
- * An idle server renews its row with the pulses that also probe the journal. Heartbeats, which wait for neither the journal's lock
- * nor a standby, resume when a pulse is late, and when the leader may be about to fail.
+ * An idle server renews its row with the pulses that also probe the journal. Heartbeats, which wait for neither the
+ * journal's lock nor a standby, resume when a pulse is late, and when the leader may be about to fail.
  *
- * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is current.
+ * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is
+ * current.
  */
 
 import type { MemberCore } from "../../member/index.ts";
@@ -32,8 +33,8 @@ export interface ServerInfo {
   /** The server's client URLs; undefined until it has caught up. A server without them is not listed as a member. */
   readonly clientUrls?: readonly string[] | undefined;
   /**
-   * True while the server cannot lead: either it is catching up, or it can send heartbeats but its journal reads or its store are
-   * failing.
+   * True while the server cannot lead: either it is catching up, or it can send heartbeats but its journal reads or its
+   * store are failing.
    */
   readonly isBehind?: boolean;
   /** True while the server's reads or commits are overdue, so that it may soon be behind. */
@@ -68,7 +69,9 @@ export class LiveServers {
   #announcementCount = 0;
   /** Counts the starts and ends of heartbeats, so it is odd while one is in progress. */
   #beatPhase = 0;
-  /** The time of this process's last heartbeat with `takesOver`; undefined if the next heartbeat must take over the row. */
+  /**
+   * The time of this process's last heartbeat with `takesOver`; undefined if the next heartbeat must take over the row.
+   */
   #tookOverMs: number | undefined;
   #isStopped = false;
   #timer: Timer | undefined;
@@ -85,15 +88,17 @@ export class LiveServers {
   }
 
   /**
-   * Sends a heartbeat once any heartbeat in progress has finished, and then continues periodically. Resolves with whether this
-   * heartbeat succeeded.
+   * Sends a heartbeat once any heartbeat in progress has finished, and then continues periodically. Resolves with
+   * whether this heartbeat succeeded.
    */
   beat(): Promise<boolean> {
     this.#beating = this.#beating.then(() => this.#beatOnce());
     return this.#beating;
   }
 
-  /** Sends a pulse in place of the next heartbeats. Returns undefined unless this server is a member and has a leader. */
+  /**
+   * Sends a pulse in place of the next heartbeats. Returns undefined unless this server is a member and has a leader.
+   */
   pulse(): Promise<Pulse> | undefined {
     const { core, database, journal, session, ttlMs } = this.#parts;
     if (this.#isStopped || this.#clientUrls === undefined || journal.leader.id === 0n) return undefined;
@@ -145,7 +150,9 @@ export class LiveServers {
     if (body.length === 0 && from === this.#parts.journal.leader.id) void this.beat();
   }
 
-  /** Postpones the next heartbeat if the leader is healthy, and otherwise sends it now: only heartbeats lead to a claim. */
+  /**
+   * Postpones the next heartbeat if the leader is healthy, and otherwise sends it now: only heartbeats lead to a claim.
+   */
   #onPulse({ others }: Pulse): void {
     const { core, journal, ttlMs } = this.#parts;
     if (others === undefined) return void this.beat();
@@ -212,8 +219,8 @@ export class LiveServers {
   }
 
   /**
-   * Handles the case that another process has taken this server's ID. The process that was running first reclaims its row, and the
-   * one that has only just taken the row over stops.
+   * Handles the case that another process has taken this server's ID. The process that was running first reclaims its
+   * row, and the one that has only just taken the row over stops.
    */
   #onTaken(): Promise<void> {
     const { clock, log } = this.#parts.core.local.ports;

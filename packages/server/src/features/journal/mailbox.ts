@@ -1,6 +1,7 @@
 /**
- * Requests from one server to another, sent as messages in the journal, because servers need not be able to reach each other. A
- * request and its response cost one commit each, shared with everything else in their batches. The format, with big-endian integers:
+ * Requests from one server to another, sent as messages in the journal, because servers need not be able to reach each
+ * other. A request and its response cost one commit each, shared with everything else in their batches. The format,
+ * with big-endian integers:
  *
  *   | 8 bytes to | 8 bytes from | 8 bytes request ID | 2 bytes status, 0 for a request | 1 byte length | method and path | body |
  *

@@ -1,9 +1,10 @@
 /**
  * Decides how a server learns of other servers' batches between its periodic reads and pulses.
  *
- * With up to `hintedServersMax` servers, every commit sends a hint (a notification through the database). That costs the database
- * one wake-up and one read per commit and server. So in a larger cluster, the servers poll while the journal changes, at a bounded
- * total rate, and a hint is sent only after a quiet period. Servers that receive no hints poll in the same way.
+ * With up to `hintedServersMax` servers, every commit sends a hint (a notification through the database). That costs
+ * the database one wake-up and one read per commit and server. So in a larger cluster, the servers poll while the
+ * journal changes, at a bounded total rate, and a hint is sent only after a quiet period. Servers that receive no hints
+ * poll in the same way.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
 
@@ -24,7 +25,9 @@ export interface PollScheduleParts {
   poll(): void;
 }
 
-/** Schedules one server's polls of the journal, and decides whether its appends send change hints to the other servers. */
+/**
+ * Schedules one server's polls of the journal, and decides whether its appends send change hints to the other servers.
+ */
 export class PollSchedule {
   readonly #parts: PollScheduleParts;
   #changedMs = Number.NEGATIVE_INFINITY;
@@ -36,8 +39,8 @@ export class PollSchedule {
   }
 
   /**
-   * Whether the next append must send a change hint. In a large cluster, hints resume after half of `activeMs` without a change,
-   * which is before the other servers stop polling.
+   * Whether the next append must send a change hint. In a large cluster, hints resume after half of `activeMs` without
+   * a change, which is before the other servers stop polling.
    */
   get sendsHint(): boolean {
     const count = this.#parts.serverCount();

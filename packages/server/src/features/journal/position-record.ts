@@ -1,6 +1,7 @@
 /**
- * Stores the journal position in the "meta" bucket: 8 bytes of index, then the chain hash. It is committed together with the
- * entries that led to it, so a restarted server, and one that has loaded a checkpoint, can verify the batches that follow.
+ * Stores the journal position in the "meta" bucket: 8 bytes of index, then the chain hash. It is committed together
+ * with the entries that led to it, so a restarted server, and one that has loaded a checkpoint, can verify the batches
+ * that follow.
  */
 
 import { assert } from "../../lib/assert.ts";

@@ -1,13 +1,17 @@
 /**
- * Keeps a checkpoint from replacing a store that has a higher revision. The hash chain cannot be verified across trimmed entries,
- * but if the checkpoint has a lower revision at a later index, the journal lacks writes that this server has applied.
+ * Keeps a checkpoint from replacing a store that has a higher revision. The hash chain cannot be verified across
+ * trimmed entries, but if the checkpoint has a lower revision at a later index, the journal lacks writes that this
+ * server has applied.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import { type BackendPair, buckets } from "../../ports/index.ts";
 import { decodeRevisionKey, readCompactRevision } from "../../state/mvcc/index.ts";
 import { HistoryLostError } from "./tail.ts";
 
-/** Yields a checkpoint's content, which is in key order. Throws `HistoryLostError` at its end if its revision is below `applied`. */
+/**
+ * Yields a checkpoint's content, which is in key order. Throws `HistoryLostError` at its end if its revision is below
+ * `applied`.
+ */
 export async function* requireRevision(
   content: AsyncIterable<BackendPair>,
   applied: number,

@@ -1,6 +1,7 @@
 /**
- * Makes a restored store the first checkpoint of a new journal. Until the checkpoint is published, the journal has a stop reason, so
- * no server can start on a partial restore or bootstrap an empty cluster in its place. An interrupted restore can be run again.
+ * Makes a restored store the first checkpoint of a new journal. Until the checkpoint is published, the journal has a
+ * stop reason, so no server can start on a partial restore or bootstrap an empty cluster in its place. An interrupted
+ * restore can be run again.
  */
 
 import { encodeContent } from "../../member/index.ts";
@@ -21,7 +22,10 @@ export interface JournalRestoreParts {
   readonly random: Random;
 }
 
-/** Returns the journal head of an unfinished restore, or undefined if the database is empty. Throws if it holds a cluster. */
+/**
+ * Returns the journal head of an unfinished restore, or undefined if the database is empty. Throws if it holds a
+ * cluster.
+ */
 export async function checkRestorable(database: JournalDatabase): Promise<JournalHead | undefined> {
   const head = await database.open();
   if (head === undefined || head.stopReason === restoringReason) return head;

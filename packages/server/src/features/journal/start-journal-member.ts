@@ -1,6 +1,7 @@
 /**
- * Starts a member on a journal: locks the data directory, opens or creates the journal, checks that the two belong together, and
- * opens the store. Catching up, from a checkpoint if necessary, is part of running. On failure it closes what it opened.
+ * Starts a member on a journal: locks the data directory, opens or creates the journal, checks that the two belong
+ * together, and opens the store. Catching up, from a checkpoint if necessary, is part of running. On failure it closes
+ * what it opened.
  */
 
 import { waitMs } from "../../lib/wait.ts";
@@ -56,7 +57,10 @@ export function randomId(random: Random): bigint {
   return random.uint64() || 1n;
 }
 
-/** Starts a journal server's member. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */
+/**
+ * Starts a journal server's member. Resolves once it is running, without waiting for it to catch up (see
+ * `Member.published`).
+ */
 export async function startJournalServer<Created extends Member>(
   ports: LocalPorts,
   options: MemberOptions,
@@ -171,7 +175,10 @@ async function openCache({ ports, options }: Starting, headers: Omit<StateSource
 
 type Directory = Pick<MemberOptions, "dataDir" | "walDir">;
 
-/** Returns the identity of the server that used the directory, or undefined if none has. Throws if it holds a Raft member's data. */
+/**
+ * Returns the identity of the server that used the directory, or undefined if none has. Throws if it holds a Raft
+ * member's data.
+ */
 async function readIdentity(disk: Disk, options: Directory): Promise<Identity | undefined> {
   const path = journalMarkerPath(options);
   const text = await readTextFile(disk, path);
@@ -195,8 +202,8 @@ async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void
 }
 
 /**
- * Writes the file `member/journal` atomically and durably, before the store is created. It holds the server's ID, and keeps the
- * directory from being used with another journal, or with Raft.
+ * Writes the file `member/journal` atomically and durably, before the store is created. It holds the server's ID, and
+ * keeps the directory from being used with another journal, or with Raft.
  */
 async function writeIdentity(disk: Disk, options: Directory & Identity): Promise<void> {
   const path = journalMarkerPath(options);

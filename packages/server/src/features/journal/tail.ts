@@ -1,10 +1,10 @@
 /**
- * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in order, each
- * once. At most one read is in flight, and it serves all requests made before it was sent.
+ * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in
+ * order, each once. At most one read is in flight, and it serves all requests made before it was sent.
  *
- * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal does not
- * contain that history, this server stops. If the history came from this same journal, the server also sets the journal's stop
- * reason, so that servers that never saw the lost entries stop too.
+ * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal
+ * does not contain that history, this server stops. If the history came from this same journal, the server also sets
+ * the journal's stop reason, so that servers that never saw the lost entries stop too.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Clock, Counter, OpenDigest } from "../../ports/index.ts";
@@ -44,9 +44,14 @@ export interface TailParts {
   /** Returns the database that the last applied batch came from, if that is known. */
   appliedOrigin(): JournalOrigin | undefined;
   deliver(batches: readonly VerifiedBatch[]): void;
-  /** Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry. */
+  /**
+   * Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry.
+   */
   loadCheckpoint(head: JournalHead): Promise<JournalPosition>;
-  /** Called after each successful read or `confirm`, when its batches have been delivered. The read was sent at `askedMs`. */
+  /**
+   * Called after each successful read or `confirm`, when its batches have been delivered. The read was sent at
+   * `askedMs`.
+   */
   onHead(head: JournalHead, askedMs: number): void;
   onUnavailable(error: JournalUnavailableError): void;
   onFatal(error: Error): void;
@@ -86,7 +91,10 @@ export class Tail {
     return Math.max(this.#knownIndex, this.#position.index);
   }
 
-  /** The database instance that was last verified to contain everything delivered so far. The batches being delivered come from it. */
+  /**
+   * The database instance that was last verified to contain everything delivered so far. The batches being delivered
+   * come from it.
+   */
   get origin(): JournalOrigin | undefined {
     return this.#origin;
   }
@@ -103,14 +111,20 @@ export class Tail {
     this.#running = this.#run();
   }
 
-  /** Calls `done` with the head's index from a read that starts after this call; never, if that read fails or a checkpoint is loading. */
+  /**
+   * Calls `done` with the head's index from a read that starts after this call; never, if that read fails or a
+   * checkpoint is loading.
+   */
   readHead(done: (index: number) => void): void {
     if (this.#isStopped || this.#isLoading) return;
     this.#waiting.push(done);
     this.poll();
   }
 
-  /** Delivers a batch that this server has just appended, without reading it back, if it is the next batch. Otherwise calls `poll`. */
+  /**
+   * Delivers a batch that this server has just appended, without reading it back, if it is the next batch. Otherwise
+   * calls `poll`.
+   */
   offer(batch: StoredBatch & { readonly digest: Uint8Array }): void {
     if (this.#isStopped) return;
     const hash = sha256(this.#parts.openDigest, this.#position.hash, batch.digest);
@@ -134,8 +148,8 @@ export class Tail {
   }
 
   /**
-   * Stops reading the journal permanently. Nothing more is delivered, but a checkpoint that is being loaded may still replace the
-   * state.
+   * Stops reading the journal permanently. Nothing more is delivered, but a checkpoint that is being loaded may still
+   * replace the state.
    */
   stop(): void {
     this.#isStopped = true;
@@ -189,7 +203,10 @@ export class Tail {
     for (const done of waiting) done(head.index);
   }
 
-  /** Decodes the batches that were read after the position `from`. Throws unless they continue the hash chain from that position. */
+  /**
+   * Decodes the batches that were read after the position `from`. Throws unless they continue the hash chain from that
+   * position.
+   */
   #verify(from: JournalPosition, { head, batches }: JournalReading): VerifiedBatch[] {
     const { openDigest } = this.#parts;
     if (head.index < from.index) {
@@ -263,10 +280,10 @@ function replaced({ index }: JournalPosition): HistoryLostError {
 }
 
 /**
- * Returns whether the database `current` must at some time have had the entries that were committed to the database `source`. A
- * physical copy has the same `tables` ID, so that alone does not prove it. But a database loses commits only by a restart or a
- * promotion. So `source` is a separate copy, and the result false, if `current` started before `source` and has no later
- * PostgreSQL timeline.
+ * Returns whether the database `current` must at some time have had the entries that were committed to the database
+ * `source`. A physical copy has the same `tables` ID, so that alone does not prove it. But a database loses commits
+ * only by a restart or a promotion. So `source` is a separate copy, and the result false, if `current` started before
+ * `source` and has no later PostgreSQL timeline.
  */
 function descendsFrom(current: JournalOrigin | undefined, source: JournalOrigin | undefined): boolean {
   if (current === undefined || current.tables !== source?.tables) return false;

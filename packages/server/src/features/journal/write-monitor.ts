@@ -1,7 +1,7 @@
 /**
- * Tracks whether this server can commit to the journal. Successful reads and heartbeats do not prove that: they use other
- * connections, and do not wait for a PostgreSQL standby. The evidence is a recent append or, on an idle server, a probe write that
- * adds no entry.
+ * Tracks whether this server can commit to the journal. Successful reads and heartbeats do not prove that: they use
+ * other connections, and do not wait for a PostgreSQL standby. The evidence is a recent append or, on an idle server, a
+ * probe write that adds no entry.
  */
 
 import type { Clock } from "../../ports/index.ts";
@@ -70,7 +70,8 @@ export class WriteMonitor {
       );
 
     if (this.#isProbing || isAppending()) return;
-    // After a failed append, test with a real append: a probe inserts no row, so it can succeed while appends still fail.
+    // After a failed append, test with a real append: a probe inserts no row, so it can succeed while appends still
+    // fail.
     if (this.#hasAppendFailed) return appendEmptyEntry();
 
     this.#isProbing = true;

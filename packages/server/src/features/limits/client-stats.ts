@@ -1,8 +1,8 @@
 /**
  * Counts this member's reads and writes of the last ten seconds by user, certificate and address, for `etcdctl top`.
  *
- * A request costs one lookup by its `Client` object, which a connection reuses. Those counts are folded into counts by name once a
- * second. Bound: each second keeps at most `namesMax` names; beyond that, the less busy half is dropped.
+ * A request costs one lookup by its `Client` object, which a connection reuses. Those counts are folded into counts by
+ * name once a second. Bound: each second keeps at most `namesMax` names; beyond that, the less busy half is dropped.
  */
 import { grpcCodes, quotapb } from "@etcd-ts/proto";
 import type { Client, ClientRequest, RequestResult } from "../../member/index.ts";
@@ -52,7 +52,10 @@ export class ClientStats {
     this.#countsOf(client).readBytes += responseBytes;
   };
 
-  /** Returns the activity of the busiest clients, including their open `watches`, and the length of the period that the counts cover. */
+  /**
+   * Returns the activity of the busiest clients, including their open `watches`, and the length of the period that the
+   * counts cover.
+   */
   report(watches: Iterable<WatchHolder>): { windowMs: number; clients: Activity[] } {
     const nowMs = this.#clock.nowMs();
     this.#fold(Math.floor(nowMs / 1000));
@@ -98,7 +101,10 @@ function add(totals: Map<string, Activity>, name: string, counts: Activity): voi
   total.watches += counts.watches;
 }
 
-/** Returns the busiest clients by requests and watches. Every 4 KiB counts as one more request, so large reads rank high too. */
+/**
+ * Returns the busiest clients by requests and watches. Every 4 KiB counts as one more request, so large reads rank high
+ * too.
+ */
 function busiest(byName: ReadonlyMap<string, Activity>, countMax: number): Activity[] {
   const loadOf = (one: Activity) =>
     one.writes + one.reads + one.rejected + one.watches + (one.writeBytes + one.readBytes) / 4096;

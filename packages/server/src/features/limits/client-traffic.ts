@@ -9,7 +9,9 @@ import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
-/** The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
+/**
+ * The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics.
+ */
 export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfWatch"> {
   /** Returns the busiest clients of this member, and the time that their counts cover. */
   report(): { windowMs: number; clients: quotapb.ClientActivity[] };
@@ -21,7 +23,8 @@ export function trackTraffic({ local, requests }: MemberCore, queue: WaitQueue):
   const { clock, metrics } = local.ports;
   const { admission } = requests;
 
-  // Also match the name `root` directly, because the v2 API has its own root user, which the v3 auth store does not know.
+  // Also match the name `root` directly, because the v2 API has its own root user, which the v3 auth store does not
+  // know.
   const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
   const limiter = new RateLimiter({
     rules: quotas,
@@ -44,7 +47,10 @@ export function trackTraffic({ local, requests }: MemberCore, queue: WaitQueue):
   };
 }
 
-/** Returns the size of the values that a successful request has written again with `ignore_value`. Both branches of a transaction count. */
+/**
+ * Returns the size of the values that a successful request has written again with `ignore_value`. Both branches of a
+ * transaction count.
+ */
 function rewrittenBytesOf({ method, message }: ClientRequest, store: MvccStore): number {
   const ofPut = ({ key, ignoreValue }: PutRequest): number => (ignoreValue ? (store.get(key)?.length ?? 0) : 0);
   const ofTxn = ({ success, failure }: TxnRequest): number =>

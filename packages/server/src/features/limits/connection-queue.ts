@@ -9,8 +9,8 @@ const forgottenMs = 0.1;
 const sweepSizeMin = 1024;
 
 /**
- * Tracks the recent execution time of each connection. Whenever the number of entries has doubled, those that have decayed to
- * almost zero are dropped.
+ * Tracks the recent execution time of each connection. Whenever the number of entries has doubled, those that have
+ * decayed to almost zero are dropped.
  */
 export class RecentUse {
   readonly #clock: Pick<Clock, "nowMs">;
@@ -41,8 +41,9 @@ export class RecentUse {
 }
 
 /**
- * Returns items in FIFO order within a connection, and round robin between connections. Light and heavy connections form two
- * rounds that alternate, so neither can starve the other however many connections it has. An item may be queued only once.
+ * Returns items in FIFO order within a connection, and round robin between connections. Light and heavy connections
+ * form two rounds that alternate, so neither can starve the other however many connections it has. An item may be
+ * queued only once.
  */
 export class ConnectionQueue<Item> {
   readonly #isLight: (connection: string) => boolean;

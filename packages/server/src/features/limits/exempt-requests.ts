@@ -1,4 +1,7 @@
-/** Recognizes the reads and writes that rate limits let through: health probes, and releases, such as deletes and unlocks. */
+/**
+ * Recognizes the reads and writes that rate limits let through: health probes, and releases, such as deletes and
+ * unlocks.
+ */
 import {
   DeleteRangeResponse,
   grpcCodes,
@@ -33,8 +36,8 @@ export function exemptionOf({ method, kind, message, http }: ClientRequest): Exe
 }
 
 /**
- * Returns whether a request that releases something (such as a key or a lock) failed or deleted nothing. For Unlock and Resign, a
- * no-op can be detected only in the KV calls that they make internally.
+ * Returns whether a request that releases something (such as a key or a lock) failed or deleted nothing. For Unlock and
+ * Resign, a no-op can be detected only in the KV calls that they make internally.
  */
 export function releasedNothing({ method }: ClientRequest, { code, response, http }: RequestResult): boolean {
   if (code !== grpcCodes.ok) return true;
@@ -44,12 +47,18 @@ export function releasedNothing({ method }: ClientRequest, { code, response, htt
   return method === KV.Txn.path && !hasDeleted(TxnResponse.decode(response));
 }
 
-/** Returns whether a Range is a health probe: `etcdctl endpoint health` reads the key `health`, and kube-apiserver `/PREFIX/health`. */
+/**
+ * Returns whether a Range is a health probe: `etcdctl endpoint health` reads the key `health`, and kube-apiserver
+ * `/PREFIX/health`.
+ */
 function isProbe({ key, rangeEnd }: RangeRequest): boolean {
   return rangeEnd.length === 0 && /(^|\/)health$/.test(keyString(key.subarray(-"/health".length)));
 }
 
-/** Returns whether a transaction only deletes. It may also get single keys, as Kubernetes does when its conditional delete fails. */
+/**
+ * Returns whether a transaction only deletes. It may also get single keys, as Kubernetes does when its conditional
+ * delete fails.
+ */
 function onlyDeletes({ compare, success, failure }: TxnRequest): boolean {
   return (
     compare.every(({ rangeEnd }) => rangeEnd.length === 0) &&

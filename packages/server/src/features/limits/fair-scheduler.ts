@@ -1,14 +1,15 @@
 /**
- * Shares the thread between the reads of all client connections, on every API, and limits how long they delay anything else.
- * Raft messages, proposals, lease keep-alives, health checks and small single-key reads never pass through here, so they wait
- * for at most `turnMs` of short reads and one slice of a long read per event loop iteration.
+ * Shares the thread between the reads of all client connections, on every API, and limits how long they delay anything
+ * else. Raft messages, proposals, lease keep-alives, health checks and small single-key reads never pass through here,
+ * so they wait for at most `turnMs` of short reads and one slice of a long read per event loop iteration.
  *
  * - Short reads run at once until they have taken `turnMs`. The rest are queued for later iterations.
- * - Long reads run one slice per iteration. Once they have used up `burstMs`, and while writes are arriving, they get only
- *   `scanShare` of the time, which leaves CPU time for the fsync threads, the kernel and the other members on the machine.
- *   They use that share between writes if they can: the last `reserveMs` of it wait while a write is in flight.
- * - Both queues go round robin over connections, not requests, and give every other turn to connections that have used little
- *   time lately.
+ * - Long reads run one slice per iteration. Once they have used up `burstMs`, and while writes are arriving, they get
+ *   only `scanShare` of the time, which leaves CPU time for the fsync threads, the kernel and the other members on the
+ *   machine. They use that share between writes if they can: the last `reserveMs` of it wait while a write is in
+ *   flight.
+ * - Both queues go round robin over connections, not requests, and give every other turn to connections that have used
+ *   little time lately.
  *
  * Bounds: `queuedMax` short reads; one slice per long read, whose number the callers limit.
  */
@@ -23,8 +24,8 @@ const threadMsPerByte = 1.5 / 2 ** 20;
 const burstMs = 100;
 const reserveMs = 4;
 /**
- * Maximum overdraft of `#creditMs`: slow slices cannot reduce it below the negative of this value. Slices are slow mainly when the
- * host is short of CPU time.
+ * Maximum overdraft of `#creditMs`: slow slices cannot reduce it below the negative of this value. Slices are slow
+ * mainly when the host is short of CPU time.
  */
 const debtMsMax = 10;
 /** How long after the last write long reads stay throttled. */
@@ -87,14 +88,16 @@ export class FairScheduler {
   }
 
   /**
-   * Sets the time that `handedOver` charges per byte, from the number of CPU cores. The charge is lower with more than two cores,
-   * because I/O threads then compete less with other work.
+   * Sets the time that `handedOver` charges per byte, from the number of CPU cores. The charge is lower with more than
+   * two cores, because I/O threads then compete less with other work.
    */
   countThreads(cores: number): void {
     this.#handedMsPerByte = threadMsPerByte * Math.min(1, 2 / cores);
   }
 
-  /** Deducts from the time budget of long reads the estimated time that an I/O thread takes to send `sizeBytes` bytes. */
+  /**
+   * Deducts from the time budget of long reads the estimated time that an I/O thread takes to send `sizeBytes` bytes.
+   */
   handedOver(sizeBytes: number): void {
     this.#creditMs -= sizeBytes * this.#handedMsPerByte;
   }
@@ -104,7 +107,10 @@ export class FairScheduler {
     return this.#use.isLight(connection);
   }
 
-  /** Runs a short read (about 1 ms or less) now, or queues it if `isSaturated`. `work` must not throw. Throws if the queue is full. */
+  /**
+   * Runs a short read (about 1 ms or less) now, or queues it if `isSaturated`. `work` must not throw. Throws if the
+   * queue is full.
+   */
   runShort(connection: string, work: () => void): void {
     if (this.isSaturated) {
       const queue = this.#shortReads;
@@ -126,7 +132,10 @@ export class FairScheduler {
     this.#parts.clock.endOfTurn(() => void this.#timed(slice));
   }
 
-  /** Runs each step of a generator as one slice, when its consumer requests more. Steps that yield undefined produce nothing. */
+  /**
+   * Runs each step of a generator as one slice, when its consumer requests more. Steps that yield undefined produce
+   * nothing.
+   */
   async *sliced<T>(connection: string, steps: Generator<T | undefined, void, undefined>): AsyncGenerator<T, void> {
     const next = () =>
       new Promise<IteratorResult<T | undefined, void>>((resolve, reject) => {
@@ -171,8 +180,8 @@ export class FairScheduler {
     this.#creditMs -= tookMs;
     if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;
     this.#writeCount = writeCount();
-    // Limit the debt. Without recent writes, no time is charged, because no other work was waiting. With writes, a slow slice (a page
-    // fault, a garbage collection) is charged only up to `debtMsMax`.
+    // Limit the debt. Without recent writes, no time is charged, because no other work was waiting. With writes, a slow
+    // slice (a page fault, a garbage collection) is charged only up to `debtMsMax`.
     this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -debtMsMax : 0);
     const pauseMs = -this.#creditMs / scanShare - tookMs;
     if (pauseMs > 0) this.#pause(pauseMs);

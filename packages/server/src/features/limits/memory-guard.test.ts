@@ -9,7 +9,10 @@ import { limitPendingWrites, takesUploads } from "./proposal-budget.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** Returns a MemoryGuard for a fake process with a limit of 100 MiB. The test sets the memory usage, in MiB, through `use`. */
+/**
+ * Returns a MemoryGuard for a fake process with a limit of 100 MiB. The test sets the memory usage, in MiB, through
+ * `use`.
+ */
 function fixture() {
   const use = { live: 10, garbage: 0, young: 0, mapped: 0, buffers: 0, heapShare: 0, collections: 0 };
   const memory = {
@@ -76,7 +79,10 @@ test("after a burst of buffer allocations, MemoryGuard makes connections shed th
   assert.deepEqual(limits, [12.5 * mebibyte]);
 });
 
-/** Returns functions that submit a write to the guard's admission check, and return an object that tracks the write's state. */
+/**
+ * Returns functions that submit a write to the guard's admission check, and return an object that tracks the write's
+ * state.
+ */
 function writes(guard: MemoryGuard) {
   const admission = new Admission();
   limitPendingWrites(admission, { memory: guard, proposals: { count: 0 } });

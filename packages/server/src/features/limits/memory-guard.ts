@@ -1,12 +1,13 @@
 /**
  * Keeps the process under `--memory-limit`, in two ways.
  *
- * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its budget,
- * except for connections: the guard resets streams of those that hold the most.
+ * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its
+ * budget, except for connections: the guard resets streams of those that hold the most.
  *
- * Measurement catches all other memory use. As resident memory grows, the guard releases mapped pages, collects garbage, delays large
- * requests (`high`), and finally delays all requests that need more memory (`critical`). If the pressure persists, waiting is of no
- * use, and they are rejected. Requests that free memory or keep the cluster alive are never delayed or rejected.
+ * Measurement catches all other memory use. As resident memory grows, the guard releases mapped pages, collects
+ * garbage, delays large requests (`high`), and finally delays all requests that need more memory (`critical`). If the
+ * pressure persists, waiting is of no use, and they are rejected. Requests that free memory or keep the cluster alive
+ * are never delayed or rejected.
  */
 
 import { etcdError } from "@etcd-ts/proto";
@@ -17,8 +18,8 @@ import { type Obstacle, WaitQueue } from "./wait-queue.ts";
 
 const mebibyte = 1024 * 1024;
 /**
- * Thresholds for anonymous memory, as fractions of the memory limit: for garbage collection, `high` pressure and `critical`
- * pressure. The rest is headroom for code and for bursts between checks.
+ * Thresholds for anonymous memory, as fractions of the memory limit: for garbage collection, `high` pressure and
+ * `critical` pressure. The rest is headroom for code and for bursts between checks.
  */
 const collectShare = 0.6;
 const highShare = 0.72;
@@ -26,8 +27,8 @@ const criticalShare = 0.82;
 /** Resident memory (RSS), as a fraction of the memory limit, above which mapped pages are released. */
 const releaseShare = 0.85;
 /**
- * The memory growth, as a fraction of the memory limit, after which another garbage collection or release of mapped pages is
- * worthwhile.
+ * The memory growth, as a fraction of the memory limit, after which another garbage collection or release of mapped
+ * pages is worthwhile.
  */
 const growthShare = 0.05;
 /** A completely full JavaScript heap counts as this fraction of the memory limit when memory pressure is computed. */
@@ -36,11 +37,14 @@ const fullHeapShare = 0.9;
 const growthBytesPerMs = 2 * mebibyte;
 const checkMsMin = 10;
 const checkMsMax = 1_000;
-/** The minimum pause between garbage collections under persistent pressure, as a multiple of the last collection's duration. */
+/**
+ * The minimum pause between garbage collections under persistent pressure, as a multiple of the last collection's
+ * duration.
+ */
 const collectRest = 50;
 /**
- * The minimum pause between garbage collections while requests are waiting for memory and the pressure is not yet persistent, as a
- * multiple of the last collection's duration. The pause is at least `urgentCollectMsMin`.
+ * The minimum pause between garbage collections while requests are waiting for memory and the pressure is not yet
+ * persistent, as a multiple of the last collection's duration. The pause is at least `urgentCollectMsMin`.
  */
 const urgentCollectRest = 4;
 const urgentCollectMsMin = 100;
@@ -55,12 +59,18 @@ export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
 /** A level of pressure, from `memoryPressures`. */
 export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
 
-/** The kinds of request that memory pressure can reject. They are also the label values of the metric that counts rejections. */
+/**
+ * The kinds of request that memory pressure can reject. They are also the label values of the metric that counts
+ * rejections.
+ */
 export type ShedKind = "read" | "watch" | "write" | "stream";
 
 /** A set of client connections whose buffered data can be dropped to free memory. */
 export interface BufferingConnections {
-  /** If the connections buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number of streams reset. */
+  /**
+   * If the connections buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number
+   * of streams reset.
+   */
   shed(bytesMax: number, options?: { readonly sparesUploads?: boolean }): number;
 }
 
@@ -142,12 +152,17 @@ export class MemoryGuard {
     this.#countShed("stream", count);
   }
 
-  /** Returns whether memory pressure is low enough to start a request. Large requests are held back at a lower pressure than small ones. */
+  /**
+   * Returns whether memory pressure is low enough to start a request. Large requests are held back at a lower pressure
+   * than small ones.
+   */
   hasRoomFor(size: "small" | "large"): boolean {
     return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);
   }
 
-  /** Returns the `Obstacle` for a request that cannot start because of memory pressure or an exhausted memory budget. */
+  /**
+   * Returns the `Obstacle` for a request that cannot start because of memory pressure or an exhausted memory budget.
+   */
   obstacle(kind: ShedKind, size: "small" | "large"): Obstacle {
     const refuse = () => {
       const { grpc, text } = etcdError("memoryLimit");
@@ -157,21 +172,30 @@ export class MemoryGuard {
     return { lastsMs: this.#isPersistent(size) ? Number.POSITIVE_INFINITY : retryMs, refuse };
   }
 
-  /** Returns undefined if a read or a new watch may start now. Otherwise returns a `Delay` that ends when there is memory for it. */
+  /**
+   * Returns undefined if a read or a new watch may start now. Otherwise returns a `Delay` that ends when there is
+   * memory for it.
+   */
   delayOf(kind: "read" | "watch", size: "small" | "large"): Delay | undefined {
     if (this.hasRoomFor(size)) return undefined;
     const attempt = () => (this.hasRoomFor(size) ? undefined : this.obstacle(kind, size));
     return this.queue.request({ lane: `${size} reads`, sizeBytes: 0, attempt });
   }
 
-  /** Reports a burst of allocation, so that the next check need not wait for a timer. The check may reset client streams. */
+  /**
+   * Reports a burst of allocation, so that the next check need not wait for a timer. The check may reset client
+   * streams.
+   */
   allocated(bytes: number): void {
     const { memory } = this.#parts;
     this.#uncheckedBytes += bytes;
     if (memory !== undefined && this.#uncheckedBytes > growthShare * memory.limitBytes) this.#check(memory);
   }
 
-  /** Reports `ms` milliseconds of work to `allocated`, assuming that the work allocated memory at the highest rate, `growthBytesPerMs`. */
+  /**
+   * Reports `ms` milliseconds of work to `allocated`, assuming that the work allocated memory at the highest rate,
+   * `growthBytesPerMs`.
+   */
   worked(ms: number): void {
     this.allocated(ms * growthBytesPerMs);
   }
@@ -205,8 +229,8 @@ export class MemoryGuard {
     let use = memory.measure();
     this.#shedConnections(use);
     if (memory.collectYoung !== undefined && this.#hasGrown(shareOf(use, memory))) {
-      // Try a young-generation collection first: most garbage is the buffers of requests that have just ended, and a full collection
-      // takes many times as long.
+      // Try a young-generation collection first: most garbage is the buffers of requests that have just ended, and a
+      // full collection takes many times as long.
       memory.collectYoung();
       use = memory.measure();
     }
@@ -227,8 +251,8 @@ export class MemoryGuard {
     if (bufferBytes <= tightBytes) return;
     for (const connections of this.#connections) {
       let count = connections.shed(connectionBytes);
-      // Under memory pressure, shed down to the tighter limit too, but spare uploads: flow control has only paused them until the
-      // pressure ends.
+      // Under memory pressure, shed down to the tighter limit too, but spare uploads: flow control has only paused them
+      // until the pressure ends.
       if (tightBytes < connectionBytes) count += connections.shed(tightBytes, { sparesUploads: true });
       if (count > 0) this.#countShed("stream", count);
     }
@@ -241,8 +265,8 @@ export class MemoryGuard {
   #isCollectionDue(share: number): boolean {
     if (this.#hasGrown(share)) return true;
     if (share < highShare) return false;
-    // Collect periodically under pressure, even without growth: delayed requests allocate nothing, so only a collection can show that
-    // the pressure is over.
+    // Collect periodically under pressure, even without growth: delayed requests allocate nothing, so only a collection
+    // can show that the pressure is over.
     const pauseMs = this.#isPersistent("large")
       ? Math.max(checkMsMax, collectRest * this.#collectionTookMs)
       : Math.max(urgentCollectMsMin, urgentCollectRest * this.#collectionTookMs);
@@ -270,7 +294,10 @@ export class MemoryGuard {
   }
 }
 
-/** Returns the fraction in use of the process's memory limit, or that of the heap limit times `fullHeapShare`, whichever is higher. */
+/**
+ * Returns the fraction in use of the process's memory limit, or that of the heap limit times `fullHeapShare`, whichever
+ * is higher.
+ */
 function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
   return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
 }

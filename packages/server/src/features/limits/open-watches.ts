@@ -19,7 +19,10 @@ export class OpenWatches {
     this.#onChange = onChange;
   }
 
-  /** Records how many watches `owner` has open now, all of which count toward `holder.client`. Pass a count of 0 when `owner` closes. */
+  /**
+   * Records how many watches `owner` has open now, all of which count toward `holder.client`. Pass a count of 0 when
+   * `owner` closes.
+   */
   set(owner: object, holder: WatchHolder): void {
     const before = this.#holders.get(owner);
     if (holder.count === 0) this.#holders.delete(owner);

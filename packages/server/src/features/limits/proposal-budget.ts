@@ -1,27 +1,36 @@
 /**
- * Bounds the memory of pending writes, for all APIs. Only writes that add data wait: deletes (also in transactions, as Kubernetes
- * sends them), compactions, leases, v2 refreshes and the member's own requests always pass. Small writes have their
- * own budget, and each of three sizes its own queue lane, so a flood of large writes leaves room for the small writes of other clients.
+ * Bounds the memory of pending writes, for all APIs. Only writes that add data wait: deletes (also in transactions, as
+ * Kubernetes sends them), compactions, leases, v2 refreshes and the member's own requests always pass. Small writes
+ * have their own budget, and each of three sizes its own queue lane, so a flood of large writes leaves room for the
+ * small writes of other clients.
  */
 import { services, TxnRequest } from "@etcd-ts/proto";
 import { keyString } from "../../lib/key-string.ts";
 import { type Admission, type ClientRequest, type Delay, requestBytesOf, txnCostBytes } from "../../member/index.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
-/** The maximum size of a small write. Every small write is charged this many bytes, which covers the overhead of its RPC. */
+/**
+ * The maximum size of a small write. Every small write is charged this many bytes, which covers the overhead of its
+ * RPC.
+ */
 const smallBytes = 2048;
 /**
- * The size in bytes above which a write counts as large. Large writes wait when memory pressure is high, all others only when it
- * is critical.
+ * The size in bytes above which a write counts as large. Large writes wait when memory pressure is high, all others
+ * only when it is critical.
  */
 const largeBytes = 64 * 1024;
-/** The factor by which the size of an HTTP write is multiplied, because its body is also held as text and in decoded form. */
+/**
+ * The factor by which the size of an HTTP write is multiplied, because its body is also held as text and in decoded
+ * form.
+ */
 const httpWeight = 3;
 /** The number of times a write is copied before it reaches the log and the store. */
 const copyCount = 6;
 const lanes = { small: "small writes", medium: "medium writes", large: "large writes" } as const;
 
-/** Adds the check that delays writes until they fit the memory limit. `proposals` counts the member's pending proposals. */
+/**
+ * Adds the check that delays writes until they fit the memory limit. `proposals` counts the member's pending proposals.
+ */
 export function limitPendingWrites(
   admission: Admission,
   { memory, proposals }: { readonly memory: MemoryGuard; readonly proposals: { readonly count: number } },
@@ -65,8 +74,8 @@ class ProposalBudget {
 
   #take(request: ClientRequest, sizeBytes: number): boolean {
     if (!this.#fits(sizeBytes)) return false;
-    // Small writes are not counted in `#pendingBytes`. Nor are requests to the lock and leader modules of 0.x, which may block for as
-    // long as another client holds the lock.
+    // Small writes are not counted in `#pendingBytes`. Nor are requests to the lock and leader modules of 0.x, which
+    // may block for as long as another client holds the lock.
     if (sizeBytes <= smallBytes || request.http?.path.startsWith("/mod/") === true) return true;
     const weightBytes = request.api === "grpc" ? sizeBytes : httpWeight * sizeBytes;
     this.#pending.set(request, weightBytes);

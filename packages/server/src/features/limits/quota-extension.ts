@@ -1,4 +1,7 @@
-/** Prefix quotas and rate limits as a replicated extension. Their state is in `state/quota/`, because every write is checked against it. */
+/**
+ * Prefix quotas and rate limits as a replicated extension. Their state is in `state/quota/`, because every write is
+ * checked against it.
+ */
 import { quotapb } from "@etcd-ts/proto";
 import type { Extension, ExtensionState } from "../../state/apply/index.ts";
 import { type QuotaStore, quotaKeyPrefix, readQuotaRules } from "../../state/quota/index.ts";

@@ -1,12 +1,13 @@
 /**
- * Enforces the replicated rate limits on this member's requests; members do not share budgets. Every named limit that matches a
- * client applies, with one budget for all clients that it matches. A client that matches no named limit gets its own budget from
- * the default limit, unless it has the root role. A request that exceeds a budget waits in the `WaitQueue`.
+ * Enforces the replicated rate limits on this member's requests; members do not share budgets. Every named limit that
+ * matches a client applies, with one budget for all clients that it matches. A client that matches no named limit gets
+ * its own budget from the default limit, unless it has the root role. A request that exceeds a budget waits in the
+ * `WaitQueue`.
  *
- * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Health probes
- * and releases, such as deletes and unlocks, bypass the limit too (`exempt-requests.ts`). To prevent abuse of this exemption,
- * probes, and releases that release nothing, are charged to a fixed allowance. While the allowance is used up, they are limited
- * like ordinary requests.
+ * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work.
+ * Health probes and releases, such as deletes and unlocks, bypass the limit too (`exempt-requests.ts`). To prevent
+ * abuse of this exemption, probes, and releases that release nothing, are charged to a fixed allowance. While the
+ * allowance is used up, they are limited like ordinary requests.
  */
 import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
 import {
@@ -31,40 +32,50 @@ export interface RateLimiterParts {
   readonly metrics: Metrics;
   readonly queue: WaitQueue;
   isRoot(user: string): boolean;
-  /** Returns the number of bytes that a successful write stored beyond the size of its request, such as values kept by `ignore_value`. */
+  /**
+   * Returns the number of bytes that a successful write stored beyond the size of its request, such as values kept by
+   * `ignore_value`.
+   */
   rewrittenBytesOf(request: ClientRequest): number;
 }
 
 const rates = { writes: "writes", reads: "reads", readBytes: "read bytes", writeBytes: "written bytes" } as const;
 type Rate = keyof typeof rates;
 
-/** The maximum number of cached budgets. Beyond it the older half is dropped, and their clients start again with full budgets. */
+/**
+ * The maximum number of cached budgets. Beyond it the older half is dropped, and their clients start again with full
+ * budgets.
+ */
 const budgetsMax = 50_000;
-/** The minimum size at which the response to a write is charged as read bytes. A transaction that writes can also read. */
+/**
+ * The minimum size at which the response to a write is charged as read bytes. A transaction that writes can also read.
+ */
 const writeResponseBytesMin = 1024;
 /** The retry delay suggested after a rejected watch. It is fixed, because the time until a watch closes is unknown. */
 const watchRetryMs = 1_000;
 /**
- * Number of health probes per second that bypass a rate limit. Deletes and unlocks that release nothing have a separate allowance
- * of the same size.
+ * Number of health probes per second that bypass a rate limit. Deletes and unlocks that release nothing have a separate
+ * allowance of the same size.
  */
 const exemptPerSecond = 50;
 /** Number of response bytes for which an exempt request is charged one extra token of its allowance. */
 const exemptResponseBytes = 1024;
 
-/** The token buckets of one rate limit. They refill at the limit's rates, and hold at most one second's worth of tokens. */
+/**
+ * The token buckets of one rate limit. They refill at the limit's rates, and hold at most one second's worth of tokens.
+ */
 class Budget {
   readonly limit: quotapb.RateLimit;
   writes: number;
   reads: number;
   /**
-   * The remaining tokens for read bytes. It goes negative after a large response, because the size is known only after the request
-   * is admitted.
+   * The remaining tokens for read bytes. It goes negative after a large response, because the size is known only after
+   * the request is admitted.
    */
   readBytes: number;
   /**
-   * The remaining tokens for written bytes. It goes negative after a large write, so that a single write larger than the rate can
-   * be admitted.
+   * The remaining tokens for written bytes. It goes negative after a large write, so that a single write larger than
+   * the rate can be admitted.
    */
   writeBytes: number;
   /** The size of the latest response, as an estimate for the next. */
@@ -99,7 +110,9 @@ class Budget {
     this.writeBytes -= requestBytesOf(request);
   }
 
-  /** Returns the name of the rate whose tokens are used up and that blocks the request, or undefined if there is none. */
+  /**
+   * Returns the name of the rate whose tokens are used up and that blocks the request, or undefined if there is none.
+   */
   exhaustedFor(request: ClientRequest): Rate | undefined {
     const { limit } = this;
     const isWrite = request.kind === "write";
@@ -124,7 +137,10 @@ export class RateLimiter {
   /** Recently used budgets, by `Match.key`. A budget moves from `#older` to `#recent` when it is used. */
   #recent = new Map<string, Budget>();
   #older = new Map<string, Budget>();
-  /** A cache of the limits that match each client. Like `#watchCounts`, it is rebuilt when the rules' `changeCount` changes. */
+  /**
+   * A cache of the limits that match each client. Like `#watchCounts`, it is rebuilt when the rules' `changeCount`
+   * changes.
+   */
   #matches = new WeakMap<Client, readonly Match[]>();
   readonly #watchCounts = new Map<string, number>();
   #changeCount = -1;
@@ -158,12 +174,13 @@ export class RateLimiter {
     const budgets = this.#refilled(matches);
     const exemption = exemptionOf(request);
     if (exemption !== undefined && budgets.every(({ allowance }) => allowance[exemption] >= 1)) {
-      // Charge only a probe here. A release (a delete or unlock) is charged later, because its cost depends on whether it released
-      // anything.
+      // Charge only a probe here. A release (a delete or unlock) is charged later, because its cost depends on whether
+      // it released anything.
       if (exemption === "probe") for (const { allowance } of budgets) allowance.probe--;
       return undefined;
     }
-    // Queue a transaction that waits for read bytes with the reads, so that it does not block its client's other writes.
+    // Queue a transaction that waits for read bytes with the reads, so that it does not block its client's other
+    // writes.
     const asRead = kind !== "write" || budgets.some((budget) => budget.exhaustedFor(request) === "readBytes");
     return this.#parts.queue.request({
       lane: `${asRead ? "reads" : "writes"} of ${matches.map(({ key }) => key).join("\0")}`,
@@ -173,8 +190,8 @@ export class RateLimiter {
   };
 
   /**
-   * A `RequestObserver` that charges the client's budgets for the size of the response, for values that `ignore_value` rewrote,
-   * and for a delete or unlock that released nothing.
+   * A `RequestObserver` that charges the client's budgets for the size of the response, for values that `ignore_value`
+   * rewrote, and for a delete or unlock that released nothing.
    */
   readonly observe = (request: ClientRequest, result: RequestResult): void => {
     const { code, responseBytes } = result;
@@ -226,8 +243,8 @@ export class RateLimiter {
   }
 
   /**
-   * Like `#take`, but also charges a read for its estimated response size. Otherwise a single token would release all reads that
-   * are waiting for the byte budget.
+   * Like `#take`, but also charges a read for its estimated response size. Otherwise a single token would release all
+   * reads that are waiting for the byte budget.
    */
   #takeAfterWait(request: ClientRequest): Obstacle | undefined {
     const budgets = this.#refilled(this.#limitsOf(request.client));
@@ -240,8 +257,8 @@ export class RateLimiter {
   }
 
   /**
-   * Charges the write budget for the values that `ignore_value` rewrites. Call it only after the request succeeds, or the retry
-   * delay would reveal the size of a value that the client may not read.
+   * Charges the write budget for the values that `ignore_value` rewrites. Call it only after the request succeeds, or
+   * the retry delay would reveal the size of a value that the client may not read.
    */
   #chargeRewrites(request: ClientRequest): void {
     const matches = this.#limitsOf(request.client).filter(({ limit }) => limit.writeBytes > 0);
@@ -314,7 +331,8 @@ export class RateLimiter {
   }
 
   #countWatches(client: Client, change: number): void {
-    // If the rate limits have changed, skip the update. The counts are stale, and are rebuilt when they are next needed.
+    // If the rate limits have changed, skip the update. The counts are stale, and are rebuilt when they are next
+    // needed.
     if (this.#parts.rules.changeCount !== this.#changeCount) return;
     for (const { key } of this.#matchesOf(client)) {
       const count = (this.#watchCounts.get(key) ?? 0) + change;
@@ -325,8 +343,8 @@ export class RateLimiter {
 }
 
 /**
- * Returns whether a request is rate-limited as a read. An HTTP watch counts as a read, because some routes ignore `wait` and
- * respond at once.
+ * Returns whether a request is rate-limited as a read. An HTTP watch counts as a read, because some routes ignore
+ * `wait` and respond at once.
  */
 function isRead({ kind, api }: ClientRequest): boolean {
   return kind === "read" || (kind === "watch" && api === "http");
@@ -337,7 +355,10 @@ function refusalOf({ name }: quotapb.RateLimit, allowance: string, retryAfterMs:
   return { code: grpcCodes.resourceExhausted, message, retryAfterMs };
 }
 
-/** Returns whether a request is a transaction that may read a range of keys. A get of one key, as in a failed update, is not a list. */
+/**
+ * Returns whether a request is a transaction that may read a range of keys. A get of one key, as in a failed update, is
+ * not a list.
+ */
 function isTxnThatLists({ method, message }: ClientRequest): boolean {
   const lists = ({ success, failure }: TxnRequest): boolean =>
     [...success, ...failure].some(({ requestRange, requestTxn }) =>

@@ -1,21 +1,24 @@
 /**
- * Queues the requests that a rate limit or the memory limit cannot admit yet. The Go client does not retry `ResourceExhausted`, so
- * a request is refused only if waiting cannot help: the wait would exceed the request's deadline or `waitMsMax`, or the queue is
- * full.
+ * Queues the requests that a rate limit or the memory limit cannot admit yet. The Go client does not retry
+ * `ResourceExhausted`, so a request is refused only if waiting cannot help: the wait would exceed the request's
+ * deadline or `waitMsMax`, or the queue is full.
  *
- * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each other. A lane
- * may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
+ * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each
+ * other. A lane may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Delay, Refusal } from "../../member/index.ts";
 import type { Clock, Timer } from "../../ports/index.ts";
 
 const waitMsMax = 15_000;
-/** The maximum fraction of the time until its deadline that a request waits, so that the response still reaches the client in time. */
+/**
+ * The maximum fraction of the time until its deadline that a request waits, so that the response still reaches the
+ * client in time.
+ */
 const deadlineShare = 0.9;
 /**
- * Maximum time between two attempts to admit the first request of a lane. A request must be retried this often because its rate
- * limit may be raised or deleted while it waits.
+ * Maximum time between two attempts to admit the first request of a lane. A request must be retried this often because
+ * its rate limit may be raised or deleted while it waits.
  */
 const retryMsMax = 250;
 /** The estimated memory use of a waiting request in bytes, without its message. */
@@ -35,8 +38,8 @@ export interface Demand {
   /** The size of the request, which stays in memory while it waits. */
   readonly sizeBytes: number;
   /**
-   * Tries to acquire the resource that the request needs. Returns undefined on success; otherwise acquires nothing and returns the
-   * `Obstacle`.
+   * Tries to acquire the resource that the request needs. Returns undefined on success; otherwise acquires nothing and
+   * returns the `Obstacle`.
    */
   attempt(hasWaited: boolean): Obstacle | undefined;
 }
@@ -88,8 +91,8 @@ export class WaitQueue {
   }
 
   /**
-   * Acquires the demanded resource and returns undefined if the resource is available. Otherwise returns a `Delay`, which the
-   * caller must start in the same event-loop turn.
+   * Acquires the demanded resource and returns undefined if the resource is available. Otherwise returns a `Delay`,
+   * which the caller must start in the same event-loop turn.
    */
   request(demand: Demand): Delay | undefined {
     const obstacle = this.#lanes.get(demand.lane)?.obstacle ?? demand.attempt(false);

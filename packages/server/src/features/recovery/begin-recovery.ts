@@ -1,9 +1,9 @@
 /**
- * Runs the last step of a quorum recovery before the log is changed: consults the witness and the backup again, and fences the
- * witness.
+ * Runs the last step of a quorum recovery before the log is changed: consults the witness and the backup again, and
+ * fences the witness.
  *
- * Invariants: a generation is recorded as lossless only if no witness can let another member commit afterwards. Except in a drill,
- * the generation records the old witness, and whether its fence is still pending.
+ * Invariants: a generation is recorded as lossless only if no witness can let another member commit afterwards. Except
+ * in a drill, the generation records the old witness, and whether its fence is still pending.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -51,7 +51,10 @@ export interface ForcedRecovery {
   readonly generationId: bigint;
   /** The request to carry out; undefined for `--force-new-cluster`. */
   readonly request: RecoveryRequest | undefined;
-  /** Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery drill. */
+  /**
+   * Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery
+   * drill.
+   */
   readonly hasMoved: boolean;
   /** The quarantine of the data directory, if it has one. */
   readonly quarantine?: QuarantineCause | undefined;
@@ -68,7 +71,10 @@ interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "m
   readonly rivals: Rivals;
 }
 
-/** Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is reachable. */
+/**
+ * Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is
+ * reachable.
+ */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, disk, log, random } = ports;
   const { survivor, request, hasMoved, quarantine } = recovery;
@@ -83,7 +89,8 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     request?.isDrill === true ? [] : findSupersessions(ports, survivor),
   ]);
 
-  // Fail instead of canceling, because an ordinary start would run the copy of a drill as a member of the original cluster.
+  // Fail instead of canceling, because an ordinary start would run the copy of a drill as a member of the original
+  // cluster.
   if (mayBeDrill && witness instanceof UnfinishedWatchError)
     throw new Error(`cannot force a new cluster yet: the witness has failed: ${witness.message}`);
 
@@ -152,9 +159,9 @@ function worseningOf(
 }
 
 /**
- * Fences the record that was consulted, and returns the old witness for the new generation. Its fence is pending if the store has
- * failed, and it has a takeover if other members may be running without having found the fence. Refuses the recovery if the record has
- * changed, or if the fence cannot wait.
+ * Fences the record that was consulted, and returns the old witness for the new generation. Its fence is pending if the
+ * store has failed, and it has a takeover if other members may be running without having found the fence. Refuses the
+ * recovery if the record has changed, or if the fence cannot wait.
  */
 async function fence(
   ports: RecoveryPorts,
@@ -196,7 +203,10 @@ async function fence(
   return !mustWait || (await staysReadable(ports, target)) ? old : paused;
 }
 
-/** Waits until running members have found the fence. Resolves with false if the store fails meanwhile, since they may have missed it. */
+/**
+ * Waits until running members have found the fence. Resolves with false if the store fails meanwhile, since they may
+ * have missed it.
+ */
 async function staysReadable(ports: RecoveryPorts, target: WitnessTarget): Promise<boolean> {
   const { clock } = ports;
 

@@ -1,11 +1,17 @@
-/** Tells `etcdctl doctor` that a start has canceled a quorum recovery, which its operator is otherwise still waiting for. */
+/**
+ * Tells `etcdctl doctor` that a start has canceled a quorum recovery, which its operator is otherwise still waiting
+ * for.
+ */
 import type { doctorpb } from "@etcd-ts/proto";
 import type { Member } from "../../member/index.ts";
 
 /** The name of the automatic action that cancels a recovery. */
 export const cancellationAction = "cancel-quorum-recovery";
 
-/** Returns a function that gives the problem of a canceled recovery, until the member has a leader. Call it before the member runs. */
+/**
+ * Returns a function that gives the problem of a canceled recovery, until the member has a leader. Call it before the
+ * member runs.
+ */
 export function noticeCancellation(member: Member): () => doctorpb.Problem[] {
   let reason: string | undefined;
   member.events.acted.subscribe((record) => {

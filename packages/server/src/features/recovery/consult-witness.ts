@@ -1,6 +1,6 @@
 /**
- * Queries the surviving member's witness to find out whether the cluster has continued without the survivor, and whether it may
- * still be serving.
+ * Queries the surviving member's witness to find out whether the cluster has continued without the survivor, and
+ * whether it may still be serving.
  */
 
 import { isFenced } from "@etcd-ts/raft";
@@ -74,7 +74,10 @@ export class UnfinishedWatchError extends Error {
 export interface Consultation {
   /** Whether the survivor starts at a new address, so that its original may be running elsewhere. */
   readonly hasMoved?: boolean;
-  /** The `stoppedTokens` of an earlier consultation. They replace the wait: every other token counts as that of a running member. */
+  /**
+   * The `stoppedTokens` of an earlier consultation. They replace the wait: every other token counts as that of a
+   * running member.
+   */
   readonly stoppedTokens?: Tokens | undefined;
 }
 
@@ -93,8 +96,8 @@ export function targetOf(survivor: Survivor): WitnessTarget | undefined {
   return {
     witnessId: witness.id,
     url: witness.url,
-    // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed entries without
-    // the survivor.
+    // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed
+    // entries without the survivor.
     epoch: witness.epoch || commit,
     clusterId,
     memberId,
@@ -103,8 +106,8 @@ export function targetOf(survivor: Survivor): WitnessTarget | undefined {
 }
 
 /**
- * Returns the evidence in the survivor's witness, or undefined if it has none. If the cluster could be serving without the survivor,
- * watches the members' tokens for up to `signOfLifeMs` to see whether it is.
+ * Returns the evidence in the survivor's witness, or undefined if it has none. If the cluster could be serving without
+ * the survivor, watches the members' tokens for up to `signOfLifeMs` to see whether it is.
  */
 export async function consultWitness(
   ports: RecoveryPorts,
@@ -126,8 +129,9 @@ export async function consultWitness(
 }
 
 /**
- * Returns the `fenceText` of the record if the witness has shown members that may be serving. Even a minority may be, with members that
- * cannot reach the witness. The cluster that has claimed a fenced witness writes no tokens there, so it counts as running.
+ * Returns the `fenceText` of the record if the witness has shown members that may be serving. Even a minority may be,
+ * with members that cannot reach the witness. The cluster that has claimed a fenced witness writes no tokens there, so
+ * it counts as running.
  */
 export function rivalIn(finding: WitnessFinding | undefined): string | undefined {
   if (finding instanceof UnfinishedWatchError) return fenceText(finding.payload);
@@ -151,7 +155,10 @@ function needsWatch(survivor: Survivor, { isCopy, record, holderId, rivalId }: W
   return isCopy || holderId !== undefined || hidesHolder || isMajority(others, survivor);
 }
 
-/** Polls the tokens until the running members may be serving, or the time is over. Rejects if the first or the last poll fails. */
+/**
+ * Polls the tokens until the running members may be serving, or the time is over. Rejects if the first or the last poll
+ * fails.
+ */
 async function watch(clock: Clock, { witness, survivor, first, stoppedTokens }: Watch): Promise<WitnessActivity> {
   const { memberId, membership } = survivor;
   const ids = [...new Set([...membership.voters.map(({ id }) => id), memberId, first.holderId ?? memberId])];

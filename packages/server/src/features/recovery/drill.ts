@@ -7,8 +7,9 @@ import { tokenPathIn } from "../witness/index.ts";
 import type { WitnessActivity } from "./consult-witness.ts";
 
 /**
- * Returns whether `--force-new-cluster` at a new address is a drill, because the original cluster may be serving. It is not if the
- * member's newest data meets a running holder of the witness: that is how a pair looks after its link was cut.
+ * Returns whether `--force-new-cluster` at a new address is a drill, because the original cluster may be serving. It is
+ * not if the member's newest data meets a running holder of the witness: that is how a pair looks after its link was
+ * cut.
  */
 export function looksLikeDrill({ mayBeServing, isCopy, holderId }: WitnessActivity): boolean {
   return mayBeServing && (isCopy || holderId === undefined);

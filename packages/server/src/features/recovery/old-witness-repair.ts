@@ -1,6 +1,6 @@
 /**
- * Restores the old witnesses that some members lack (ADR 0033). Release 1.1 skips their entries, so such a member lacks them after its
- * upgrade too, and so does a new member that has received a snapshot from it.
+ * Restores the old witnesses that some members lack (ADR 0033). Release 1.1 skips their entries, so such a member lacks
+ * them after its upgrade too, and so does a new member that has received a snapshot from it.
  *
  * Invariant: a witness is proposed again only if two members differ although both have applied every change.
  */
@@ -23,7 +23,10 @@ const section: ReportSection<readonly OldWitness[] | undefined> = {
   },
 };
 
-/** The service with which the leader compares the members' old witnesses. It does nothing in a cluster that has never had a witness. */
+/**
+ * The service with which the leader compares the members' old witnesses. It does nothing in a cluster that has never
+ * had a witness.
+ */
 export class OldWitnessRepair implements Service {
   readonly #member: Member;
   #dueMs = Number.NEGATIVE_INFINITY;
@@ -62,7 +65,10 @@ export class OldWitnessRepair implements Service {
     return (await catchUp(this.#member)) === undefined ? this.#member.membership.oldWitnesses : undefined;
   }
 
-  /** Proposes the old witnesses that only some of the responding members have. Resolves with false if it should be repeated soon. */
+  /**
+   * Proposes the old witnesses that only some of the responding members have. Resolves with false if it should be
+   * repeated soon.
+   */
   async #repair(peerIds: readonly bigint[]): Promise<boolean> {
     const member = this.#member;
     const own = member.membership.oldWitnesses;

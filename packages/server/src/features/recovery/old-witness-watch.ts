@@ -1,9 +1,9 @@
 /**
- * Keeps the two sides of a quorum recovery from both serving, even if they cannot reach each other (ADR 0033). Every member reads the
- * witness that a recovery has fenced or may fence, until an operator runs `etcdctl witness forget`.
+ * Keeps the two sides of a quorum recovery from both serving, even if they cannot reach each other (ADR 0033). Every
+ * member reads the witness that a recovery has fenced or may fence, until an operator runs `etcdctl witness forget`.
  *
- * Invariants: a member that reads an old witness either finds its cluster's claim, or stops, or writes that claim. It writes only
- * after a quorum has confirmed its state.
+ * Invariants: a member that reads an old witness either finds its cluster's claim, or stops, or writes that claim. It
+ * writes only after a quorum has confirmed its state.
  */
 import type { doctorpb } from "@etcd-ts/proto";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
@@ -39,7 +39,9 @@ export class OldWitnessWatch {
   readonly #state: ClaimState;
   #dueMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
-  /** Whether the cluster had the claim at the last read. Before the first read, this is what the cluster has recorded. */
+  /**
+   * Whether the cluster had the claim at the last read. Before the first read, this is what the cluster has recorded.
+   */
   #hasClaim: boolean;
   #hasChecked = false;
   /** Whether the last check would have written the claim, if the member had had a leader. */
@@ -61,7 +63,10 @@ export class OldWitnessWatch {
     this.#hasClaim = !this.#isPending;
   }
 
-  /** The problem that the last check has left, if any. A missing quorum is not among them, because `doctor` reports that itself. */
+  /**
+   * The problem that the last check has left, if any. A missing quorum is not among them, because `doctor` reports that
+   * itself.
+   */
   get problem(): doctorpb.Problem | undefined {
     if (this.#stopCause !== "") return { message: this.#stopCause, command: "", loses: "", isCritical: true };
 
@@ -88,8 +93,8 @@ export class OldWitnessWatch {
   }
 
   /**
-   * Whether another cluster would find out in this witness that it was given up. `confirmed`: the last check has found this cluster's
-   * claim. `reading`: the next check is in progress.
+   * Whether another cluster would find out in this witness that it was given up. `confirmed`: the last check has found
+   * this cluster's claim. `reading`: the next check is in progress.
    */
   get confirmation(): "confirmed" | "reading" | "unconfirmed" {
     if (!this.#hasClaim || !this.#hasChecked || this.#error !== "") return "unconfirmed";
@@ -117,20 +122,29 @@ export class OldWitnessWatch {
     return this.#state.name === "fencing" || this.#state.name === "overruling";
   }
 
-  /** The circumstances of the witness's change. Undefined if it is still current, is known to have a fence, or may be the cause of a pause. */
+  /**
+   * The circumstances of the witness's change. Undefined if it is still current, is known to have a fence, or may be
+   * the cause of a pause.
+   */
   get #retirement(): Retirement | undefined {
     const { membership, writePause } = this.#member;
     const isReplaced = membership.witness?.id !== this.#witness.id;
     return isReplaced && writePause === undefined ? this.#witness.retirement : undefined;
   }
 
-  /** Whether the witness has been unreadable ever since an operator changed it with all voters present. That command has reported it. */
+  /**
+   * Whether the witness has been unreadable ever since an operator changed it with all voters present. That command has
+   * reported it.
+   */
   get #isKnownUnreadable(): boolean {
     const retirement = this.#retirement;
     return retirement?.wasUnreadable === true && retirement.absentIds.length === 0 && !this.#hasChecked;
   }
 
-  /** Whether only a recovery on an older disk image could still fence the witness: every voter that may have missed its change is back. */
+  /**
+   * Whether only a recovery on an older disk image could still fence the witness: every voter that may have missed its
+   * change is back.
+   */
   get #mayBeForgotten(): boolean {
     const { memberId, membership, cluster } = this.#member;
     const isBack = (id: bigint) =>

@@ -1,4 +1,7 @@
-/** Runs a member's watch of each witness that a quorum recovery has fenced or may fence (ADR 0033), and reports their problems. */
+/**
+ * Runs a member's watch of each witness that a quorum recovery has fenced or may fence (ADR 0033), and reports their
+ * problems.
+ */
 import type { doctorpb, witnesspb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
 import type { Member, Service } from "../../member/index.ts";
@@ -25,7 +28,10 @@ export class OldWitnesses implements Service {
     for (const watch of this.#currentWatches()) watch.tick();
   }
 
-  /** Returns whether the cluster's claim to a witness is confirmed. It is `unconfirmed` unless that witness is being watched. */
+  /**
+   * Returns whether the cluster's claim to a witness is confirmed. It is `unconfirmed` unless that witness is being
+   * watched.
+   */
   confirmationOf(id: bigint): OldWitnessWatch["confirmation"] {
     const witness = this.#member.membership.oldWitnesses.find((one) => one.id === id);
     return (witness && this.#watches.get(witness)?.confirmation) ?? "unconfirmed";

@@ -1,5 +1,6 @@
 /**
- * Decides from the evidence what a recovery can lose and whether it may proceed. Both `etcdutl` and a starting member use it.
+ * Decides from the evidence what a recovery can lose and whether it may proceed. Both `etcdutl` and a starting member
+ * use it.
  *
  * Invariant: the loss is `none` only with proof that the survivor was part of every commit quorum.
  */
@@ -20,13 +21,13 @@ export interface RecoveryPlan {
   readonly index: number;
   readonly term: number;
   /**
-   * The last index known to be committed. No write up to this index is lost. The entries after it may have been replaced by a
-   * later leader.
+   * The last index known to be committed. No write up to this index is lost. The entries after it may have been
+   * replaced by a later leader.
    */
   readonly commit: number;
   /**
-   * How likely it is that acknowledged writes after `commit` are lost. `likely` means that the witness or the backup shows further
-   * progress.
+   * How likely it is that acknowledged writes after `commit` are lost. `likely` means that the witness or the backup
+   * shows further progress.
    */
   readonly loss: (typeof lossLevels)[number];
   /** The report for the operator, in sentences. */
@@ -91,8 +92,8 @@ function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Fi
   if (isDrill || superseded.length > 0) return "possible";
   if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
 
-  // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a witness epoch
-  // proves that the change was applied.
+  // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a
+  // witness epoch proves that the change was applied.
   const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;
   return areVotersInForce ? "none" : "possible";
 }

@@ -1,10 +1,12 @@
 /**
  * The files of a recovery in a data directory:
  *
- *   member/RECOVER_QUORUM    the request, which the next start carries out or cancels, and removes before it serves anyone
+ *   member/RECOVER_QUORUM    the request, which the next start carries out or cancels, and removes before it serves
+ *                            anyone
  *   member/locations.json    the `--wal-dir`, `--backup-url` and key files of the last start, for `etcdutl recover`
  *   member/DRILL             on the copy of a drill: the backup URL of its original, which it must never use
- *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the volume
+ *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the
+ *                            volume
  */
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
@@ -15,11 +17,14 @@ import type { Rivals } from "./rivals.ts";
 /** An operator's request for a quorum recovery from one particular state of the member. IDs are hexadecimal. */
 export interface RecoveryRequest {
   /**
-   * The survivor's state (from `stateOf`) for which the possible data loss was reported to the operator. If undefined, the next
-   * start binds the request to the state that it finds.
+   * The survivor's state (from `stateOf`) for which the possible data loss was reported to the operator. If undefined,
+   * the next start binds the request to the state that it finds.
    */
   readonly state?: string | undefined;
-  /** The ID of the generation that the recovery begins. A starting member uses the ID to recognize an interrupted recovery. */
+  /**
+   * The ID of the generation that the recovery begins. A starting member uses the ID to recognize an interrupted
+   * recovery.
+   */
   readonly generation?: string | undefined;
   /** The level of possible data loss that was reported to the operator; undefined if there was no report. */
   readonly loss?: RecoveryPlan["loss"] | undefined;
@@ -32,7 +37,10 @@ export interface RecoveryRequest {
   readonly renewsWitness?: boolean;
   /** The index at which the backup ended. If it has grown by the start, the cluster is still serving. */
   readonly backupIndex?: number | undefined;
-  /** The time at which the cluster's other timelines ended. If one has grown by the start, another recovery's cluster is serving. */
+  /**
+   * The time at which the cluster's other timelines ended. If one has grown by the start, another recovery's cluster is
+   * serving.
+   */
   readonly othersEndMs?: number | undefined;
   /** The witness tokens of the members that were found stopped, if they were watched. */
   readonly stoppedTokens?: Tokens | undefined;
@@ -49,8 +57,8 @@ export interface Locations {
 }
 
 /**
- * Returns the stored recovery request, if any. For a malformed file, it returns a request that matches no survivor state. For an
- * empty file, as release 1.1 wrote it, the request matches any state.
+ * Returns the stored recovery request, if any. For a malformed file, it returns a request that matches no survivor
+ * state. For an empty file, as release 1.1 wrote it, the request matches any state.
  */
 export async function readRequest(disk: Disk, dataDir: string): Promise<RecoveryRequest | undefined> {
   const text = await readTextFile(disk, requestPath(dataDir));
@@ -100,8 +108,8 @@ export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: strin
 }
 
 /**
- * Returns the WAL and backup locations that the member recorded at its last start. They are unset if that start ran a release that
- * did not record them.
+ * Returns the WAL and backup locations that the member recorded at its last start. They are unset if that start ran a
+ * release that did not record them.
  */
 export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
   const fields = objectIn((await readTextFile(disk, locationsPath(dataDir))) ?? "{}") ?? {};

@@ -5,7 +5,10 @@ import { silentLogger } from "../../ports/index.ts";
 import { readRequest } from "./recovery-files.ts";
 import { RecoveryTrigger } from "./recovery-trigger.ts";
 
-/** Creates a recover-quorum file that is `ageMs` older than the WAL. `restart` resolves with the resulting recovery request. */
+/**
+ * Creates a recover-quorum file that is `ageMs` older than the WAL. `restart` resolves with the resulting recovery
+ * request.
+ */
 function touch(cluster: BareCluster, { disk, name }: BareClusterHost, { text = "", ageMs = 0 } = {}) {
   const dataDir = `${name}.etcd`;
   const path = `${dataDir}/recover-quorum`;

@@ -1,10 +1,11 @@
 /**
- * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the
- * container's first process locks the data directory, and creates this file instead. If the file contains `accept-data-loss`, it
- * acts like that flag. If it contains `cluster` or `backup`, it stands for that choice of `etcdutl recover --keep`.
+ * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum`
+ * while the container's first process locks the data directory, and creates this file instead. If the file contains
+ * `accept-data-loss`, it acts like that flag. If it contains `cluster` or `backup`, it stands for that choice of
+ * `etcdutl recover --keep`.
  *
- * Invariant: the file applies only to the state in which it was created. It is deleted when the member starts or has a working
- * quorum, and is invalid once the log has advanced.
+ * Invariant: the file applies only to the state in which it was created. It is deleted when the member starts or has a
+ * working quorum, and is invalid once the log has advanced.
  */
 import { waitMs, within } from "../../lib/wait.ts";
 import { catchUp, type Member, type MemberPorts, memberPaths } from "../../member/index.ts";
@@ -15,7 +16,10 @@ import type { Directories } from "./survivor.ts";
 
 const pollMs = 1_000;
 const quorumCheckMs = 2_000;
-/** Maximum time after the trigger file's creation during which a member that is shutting down may still write to its WAL. */
+/**
+ * Maximum time after the trigger file's creation during which a member that is shutting down may still write to its
+ * WAL.
+ */
 const shutdownMs = 15_000;
 
 /** The I/O interfaces that the trigger needs. */
@@ -37,8 +41,9 @@ export class RecoveryTrigger {
   }
 
   /**
-   * Turns the `recover-quorum` file, if it exists, into a recovery request or discards it. Call it before every start, even on an
-   * empty volume. Resolves with any other choice that the file asks for, which the caller must then carry out.
+   * Turns the `recover-quorum` file, if it exists, into a recovery request or discards it. Call it before every start,
+   * even on an empty volume. Resolves with any other choice that the file asks for, which the caller must then carry
+   * out.
    */
   async consume(): Promise<"cluster" | "backup" | undefined> {
     const { disk } = this.#ports;
@@ -49,8 +54,8 @@ export class RecoveryTrigger {
     const obstacle = await this.#obstacle();
     if (obstacle !== undefined) return this.#discard(obstacle).then(() => undefined);
 
-    // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice splits the
-    // cluster.
+    // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice
+    // splits the cluster.
     await this.#remove();
     if (choice === "cluster" || choice === "backup") return choice;
 
@@ -64,7 +69,10 @@ export class RecoveryTrigger {
     for (; !member.stopping; await waitMs(this.#ports.clock, pollMs)) await this.discardIfQuorate(member);
   }
 
-  /** Deletes the `recover-quorum` file if a quorum responds to the member. Call it before a shutdown too. A disk error is only logged. */
+  /**
+   * Deletes the `recover-quorum` file if a quorum responds to the member. Call it before a shutdown too. A disk error
+   * is only logged.
+   */
   async discardIfQuorate(member: Member): Promise<void> {
     const { disk, clock, log } = this.#ports;
     try {

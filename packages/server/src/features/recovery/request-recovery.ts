@@ -1,4 +1,7 @@
-/** Implements `etcdutl recover-quorum`: reports what a recovery would lose, and asks the member's next start to carry it out. */
+/**
+ * Implements `etcdutl recover-quorum`: reports what a recovery would lose, and asks the member's next start to carry it
+ * out.
+ */
 import { memberPaths } from "../../member/index.ts";
 import type { Disk, ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -25,7 +28,9 @@ export interface RequestPorts extends RecoveryPorts {
   readonly openArchive?: ((url: string) => Promise<ObjectStore>) | undefined;
 }
 
-/** The arguments of `etcdutl recover-quorum`. The WAL and backup locations default to those of the member's last start. */
+/**
+ * The arguments of `etcdutl recover-quorum`. The WAL and backup locations default to those of the member's last start.
+ */
 export interface RecoveryOptions extends Locations {
   readonly dataDir: string;
   readonly once?: string | undefined;
@@ -50,7 +55,10 @@ export interface RecoveryResult {
   readonly lines: readonly string[];
 }
 
-/** Requests the recovery of a stopped member. The caller holds the lock of the data directory. Rejects if the data is corrupt. */
+/**
+ * Requests the recovery of a stopped member. The caller holds the lock of the data directory. Rejects if the data is
+ * corrupt.
+ */
 export async function requestRecovery(ports: RequestPorts, options: RecoveryOptions): Promise<RecoveryResult> {
   const { disk } = ports;
   const { dataDir, once, isDryRun = false, isImmediate = false, renewsWitness = false } = options;
@@ -59,8 +67,8 @@ export async function requestRecovery(ports: RequestPorts, options: RecoveryOpti
   const { request, ...result } = await prepare(ports, options);
   if (isDryRun) return result;
 
-  // Write the request before marking the `--once` token as used, so that a repeated command still works after a crash between the two
-  // steps.
+  // Write the request before marking the `--once` token as used, so that a repeated command still works after a crash
+  // between the two steps.
   if (request !== undefined) await writeRequest(disk, dataDir, { ...request, isImmediate, renewsWitness });
   // A refused recovery also uses up the `--once` token. Otherwise the command would take effect at some later start.
   if (once !== undefined) await spendToken(disk, { dataDir, once });

@@ -14,7 +14,10 @@ import type { Survivor } from "./survivor.ts";
 /** Maps the hexadecimal ID of each witness that has shown another cluster to the `fenceText` of its record. */
 export type Rivals = Readonly<Record<string, string>>;
 
-/** The fence for which a data directory is quarantined, and the hexadecimal ID of its witness. Both are unset for any other cause. */
+/**
+ * The fence for which a data directory is quarantined, and the hexadecimal ID of its witness. Both are unset for any
+ * other cause.
+ */
 export interface QuarantineCause {
   readonly witnessId?: string | undefined;
   readonly fence?: string | undefined;
@@ -28,7 +31,10 @@ interface Sightings {
   readonly superseded: readonly Superseded[];
 }
 
-/** Returns the rivals to store in a request: those of an earlier request for the same state, and those that were read now. */
+/**
+ * Returns the rivals to store in a request: those of an earlier request for the same state, and those that were read
+ * now.
+ */
 export function rivalsOfRequest({ survivor, requested, witness, superseded }: Sightings): Rivals {
   const rivals = { ...requested };
   for (const { stop } of superseded) rivals[stop.witnessId] = stop.fence;
@@ -39,8 +45,9 @@ export function rivalsOfRequest({ survivor, requested, witness, superseded }: Si
 }
 
 /**
- * Returns the rivals of a starting recovery, with those that the member itself has seen. Later evidence replaces earlier evidence.
- * A current witness that was read adds none, because the recovery fences it and waits for its users to stop.
+ * Returns the rivals of a starting recovery, with those that the member itself has seen. Later evidence replaces
+ * earlier evidence. A current witness that was read adds none, because the recovery fences it and waits for its users
+ * to stop.
  */
 export async function rivalsOfStart(
   disk: Disk,

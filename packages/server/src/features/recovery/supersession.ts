@@ -1,6 +1,6 @@
 /**
- * Decides whether an old witness shows that another history has superseded that of a member's cluster (ADR 0033): the old members
- * have overruled the cluster's fence, or the cluster of a quorum recovery has written a later one.
+ * Decides whether an old witness shows that another history has superseded that of a member's cluster (ADR 0033): the
+ * old members have overruled the cluster's fence, or the cluster of a quorum recovery has written a later one.
  */
 import { EntryType } from "@etcd-ts/raft";
 import { keyString } from "../../lib/key-string.ts";
@@ -13,7 +13,9 @@ import { type Claim, checkClaim, decodeRecord, fenceText, readOverruledFences } 
 import { type RecoveryPorts, withPlace } from "./consult-witness.ts";
 import type { Directories } from "./survivor.ts";
 
-/** The timeout for reading an old witness before a start. It is short, because a start must not depend on that witness. */
+/**
+ * The timeout for reading an old witness before a start. It is short, because a start must not depend on that witness.
+ */
 const readMsMax = 2_000;
 
 const loses = "the writes that the other cluster lacks, which are set aside in this data directory";
@@ -36,7 +38,9 @@ export interface Superseded {
   readonly stop: Required<Supersession>;
 }
 
-/** Returns the evidence against a stopped member's history. An old witness that fails or responds too late shows none. */
+/**
+ * Returns the evidence against a stopped member's history. An old witness that fails or responds too late shows none.
+ */
 export async function findSupersessions(ports: RecoveryPorts, member: StoppedMember): Promise<Superseded[]> {
   const { clusterId, memberId, history } = member;
 
@@ -49,7 +53,9 @@ export async function findSupersessions(ports: RecoveryPorts, member: StoppedMem
   return (await Promise.all(readings)).flat();
 }
 
-/** Returns the first evidence that an operator has not overruled on a member's data directory. That member must wait. */
+/**
+ * Returns the first evidence that an operator has not overruled on a member's data directory. That member must wait.
+ */
 export async function firstInForce(
   evidence: readonly Superseded[],
   { disk, directories }: { readonly disk: Disk; readonly directories: Directories },

@@ -34,17 +34,22 @@ export interface Survivor extends Identity, Directories {
   readonly membership: Membership;
   /** The last witness in the log, unless its removal is known to be committed. */
   readonly witness: Membership["witness"];
-  /** Whether the log is intact, no membership change is pending, and every majority of the voters includes this member. */
+  /**
+   * Whether the log is intact, no membership change is pending, and every majority of the voters includes this member.
+   */
   readonly isInEveryMajority: boolean;
-  /** Whether the data directory is quarantined (waiting for an operator), which means that its data may not be its cluster's latest. */
+  /**
+   * Whether the data directory is quarantined (waiting for an operator), which means that its data may not be its
+   * cluster's latest.
+   */
   readonly isQuarantined: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
 }
 
 /**
- * Returns the stored state of a stopped member, or undefined if the store or the WAL is missing. The caller must hold the data
- * directory's lock. Rejects if the data is corrupt.
+ * Returns the stored state of a stopped member, or undefined if the store or the WAL is missing. The caller must hold
+ * the data directory's lock. Rejects if the data is corrupt.
  */
 export async function readSurvivor(
   ports: Pick<MemberPorts, "disk" | "openBackend">,

@@ -1,9 +1,9 @@
 /**
- * Pauses a cluster's writes after an operator has chosen its history over that of a cluster which may still run (ADR 0033). That cluster
- * stops only at its next read of the old witness, and the two must not commit at the same time.
+ * Pauses a cluster's writes after an operator has chosen its history over that of a cluster which may still run (ADR
+ * 0033). That cluster stops only at its next read of the old witness, and the two must not commit at the same time.
  *
- * Invariants: a member is paused while its data directory or its cluster has a takeover, unless a member has seen that through. The data
- * directory forgets a takeover only when the cluster has it, or it is over.
+ * Invariants: a member is paused while its data directory or its cluster has a takeover, unless a member has seen that
+ * through. The data directory forgets a takeover only when the cluster has it, or it is over.
  */
 import type { doctorpb } from "@etcd-ts/proto";
 import { catchUp, type Member, memberPaths, type Service } from "../../member/index.ts";
@@ -21,7 +21,10 @@ interface PauseParts {
   readonly oldWitnesses: Pick<OldWitnesses, "confirmationOf">;
 }
 
-/** One member's part in the pause. A takeover is over when a member has had a leader, and has found the claim, for `signOfLifeMs`. */
+/**
+ * One member's part in the pause. A takeover is over when a member has had a leader, and has found the claim, for
+ * `signOfLifeMs`.
+ */
 export class WritePause implements Service {
   readonly #member: Member;
   readonly #oldWitnesses: PauseParts["oldWitnesses"];

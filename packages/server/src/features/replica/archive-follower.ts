@@ -1,7 +1,7 @@
 /**
- * The task of a replica's leader: reads the primary's archive and proposes its content. It keeps no position of its own. Every
- * round starts from the replicated `ReplicaRecord`, so a new leader, or a retry after any error, continues from the cluster's
- * current position.
+ * The task of a replica's leader: reads the primary's archive and proposes its content. It keeps no position of its
+ * own. Every round starts from the replicated `ReplicaRecord`, so a new leader, or a retry after any error, continues
+ * from the cluster's current position.
  *
  * Commands are kept small, because Raft bounds the log in memory by its number of entries.
  */
@@ -53,7 +53,10 @@ const windowCommands = 128;
 const pollMsMin = 100;
 const pollMsMax = 750;
 const checkMs = 1_000;
-/** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
+/**
+ * How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new
+ * object.
+ */
 const gapTimeoutMs = 3_000;
 /**
  * How long a warning is reported after a promotion was requested, so that the member which serves that request sees it.
@@ -80,7 +83,10 @@ export class ArchiveFollower {
     this.#parts = parts;
   }
 
-  /** Follows the archive until `stop`. Never rejects: a problem is recorded for every member to report, and the round is retried. */
+  /**
+   * Follows the archive until `stop`. Never rejects: a problem is recorded for every member to report, and the round is
+   * retried.
+   */
   async run(): Promise<void> {
     while (!this.#isStopped) {
       const delayMs = await this.#round().then(
@@ -116,7 +122,8 @@ export class ArchiveFollower {
 
   async #round(): Promise<void> {
     const { source, machine, propose } = this.#parts;
-    // A loaded checkpoint is installed just before the next entry is applied, so propose an empty command to trigger the install.
+    // A loaded checkpoint is installed just before the next entry is applied, so propose an empty command to trigger
+    // the install.
     if (machine.record?.isInstallDue === true) await propose([{}]);
     if (source === undefined)
       throw new Error("the leader was started without --replica-of: set that flag on every member");
@@ -143,7 +150,10 @@ export class ArchiveFollower {
     return this.#parts.machine.record?.position?.index ?? 0;
   }
 
-  /** Copies new entries, and proposes a status check about once a second. While the primary is idle, only its heartbeats are polled. */
+  /**
+   * Copies new entries, and proposes a status check about once a second. While the primary is idle, only its heartbeats
+   * are polled.
+   */
   async #follow(primary: PrimaryWatch): Promise<void> {
     const { clock, propose, machine } = this.#parts;
     if (machine.refreshCount !== this.#refreshCount) {
@@ -177,8 +187,8 @@ export class ArchiveFollower {
   }
 
   /**
-   * Returns the checkpoints that are not behind the replica. Older ones are unusable, because clients rely on a revision that
-   * never decreases.
+   * Returns the checkpoints that are not behind the replica. Older ones are unusable, because clients rely on a
+   * revision that never decreases.
    */
   #usable(checkpoints: readonly CheckpointInfo[]): CheckpointInfo[] {
     const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
@@ -211,8 +221,8 @@ export class ArchiveFollower {
   }
 
   /**
-   * Returns whether the replica has applied the whole timeline. If it has been stuck for `gapTimeoutMs`, loads a newer checkpoint,
-   * or throws if there is none.
+   * Returns whether the replica has applied the whole timeline. If it has been stuck for `gapTimeoutMs`, loads a newer
+   * checkpoint, or throws if there is none.
    */
   async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
     const { clock } = this.#parts;

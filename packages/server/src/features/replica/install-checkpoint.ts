@@ -1,6 +1,7 @@
 /**
- * Replaces a replica's store with the checkpoint whose parts the log has delivered. The new store has the checkpoint's data, and this
- * cluster's own members, alarms, settings and position in its log. The replacement is atomic, so after a crash the install is repeated.
+ * Replaces a replica's store with the checkpoint whose parts the log has delivered. The new store has the checkpoint's
+ * data, and this cluster's own members, alarms, settings and position in its log. The replacement is atomic, so after a
+ * crash the install is repeated.
  */
 
 import { etcdError, replicapb } from "@etcd-ts/proto";
@@ -28,7 +29,10 @@ const ownMetaKeys = ["consistent_index", "term", "confState", "refusedChanges"].
 const partsPerTurn = 32;
 const pageEntries = 1_000;
 
-/** Installs the checkpoint and reloads the state. No entry may be applied until it resolves. Rejects if the member stops first. */
+/**
+ * Installs the checkpoint and reloads the state. No entry may be applied until it resolves. Rejects if the member stops
+ * first.
+ */
 export async function installCheckpoint(local: LocalState): Promise<void> {
   const { state, commitScheduler, lifetime, backendQuota, ports } = local;
   const { record } = state.extensions.stateOf(replicaExtension);
@@ -96,8 +100,8 @@ async function* merged(
 }
 
 /**
- * Returns whether a record of the primary's "meta" bucket describes the data (as compaction and quota records do) rather than the
- * primary cluster itself.
+ * Returns whether a record of the primary's "meta" bucket describes the data (as compaction and quota records do)
+ * rather than the primary cluster itself.
  */
 function isSharedMeta(key: Uint8Array, own: readonly Extension[]): boolean {
   const name = keyString(key);

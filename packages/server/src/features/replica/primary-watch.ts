@@ -1,6 +1,6 @@
 /**
- * Uses the primary's heartbeats to decide when the archive must be listed again, up to what time the replica's data is complete,
- * and whether the followed timeline is still the primary's.
+ * Uses the primary's heartbeats to decide when the archive must be listed again, up to what time the replica's data is
+ * complete, and whether the followed timeline is still the primary's.
  */
 import type { replicapb } from "@etcd-ts/proto";
 import type { Clock } from "../../ports/index.ts";
@@ -26,11 +26,14 @@ export const clockSkewMsMax = 5_000;
 /** Interval between full listings of a timeline's objects while its heartbeats are absent or overdue. */
 const blindListMs = 30_000;
 const lineageMsMax = 600_000;
-/** Maximum interval between comparisons of the archive's timelines while the replica follows one that is not the default. */
+/**
+ * Maximum interval between comparisons of the archive's timelines while the replica follows one that is not the
+ * default.
+ */
 const doubtMsMax = 60_000;
 /**
- * Number of upload intervals after a `notice` heartbeat within which the primary must respond. After that, it counts as having
- * left the timeline.
+ * Number of upload intervals after a `notice` heartbeat within which the primary must respond. After that, it counts as
+ * having left the timeline.
  */
 const responseIntervals = 3;
 
@@ -47,7 +50,9 @@ interface Verdict {
 export class PrimaryWatch {
   readonly timeline: Timeline;
   readonly #clock: Clock;
-  /** Whether the operator chose the timeline explicitly, in which case it need not be the archive's default timeline. */
+  /**
+   * Whether the operator chose the timeline explicitly, in which case it need not be the archive's default timeline.
+   */
   readonly #isChosen: boolean;
   readonly #heartbeats: HeartbeatWatcher;
   #verdict: Verdict = {};
@@ -89,8 +94,8 @@ export class PrimaryWatch {
   }
 
   /**
-   * Reads new heartbeats, and returns which of the archive's objects must be listed again. Throws if the timeline must not be
-   * followed any further.
+   * Reads new heartbeats, and returns which of the archive's objects must be listed again. Throws if the timeline must
+   * not be followed any further.
    */
   async poll(): Promise<"none" | "segments" | "all"> {
     const before = this.#heartbeats.newest;
@@ -126,8 +131,8 @@ export class PrimaryWatch {
   }
 
   /**
-   * Returns an error if the replica's last entry may come from the other side of a split. It compares only if a full listing is due,
-   * or the replica has just reached the newest heartbeat's entry.
+   * Returns an error if the replica's last entry may come from the other side of a split. It compares only if a full
+   * listing is due, or the replica has just reached the newest heartbeat's entry.
    */
   async doubtAbout(position: replicapb.ReplicaPosition | undefined): Promise<Error | undefined> {
     const { index = 0, fingerprint } = position ?? {};
@@ -150,15 +155,18 @@ export class PrimaryWatch {
   }
 
   /**
-   * Returns the timeline that continues the current one after a change of the encryption key, once the new timeline has a
-   * checkpoint and the current one has certainly ended. Otherwise returns undefined.
+   * Returns the timeline that continues the current one after a change of the encryption key, once the new timeline has
+   * a checkpoint and the current one has certainly ended. Otherwise returns undefined.
    */
   successor(): TimelineOverview | undefined {
     const { successor } = this.#verdict;
     return successor !== undefined && successor.checkpoints.length > 0 ? successor : undefined;
   }
 
-  /** Returns the `ReplicaCheck` for a replica that has the entries up to `index`. Throws if the timeline is not the primary's. */
+  /**
+   * Returns the `ReplicaCheck` for a replica that has the entries up to `index`. Throws if the timeline is not the
+   * primary's.
+   */
   check(index: number): replicapb.ReplicaCheck {
     if (this.#verdict.problem !== undefined) throw new ArchiveError(this.#verdict.problem);
 
@@ -215,8 +223,8 @@ export class PrimaryWatch {
 }
 
 /**
- * Returns a string built from the heartbeat fields that affect which timeline is the default. Comparing two such strings detects a
- * change in those fields.
+ * Returns a string built from the heartbeat fields that affect which timeline is the default. Comparing two such
+ * strings detects a change in those fields.
  */
 function standingKeyOf(heartbeat: Heartbeat | undefined): string {
   const { header, problem, notice } = heartbeat ?? {};

@@ -1,11 +1,12 @@
 /**
  * The replicated state of a replica cluster, and the applier of its `ReplicaCommand`s.
  *
- * The primary's entries run through a second `StateMachine` over the same keys, leases, users and v2 tree, but with the primary's
- * membership and alarms and at the primary's indexes. So they have the same results as on the primary, revisions and v2 indexes included.
+ * The primary's entries run through a second `StateMachine` over the same keys, leases, users and v2 tree, but with the
+ * primary's membership and alarms and at the primary's indexes. So they have the same results as on the primary,
+ * revisions and v2 indexes included.
  *
- * Invariants: a run that does not continue from the recorded position changes nothing, and any command may be proposed twice. The state
- * is always one that the primary had, also while a checkpoint is being loaded. Promotion is final.
+ * Invariants: a run that does not continue from the recorded position changes nothing, and any command may be proposed
+ * twice. The state is always one that the primary had, also while a checkpoint is being loaded. Promotion is final.
  */
 
 import { type EtcdError, etcdError, Request, replicapb } from "@etcd-ts/proto";
@@ -85,7 +86,9 @@ export class ReplicaMachine implements ExtensionState {
     this.#set(stored && replicapb.ReplicaRecord.decode(stored));
   }
 
-  /** Applies a `ReplicaCommand`. If the command is invalid in the current state, throws an `EtcdError` on every member. */
+  /**
+   * Applies a `ReplicaCommand`. If the command is invalid in the current state, throws an `EtcdError` on every member.
+   */
   apply(payload: Uint8Array, by: Requester): void {
     const { load, part, install, run, check, promote, bumpRevision, refresh } =
       replicapb.ReplicaCommand.decode(payload);
@@ -131,8 +134,8 @@ export class ReplicaMachine implements ExtensionState {
         index++;
       }
     } finally {
-      // Record how far the run got, because an entry from a newer release stops the member. After the member is upgraded, the run
-      // continues from that position.
+      // Record how far the run got, because an entry from a newer release stops the member. After the member is
+      // upgraded, the run continues from that position.
       if (index < end.index) this.#store({ ...record, position: { ...position, index } });
     }
 
@@ -231,7 +234,10 @@ export const replicaExtension: Extension<ReplicaMachine> = {
   open: (core, extensions) => new ReplicaMachine(core, extensions),
 };
 
-/** Applies an entry of the primary. A request that the state machine rejects is not an error, because the primary rejected it too. */
+/**
+ * Applies an entry of the primary. A request that the state machine rejects is not an error, because the primary
+ * rejected it too.
+ */
 function applyEntry(machine: StateMachine, entry: Entry): void {
   if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
   else if (entry.data.length > 0) machine.apply(entry);

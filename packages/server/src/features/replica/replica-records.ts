@@ -12,8 +12,8 @@ const encoder = new TextEncoder();
 const pageEntries = 1_000;
 
 /**
- * The buckets that describe a cluster itself. A replica has its own, and stores a separate copy of the primary's, which it needs
- * to apply the primary's entries.
+ * The buckets that describe a cluster itself. A replica has its own, and stores a separate copy of the primary's, which
+ * it needs to apply the primary's entries.
  */
 export const clusterBuckets: readonly Bucket[] = [
   buckets.alarm,
@@ -37,7 +37,10 @@ export function primaryKey(bucket: Bucket, key: Uint8Array): Uint8Array {
   return joined([encoder.encode(`replica/primary/${bucket}/`), key]);
 }
 
-/** Returns a backend for `Membership` and `Alarms` that reads and writes the replica's copy of the primary's `clusterBuckets`. */
+/**
+ * Returns a backend for `Membership` and `Alarms` that reads and writes the replica's copy of the primary's
+ * `clusterBuckets`.
+ */
 export function primaryBuckets(backend: Backend): Pick<Backend, "get" | "put" | "delete" | "slice"> {
   return {
     get: (bucket, key) => backend.get(buckets.meta, primaryKey(bucket, key)),

@@ -1,6 +1,6 @@
 /**
- * Implements a member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of
- * client requests.
+ * Implements a member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the
+ * refusal of client requests.
  */
 
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
@@ -23,7 +23,10 @@ const waitStepMs = 50;
 const drainTimeoutMs = 30_000;
 const healthRoutes: ReadonlySet<string> = new Set(["GET /health", "GET /readyz"]);
 
-/** Manages replica mode. Exists on every member, and does nothing unless the cluster is a replica or the member has a source to follow. */
+/**
+ * Manages replica mode. Exists on every member, and does nothing unless the cluster is a replica or the member has a
+ * source to follow.
+ */
 export class Replica implements Service {
   readonly #member: Member;
   readonly #machine: ReplicaMachine;
@@ -54,8 +57,8 @@ export class Replica implements Service {
   }
 
   /**
-   * Makes a new cluster a replica if this member was started with `--replica-of`. Resolves once there is data to serve, or a
-   * problem to report. Rejects if the cluster has data of its own. Call it after the member has caught up.
+   * Makes a new cluster a replica if this member was started with `--replica-of`. Resolves once there is data to serve,
+   * or a problem to report. Rejects if the cluster has data of its own. Call it after the member has caught up.
    */
   async ready(): Promise<void> {
     const { ports, lifetime } = this.#member;
@@ -80,7 +83,10 @@ export class Replica implements Service {
     this.#follow();
   }
 
-  /** Returns whether the cluster is a replica that was promoted at the given timeline and index of its primary's archive. */
+  /**
+   * Returns whether the cluster is a replica that was promoted at the given timeline and index of its primary's
+   * archive.
+   */
   isPromotedFrom({ timeline, index }: TimelineParent): boolean {
     const { source, position } = this.#machine.record ?? {};
     return source?.timeline === timeline && position?.index === index;
@@ -134,8 +140,8 @@ export class Replica implements Service {
   }
 
   /**
-   * Makes the replica cluster writable. Unless `force` is set, first waits until it has applied everything in the archive. Has no
-   * effect if it is already promoted.
+   * Makes the replica cluster writable. Unless `force` is set, first waits until it has applied everything in the
+   * archive. Has no effect if it is already promoted.
    */
   async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
     const replica = this.#machine;
@@ -143,7 +149,8 @@ export class Replica implements Service {
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
 
-    // Propose nothing if the replica is already promoted, because members that cannot apply the command may have joined since.
+    // Propose nothing if the replica is already promoted, because members that cannot apply the command may have joined
+    // since.
     if (replica.record.isPromoted) return;
 
     await this.#propose({ promote: true, bumpRevision }, { by }).catch((error: unknown) => {
@@ -224,8 +231,8 @@ export class Replica implements Service {
   }
 
   /**
-   * Returns the refusal for a request that the replica cannot serve, or undefined. Writes and keep-alives are always refused. Most others
-   * are refused until the first checkpoint is installed, because the replica has no users yet.
+   * Returns the refusal for a request that the replica cannot serve, or undefined. Writes and keep-alives are always
+   * refused. Most others are refused until the first checkpoint is installed, because the replica has no users yet.
    */
   #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {
     const refuse = ({ grpc, text }: EtcdError): Refusal => ({ code: grpc, message: text });

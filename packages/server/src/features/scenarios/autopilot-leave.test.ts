@@ -6,7 +6,9 @@ import { leavePath, requestLeave } from "../autopilot/index.ts";
 import { json, PeerAuth } from "../joining/index.ts";
 import { FakeCluster } from "../testing/index.ts";
 
-/** Starts `count` members. With `hasClientCertAuth` they require credentials, which the returned `leave` does not send. */
+/**
+ * Starts `count` members. With `hasClientCertAuth` they require credentials, which the returned `leave` does not send.
+ */
 async function start(count: number, { hasClientCertAuth = false } = {}) {
   const cluster = new FakeCluster();
   const config = { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth };

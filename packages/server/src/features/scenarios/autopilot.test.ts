@@ -168,7 +168,8 @@ test("a member of priority 0 becomes leader only if no other voter can, and late
     await world.cluster.run(leader);
     await world.wait(3_000, neverLeads);
   }
-  // Make the member with priority 0 the only running member that has the latest entries, so that no other member can win.
+  // Make the member with priority 0 the only running member that has the latest entries, so that no other member can
+  // win.
   const leader = world.leader!;
   const behind = world.cluster.hosts.find((host) => host !== leader && host !== last)!;
   await world.cluster.kill(behind);

@@ -121,7 +121,10 @@ function keeperOf({ archive, uploads }: Race, { timeline, heartbeat }: TimelineO
   return own.some((upload) => upload.side === last.side && hasKey(upload)) ? last.side : undefined;
 }
 
-/** Chooses the timeline that a survivor has begun, and checks that no earlier time silently restores the other side's keys. */
+/**
+ * Chooses the timeline that a survivor has begun, and checks that no earlier time silently restores the other side's
+ * keys.
+ */
 async function checkEarlierTimes(archive: MemoryArchive, { member }: Side): Promise<void> {
   const all = await archive.timelines();
   const own = all.find(({ timeline }) => timeline.path === member.backupStatus()!.timeline)!;

@@ -50,7 +50,10 @@ async function fixture() {
     return (await timeline.lastSegment(0))!;
   }
 
-  /** Uploads the entries from `first` to `last` again as one segment. Those from `split` up to before `rejoin` get another term. */
+  /**
+   * Uploads the entries from `first` to `last` again as one segment. Those from `split` up to before `rejoin` get
+   * another term.
+   */
   async function repeat(range: { first: number; last: number; split: number; rejoin?: number }): Promise<SegmentInfo> {
     const { first, last, split, rejoin = last + 1 } = range;
     const isOther = ({ index }: Entry) => split <= index && index < rejoin;
@@ -80,7 +83,9 @@ async function fixture() {
     return archive.names(".checkpoint").length;
   }
 
-  /** Returns the message with which a restore fails, and the indexes that it suggests. Checks that each can be restored. */
+  /**
+   * Returns the message with which a restore fails, and the indexes that it suggests. Checks that each can be restored.
+   */
   async function refused(target = {}): Promise<{ message: string; indexes: number[] }> {
     const { message } = await archive.restore(target).then(
       () => assert.fail("the restore succeeded"),

@@ -1,4 +1,7 @@
-/** Tests continuous backup of one member on fakes. Clusters and crashes are covered by `test/src/sim/backup-simulation.ts`. */
+/**
+ * Tests continuous backup of one member on fakes. Clusters and crashes are covered by
+ * `test/src/sim/backup-simulation.ts`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

@@ -8,7 +8,9 @@ import { type CoreState, Extensions } from "../../state/apply/index.ts";
 import { quotaExtension } from "../limits/index.ts";
 import { type ReplicaMachine, replicaExtension } from "../replica/index.ts";
 
-/** Map from member ID to release: 2 runs this release, 3 an earlier one, and 4 Go etcd. Member 5 is not identified yet. */
+/**
+ * Map from member ID to release: 2 runs this release, 3 an earlier one, and 4 Go etcd. Member 5 is not identified yet.
+ */
 const releases = new Map<bigint, PeerRelease>([
   [2n, { version: "3.7.1", isOurs: true, extensions: ["quota", "replica"] }],
   [3n, { version: "3.7.1", isOurs: true }],

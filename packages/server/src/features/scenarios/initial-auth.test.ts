@@ -25,13 +25,18 @@ async function run(cluster: FakeCluster, host: ClusterHost, root?: InitialRoot):
   return cluster.run(host);
 }
 
-/** Starts one member for each element of `roots`, which is that member's initial root setting, or undefined for none. */
+/**
+ * Starts one member for each element of `roots`, which is that member's initial root setting, or undefined for none.
+ */
 async function start(cluster: FakeCluster, roots: readonly (InitialRoot | undefined)[]): Promise<void> {
   const hosts = roots.map((_, at) => cluster.add(`m${at + 1}`));
   for (const [at, host] of hosts.entries()) await run(cluster, host, roots[at]);
 }
 
-/** Waits until all members have published their client URLs, and fails if a member does so while authentication is disabled. */
+/**
+ * Waits until all members have published their client URLs, and fails if a member does so while authentication is
+ * disabled.
+ */
 function untilSecured(cluster: FakeCluster): Promise<void> {
   return cluster.until(() => {
     const published = cluster.hosts.map(memberOf).filter(hasPublished);

@@ -1,4 +1,6 @@
-/** Tests faults that affect one server of a journal cluster. Complete members run on a fake clock, disk and database. */
+/**
+ * Tests faults that affect one server of a journal cluster. Complete members run on a fake clock, disk and database.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryApplier } from "../../member/index.ts";

@@ -274,7 +274,8 @@ async function followOtherSide(count: number) {
   const timeline = new Timeline(new MemoryObjectStore(sites.objects), readTimelineRecord(primary.v2).timeline!);
   const tail = (await timeline.lastSegment(0))!;
   const { term } = (await timeline.read(tail)).entries.at(-1)!;
-  // A later time lists the primary's segments first. The primary then stays on the timeline, and repairs it with a checkpoint.
+  // A later time lists the primary's segments first. The primary then stays on the timeline, and repairs it with a
+  // checkpoint.
   const timeMs = tail.timeMs + 4_000;
   for (let at = 1; at <= count; at++) {
     const [field, raw] = put(`other${at}`);

@@ -1,4 +1,7 @@
-/** Tests that Raft and the journal both fulfil the contract of `ReplicatedLog`. Each log runs in a complete member on fakes. */
+/**
+ * Tests that Raft and the journal both fulfil the contract of `ReplicatedLog`. Each log runs in a complete member on
+ * fakes.
+ */
 import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";

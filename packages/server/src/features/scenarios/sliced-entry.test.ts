@@ -1,4 +1,6 @@
-/** Tests reads, snapshots and recovery during a sliced entry: a large entry that is applied in several steps (slices). */
+/**
+ * Tests reads, snapshots and recovery during a sliced entry: a large entry that is applied in several steps (slices).
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";

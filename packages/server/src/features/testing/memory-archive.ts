@@ -34,7 +34,10 @@ const instantClock: Clock = {
   },
 };
 
-/** An in-memory backup archive. It holds the objects that members upload, and collects the warnings of restores from them. */
+/**
+ * An in-memory backup archive. It holds the objects that members upload, and collects the warnings of restores from
+ * them.
+ */
 export class MemoryArchive {
   readonly objects = new Map<string, Uint8Array>();
   readonly warnings: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * Lets a recovery with `--accept-data-loss` replace exactly one fence (ADR 0033). Otherwise it could undo a later decision, and two
- * recovered clusters could keep replacing each other's fence. The object `replaced-NONCE` names that fence, and is written first.
+ * Lets a recovery with `--accept-data-loss` replace exactly one fence (ADR 0033). Otherwise it could undo a later
+ * decision, and two recovered clusters could keep replacing each other's fence. The object `replaced-NONCE` names that
+ * fence, and is written first.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import type { FenceOwner } from "../../state/membership/index.ts";
@@ -12,7 +13,10 @@ export interface Replacement extends Pick<FenceOwner, "nonce"> {
   readonly payload: Uint8Array;
 }
 
-/** Returns whether the recovery has not begun to replace any other record. The result may be stale. Rejects if the store fails. */
+/**
+ * Returns whether the recovery has not begun to replace any other record. The result may be stale. Rejects if the store
+ * fails.
+ */
 export async function isLossUnused(place: WitnessPlace, { nonce, payload }: Replacement): Promise<boolean> {
   const stored = await place.store.read(nameOf(place, nonce));
   return stored === undefined || equalBytes(stored.bytes, markOf(payload));

@@ -1,8 +1,8 @@
 /**
- * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so it can be recognized only by
- * being out of date: each member keeps replacing a random token, first in its data directory and then, by compare-and-swap, in the
- * store. A member that does not know the store's token is an outdated copy, or sees an outdated copy of the store. Of two copies,
- * at most one can keep renewing the token.
+ * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so it can be recognized
+ * only by being out of date: each member keeps replacing a random token, first in its data directory and then, by
+ * compare-and-swap, in the store. A member that does not know the store's token is an outdated copy, or sees an
+ * outdated copy of the store. Of two copies, at most one can keep renewing the token.
  */
 
 import { pathsInMember } from "../../member/index.ts";
@@ -18,8 +18,8 @@ interface Tokens {
 }
 
 /**
- * Maximum number of rounds in `renew`. It may need one round to finish an interrupted renewal, one to write the new token, and one
- * after a lost response.
+ * Maximum number of rounds in `renew`. It may need one round to finish an interrupted renewal, one to write the new
+ * token, and one after a lost response.
  */
 const roundsMax = 4;
 
@@ -67,8 +67,8 @@ export class CloneGuard {
   }
 
   /**
-   * Replaces the member's token with a new one that no copy of the data directory knows. Rejects with the `WitnessError` `cloned`
-   * if the store has a token that this member does not know.
+   * Replaces the member's token with a new one that no copy of the data directory knows. Rejects with the
+   * `WitnessError` `cloned` if the store has a token that this member does not know.
    */
   async renew(): Promise<void> {
     const { store, random } = this.#place;
@@ -77,7 +77,8 @@ export class CloneGuard {
       const { token, version, tokens } = await this.#read();
       if (token === drawn) return;
       let { next } = tokens;
-      // An earlier write of the token `next` may still reach the store, so keep writing the same token until the store has it.
+      // An earlier write of the token `next` may still reach the store, so keep writing the same token until the store
+      // has it.
       if (next === undefined || token === next) {
         next = drawn = formatId(random.uint64());
         const text = `${formatId(this.#place.witnessId)} ${token} ${next}\n`;

@@ -4,7 +4,8 @@
  *   member/witness-fence              the last one that it has tried to write, and its own one that this was to replace
  *   member/witness-fence-seen         the ID of a witness, and the last fence that the member has read there
  *   member/witness-fence-overruled    the last ones that an operator has overruled on it, oldest first
- *   member/witness-takeover           the ID of a witness and an overruled fence, until the cluster has recorded that decision
+ *   member/witness-takeover           the ID of a witness and an overruled fence, until the cluster has recorded that
+ *                                     decision
  */
 
 import { decodeWitnessRecord, isFenced } from "@etcd-ts/raft";
@@ -13,7 +14,10 @@ import { pathsInMember } from "../../member/index.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 
-/** Maximum number of overruled fences that are remembered. A member can be stopped by one fence for each of its old witnesses. */
+/**
+ * Maximum number of overruled fences that are remembered. A member can be stopped by one fence for each of its old
+ * witnesses.
+ */
 const overruledMax = 16;
 
 /** The folder `member` of a data directory. */
@@ -78,7 +82,9 @@ export async function readOverruledSurvivors(folder: MemberFolder): Promise<bigi
   return (await readOverruledFences(folder)).flatMap((text) => decodeWitnessRecord(payloadOf(text))?.writer ?? []);
 }
 
-/** Returns the texts of the fences that do not stop a data directory: its own, and those that an operator has overruled. */
+/**
+ * Returns the texts of the fences that do not stop a data directory: its own, and those that an operator has overruled.
+ */
 export async function readVoidFences(folder: MemberFolder): Promise<string[]> {
   return [...(await readOverruledFences(folder)), ...(await readOwnFences(folder))];
 }
@@ -110,8 +116,8 @@ export class FenceMemory {
   }
 
   /**
-   * The last fence that the member has read. It is void if an operator has overruled it, or if it is the member's own: the member has
-   * then either dropped the witness, or canceled the recovery.
+   * The last fence that the member has read. It is void if an operator has overruled it, or if it is the member's own:
+   * the member has then either dropped the witness, or canceled the recovery.
    */
   get fence(): { readonly payload: Uint8Array; readonly isVoid: boolean; readonly isOverruled: boolean } | undefined {
     const payload = this.#payload;
@@ -122,7 +128,10 @@ export class FenceMemory {
     return { payload, isVoid: isOverruled || this.#ownTexts.includes(text), isOverruled };
   }
 
-  /** Remembers the payload of the witness record if it is a fence. If the disk fails, it is remembered only until the next restart. */
+  /**
+   * Remembers the payload of the witness record if it is a fence. If the disk fails, it is remembered only until the
+   * next restart.
+   */
   async note(payload: Uint8Array): Promise<void> {
     if (!isFence(payload) || (this.#payload !== undefined && equalBytes(this.#payload, payload))) return;
     this.#payload = payload;

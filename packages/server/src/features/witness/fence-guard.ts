@@ -1,9 +1,9 @@
 /**
- * Keeps the members that a quorum recovery has left behind from serving beside the recovered cluster (ADR 0033), even if they cannot
- * reach that cluster. The fence in the witness record is their evidence.
+ * Keeps the members that a quorum recovery has left behind from serving beside the recovered cluster (ADR 0033), even
+ * if they cannot reach that cluster. The fence in the witness record is their evidence.
  *
- * Invariant: a voter that has read a fence takes no part in elections, and stops if its cluster still uses that witness and could
- * serve, until an operator overrules the fence.
+ * Invariant: a voter that has read a fence takes no part in elections, and stops if its cluster still uses that witness
+ * and could serve, until an operator overrules the fence.
  */
 
 import { decodeWitnessRecord, type Message } from "@etcd-ts/raft";
@@ -16,8 +16,8 @@ import { isElectionMessage, isMajorityConnected } from "./witness-peers.ts";
 import { quorumMemoryMs } from "./witness-timing.ts";
 
 /**
- * Acts on the fence for one member. A member that could serve stops and waits for an operator. A minority keeps running, so that it
- * can follow the recovered cluster by itself when it meets it.
+ * Acts on the fence for one member. A member that could serve stops and waits for an operator. A minority keeps
+ * running, so that it can follow the recovered cluster by itself when it meets it.
  */
 export class FenceGuard {
   readonly #member: Member;
@@ -53,7 +53,9 @@ export class FenceGuard {
     else this.#stopWithMajority(nowMs);
   }
 
-  /** Catches up before it stops a follower, because the leader may have overruled the fence and replaced the witness. */
+  /**
+   * Catches up before it stops a follower, because the leader may have overruled the fence and replaced the witness.
+   */
   async #stopOnceCaughtUp(): Promise<void> {
     if (this.#isCatchingUp) return;
 
@@ -63,7 +65,10 @@ export class FenceGuard {
     if (failure === undefined) this.#stop();
   }
 
-  /** Without a leader nothing commits, so stays connected until the others have noticed the majority too. Then all of them wait. */
+  /**
+   * Without a leader nothing commits, so stays connected until the others have noticed the majority too. Then all of
+   * them wait.
+   */
   #stopWithMajority(nowMs: number): void {
     if (nowMs < this.#quorumMs + quorumMemoryMs)
       this.#stopsAtMs = Math.min(this.#stopsAtMs, nowMs + this.#member.options.electionMs);
@@ -98,7 +103,8 @@ export class FenceGuard {
     const overruled = [old?.takeover?.fence, ...(old?.pending?.voidFences ?? [])];
     if (old?.owner === undefined && overruled.includes(fenceText(fence.payload))) return undefined;
 
-    // A member that joins the recovered cluster could find the fence while it replays the old log, in which it is not a voter.
+    // A member that joins the recovered cluster could find the fence while it replays the old log, in which it is not a
+    // voter.
     return membership.voters.some(({ id }) => id === memberId) ? fence.payload : undefined;
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Protects the writes that only the holder of the witness has (ADR 0033). Raft trusts a voter to have kept its log, so a holder that
- * returns empty or reverted would elect an outdated member.
+ * Protects the writes that only the holder of the witness has (ADR 0033). Raft trusts a voter to have kept its log, so
+ * a holder that returns empty or reverted would elect an outdated member.
  *
- * Invariants: a holder that finds its own data outdated takes no part in elections. A candidate does not count the vote of a holder
- * whose log ends before the witness's epoch.
+ * Invariants: a holder that finds its own data outdated takes no part in elections. A candidate does not count the vote
+ * of a holder whose log ends before the witness's epoch.
  */
 import { decodeWitnessRecord, isFenced, type Message, MessageType, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError } from "../../lib/assert.ts";
@@ -15,25 +15,28 @@ import { isElectionMessage, isMajorityConnected } from "./witness-peers.ts";
 import type { RecordStep } from "./witness-record.ts";
 
 const retryMs = 2_000;
-/** The timeout for reading the witness. It is short, because a majority must be able to elect a leader without the witness. */
+/**
+ * The timeout for reading the witness. It is short, because a majority must be able to elect a leader without the
+ * witness.
+ */
 const readMsMax = 5_000;
 /** How long a read of the record remains valid as evidence for accepting a voter with a short log. */
 const clearanceMs = 5_000;
 /**
- * Number of election timeouts after a start during which this member prefers an ordinary election to the witness. Any running
- * voter campaigns within that time.
+ * Number of election timeouts after a start during which this member prefers an ordinary election to the witness. Any
+ * running voter campaigns within that time.
  */
 const deferenceTimeouts = 3;
 
 /**
- * The state of this member's data according to the witness. `unread`: the first read is in progress. `unknown`: the witness has
- * not responded. `outdated`: this member holds the witness, but runs on an older copy of its data.
+ * The state of this member's data according to the witness. `unread`: the first read is in progress. `unknown`: the
+ * witness has not responded. `outdated`: this member holds the witness, but runs on an older copy of its data.
  */
 type Standing = "unread" | "unknown" | "current" | "outdated";
 
 /**
- * Filters the election messages that reach a member of a cluster with a witness, so that a holder with lost or outdated data
- * cannot cause data loss.
+ * Filters the election messages that reach a member of a cluster with a witness, so that a holder with lost or outdated
+ * data cannot cause data loss.
  */
 export class HolderGuard {
   readonly #member: Member;
@@ -45,8 +48,8 @@ export class HolderGuard {
   #cleared = { ids: new Set<bigint>(), untilMs: 0 };
   #problem = "";
   /**
-   * The time until which this member waits for an ordinary election instead of using the witness. It applies only while the member
-   * has had no leader since it started and a majority is connected.
+   * The time until which this member waits for an ordinary election instead of using the witness. It applies only while
+   * the member has had no leader since it started and a majority is connected.
    */
   #defersUntilMs: number;
   #dueMs = Number.NEGATIVE_INFINITY;
@@ -63,13 +66,16 @@ export class HolderGuard {
     return this.#member.leaderId === 0n ? this.#problem : "";
   }
 
-  /** Wraps `step` so that it throws if this member is an outdated holder. After a start, first waits for an ordinary election. */
+  /**
+   * Wraps `step` so that it throws if this member is an outdated holder. After a start, first waits for an ordinary
+   * election.
+   */
   async screen(step: RecordStep): Promise<RecordStep> {
     const member = this.#member;
     const { clock } = member.ports;
 
-    // Prefer an ordinary election. Unlike the witness, a voter compares logs, so it notices if this member's disk was reverted since
-    // the last check.
+    // Prefer an ordinary election. Unlike the witness, a voter compares logs, so it notices if this member's disk was
+    // reverted since the last check.
     while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected(member))
       await waitMs(clock, member.options.heartbeatMs);
 
@@ -81,8 +87,8 @@ export class HolderGuard {
   }
 
   /**
-   * Returns whether a peer's message may be passed to the Raft core. Dropping one is safe, because a candidate repeats an election
-   * whose messages were lost.
+   * Returns whether a peer's message may be passed to the Raft core. Dropping one is safe, because a candidate repeats
+   * an election whose messages were lost.
    */
   admits(message: Message): boolean {
     if (!isElectionMessage(message)) return true;
@@ -111,8 +117,8 @@ export class HolderGuard {
 
     const isHolding = this.#link.role === "holding";
     const isUnsettled = this.#standing === "outdated" || (this.#standing !== "current" && leaderId === 0n);
-    // A holder also rereads the witness if the monitor reports a problem. That is the only way for a virtual machine that was reverted
-    // together with its memory to detect that it is outdated.
+    // A holder also rereads the witness if the monitor reports a problem. That is the only way for a virtual machine
+    // that was reverted together with its memory to detect that it is outdated.
     const hasDoubt = isUnsettled || this.#suspects.size > 0 || (isHolding && monitor.problem !== "");
     if (!hasDoubt || ports.clock.nowMs() < this.#dueMs) return;
 
@@ -144,8 +150,8 @@ export class HolderGuard {
     if (record !== undefined) this.#judgeSelf(record, { isCopy: found?.isCopy === true });
     else if (this.#standing === "unread") this.#standing = "unknown";
 
-    // With two voters, both had the witness epoch's first entry, so a shorter log proves data loss. With more voters, one may merely
-    // lag, so fall back to the last known record if the witness could not be read.
+    // With two voters, both had the witness epoch's first entry, so a shorter log proves data loss. With more voters,
+    // one may merely lag, so fall back to the last known record if the witness could not be read.
     const known = record ?? (member.membership.voters.length > 2 ? (monitor.record ?? "free") : undefined);
     const isCleared = (id: bigint) =>
       known === "free" || (known !== undefined && !isFenced(known) && !this.#isHeldBy(known, id));
@@ -160,14 +166,14 @@ export class HolderGuard {
     const { memberId, term, leaderId, isLeader, events, options } = this.#member;
     const wasOutdated = this.#standing === "outdated";
 
-    // A member persists its term before it writes the record, so a higher term in the record means that this data directory is
-    // outdated. A resumption has given up the writes of any earlier hold that no voter had.
+    // A member persists its term before it writes the record, so a higher term in the record means that this data
+    // directory is outdated. A resumption has given up the writes of any earlier hold that no voter had.
     const isGivenUp = record.term < (options.resumption?.term ?? 0);
     const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term) && !isGivenUp;
     this.#standing = isOutdated ? "outdated" : "current";
 
-    // Report only after two consecutive reads find this member outdated, because one read may be cached. Do not report while another
-    // member is the leader, because that leader has all committed entries.
+    // Report only after two consecutive reads find this member outdated, because one read may be cached. Do not report
+    // while another member is the leader, because that leader has all committed entries.
     if (!isOutdated || !wasOutdated || (leaderId !== 0n && !isLeader)) return;
     this.#report(
       `member ${this.#nameOf(memberId)} has committed alone, and this data directory is an older copy of its data`,
@@ -177,8 +183,8 @@ export class HolderGuard {
   }
 
   /**
-   * Returns whether member `id` holds the witness. A record from a later epoch counts even if it is released, because that epoch's
-   * voters may differ.
+   * Returns whether member `id` holds the witness. A record from a later epoch counts even if it is released, because
+   * that epoch's voters may differ.
    */
   #isHeldBy(record: WitnessRecord, id: bigint): boolean {
     const { epoch } = this.#link;

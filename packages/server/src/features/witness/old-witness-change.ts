@@ -4,7 +4,10 @@ import type { Member } from "../../member/index.ts";
 import type { OldWitnessChange } from "../../state/membership/index.ts";
 import { isMajorityConnected } from "./witness-peers.ts";
 
-/** Proposes a change of the old witnesses, unless the cluster depends on its current witness. Resolves with whether it was applied. */
+/**
+ * Proposes a change of the old witnesses, unless the cluster depends on its current witness. Resolves with whether it
+ * was applied.
+ */
 export async function changeUnlessDegraded(member: Member, change: OldWitnessChange): Promise<boolean> {
   const link = member.cluster.witness;
   assert(link !== undefined, "only a cluster with Raft has old witnesses");

@@ -1,8 +1,10 @@
 /**
- * Tests whether a store enforces conditional writes. Some S3 servers ignore the conditions, and some check them before they take a lock,
- * so the probe also races several writes. It can prove a store unsafe, but not safe. It deletes nothing.
+ * Tests whether a store enforces conditional writes. Some S3 servers ignore the conditions, and some check them before
+ * they take a lock, so the probe also races several writes. It can prove a store unsafe, but not safe. It deletes
+ * nothing.
  *
- * A store may allow only one write per second to an object, so each race has an object of its own, and the races run together.
+ * A store may allow only one write per second to an object, so each race has an object of its own, and the races run
+ * together.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import type { VersionedObject } from "../../ports/index.ts";
@@ -17,8 +19,8 @@ interface Target {
 }
 
 /**
- * Tests the store's conditional writes, and rejects with the `WitnessError` `unsafe` if the store violates a write condition.
- * After any other rejection, the probe may be retried.
+ * Tests the store's conditional writes, and rejects with the `WitnessError` `unsafe` if the store violates a write
+ * condition. After any other rejection, the probe may be retried.
  */
 export async function probeStore(place: WitnessPlace): Promise<void> {
   const name = objectName(place, "probe");
@@ -35,7 +37,10 @@ export async function probeStore(place: WitnessPlace): Promise<void> {
   if (error !== undefined) throw error;
 }
 
-/** Sends concurrent writes whose condition is true, then one write whose condition is false. Throws if the store mishandles any. */
+/**
+ * Sends concurrent writes whose condition is true, then one write whose condition is false. Throws if the store
+ * mishandles any.
+ */
 async function probeObject(target: Target, falseCondition: "If-None-Match" | "an outdated If-Match"): Promise<void> {
   const { store } = target.place;
   const first = (await store.read(target.name)) ?? (await race(target, undefined));
@@ -49,8 +54,8 @@ async function probeObject(target: Target, falseCondition: "If-None-Match" | "an
 }
 
 /**
- * Sends concurrent writes with the same expected version, and returns the stored object afterwards. Throws if the store accepts
- * more than one of them or otherwise mishandles them.
+ * Sends concurrent writes with the same expected version, and returns the stored object afterwards. Throws if the store
+ * accepts more than one of them or otherwise mishandles them.
  */
 async function race(target: Target, expected: string | undefined): Promise<VersionedObject> {
   const { store } = target.place;

@@ -1,9 +1,10 @@
 /**
- * Proves that the voters use one store, and not copies of it, each of which would grant its own vote. A member that has just replaced its
- * token asks the others to read it. A voter that reads anything else uses another store.
+ * Proves that the voters use one store, and not copies of it, each of which would grant its own vote. A member that has
+ * just replaced its token asks the others to read it. A voter that reads anything else uses another store.
  *
- * Invariant: a member that has seen a difference requests nothing from the witness until that voter has read the same token again, or is
- * removed. The difference is kept in `member/witness-split`, because the voter may be unreachable after a restart:
+ * Invariant: a member that has seen a difference requests nothing from the witness until that voter has read the same
+ * token again, or is removed. The difference is kept in `member/witness-split`, because the voter may be unreachable
+ * after a restart:
  *
  *   <witness ID> <member ID>...
  */
@@ -66,7 +67,10 @@ export class StoreComparison {
     return connectedVoters(this.#member).every((id) => this.#responded.includes(id));
   }
 
-  /** Asks the connected voters to read this member's token, which must not be replaced meanwhile. Rejects if the store or the disk fails. */
+  /**
+   * Asks the connected voters to read this member's token, which must not be replaced meanwhile. Rejects if the store
+   * or the disk fails.
+   */
   async compare(): Promise<void> {
     assert(!this.#isComparing, "comparisons of the witness store never overlap");
     this.#isComparing = true;
@@ -79,8 +83,8 @@ export class StoreComparison {
   }
 
   /**
-   * Returns the checksum of a member's token. Rejects if the store has no valid witness record, because such a store grants no
-   * vote and so cannot act as a second witness.
+   * Returns the checksum of a member's token. Rejects if the store has no valid witness record, because such a store
+   * grants no vote and so cannot act as a second witness.
    */
   async readToken(memberId: bigint): Promise<Uint8Array> {
     const place = this.#place;

@@ -4,12 +4,15 @@ import type { WitnessSetting } from "../../state/membership/index.ts";
 import { WitnessError } from "./witness-place.ts";
 
 const retryMs = 2_000;
-/** The extra delay before a follower's attempt. Followers try too, because the leader may lack the flag or the credentials. */
+/**
+ * The extra delay before a follower's attempt. Followers try too, because the leader may lack the flag or the
+ * credentials.
+ */
 const followerDelayMs = 10_000;
 
 /**
- * Keeps trying to set a witness until the cluster has had one, apart from one that a recovery renews, or until the store
- * proves unsafe. Every attempt uses the same witness ID, so failures leave at most one folder behind.
+ * Keeps trying to set a witness until the cluster has had one, apart from one that a recovery renews, or until the
+ * store proves unsafe. Every attempt uses the same witness ID, so failures leave at most one folder behind.
  */
 export class WitnessBootstrap {
   /** Why `--witness-url` has not taken effect; empty once the cluster has had a witness. */

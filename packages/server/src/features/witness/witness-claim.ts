@@ -1,6 +1,6 @@
 /**
- * The state machine of a cluster's claim to an old witness (ADR 0033). A recovered cluster has the claim while the record
- * holds its fence, unless the object `overruled` names that fence. Then the cluster of the old members has it.
+ * The state machine of a cluster's claim to an old witness (ADR 0033). A recovered cluster has the claim while the
+ * record holds its fence, unless the object `overruled` names that fence. Then the cluster of the old members has it.
  *
  *   an operator changes the witness ──▶ watching ◀── the leader reads the claim ── overruling ◀── --keep this
  *   a quorum recovery ──▶ fencing ── the leader reads the claim ──▶ fenced
@@ -27,8 +27,8 @@ export type ClaimState =
 /** The result of reading an old witness, for one cluster. */
 export interface Claim {
   /**
-   * `held`: the cluster has the claim. `unfenced`: it needs none. `open`: it may claim the witness. `accepted`: it may, because its
-   * recovery has accepted the loss. `fenced`: the cluster of another recovery has the claim.
+   * `held`: the cluster has the claim. `unfenced`: it needs none. `open`: it may claim the witness. `accepted`: it may,
+   * because its recovery has accepted the loss. `fenced`: the cluster of another recovery has the claim.
    * `overruled`: the old members have, in spite of this cluster's fence.
    */
   readonly kind: "held" | "unfenced" | "open" | "accepted" | "fenced" | "overruled";
@@ -77,7 +77,10 @@ function judgeClaim(
   }
 }
 
-/** Claims an old witness that was found in this state. Returns false if the state has changed since. Rejects if the store fails. */
+/**
+ * Claims an old witness that was found in this state. Returns false if the state has changed since. Rejects if the
+ * store fails.
+ */
 export async function writeClaim(place: WitnessPlace, witness: OldWitness, { kind, payload }: Claim): Promise<boolean> {
   const state = claimStateOf(witness);
   if (!("owner" in state)) return await announceOverruling(place, payload);
@@ -93,8 +96,8 @@ export async function writeClaim(place: WitnessPlace, witness: OldWitness, { kin
 }
 
 /**
- * Replaces the member's token in an old witness that has no fence. A recovery on data from before the change of the witness then sees
- * that this cluster is running, instead of fencing it unawares. Rejects if the store fails.
+ * Replaces the member's token in an old witness that has no fence. A recovery on data from before the change of the
+ * witness then sees that this cluster is running, instead of fencing it unawares. Rejects if the store fails.
  */
 export async function showSignOfLife(place: WitnessPlace): Promise<void> {
   const name = objectName(place, "token");

@@ -1,6 +1,6 @@
 /**
- * A member's client for one witness. The record is updated only after the store has passed the probe in this process, and only
- * while the member's token shows that the member is not a clone.
+ * A member's client for one witness. The record is updated only after the store has passed the probe in this process,
+ * and only while the member's token shows that the member is not a clone.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Clock, Disk } from "../../ports/index.ts";
@@ -18,7 +18,10 @@ export class WitnessClient {
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
   #checking: Promise<Uint8Array> | undefined;
-  /** The result of `probeStore`. A store that failed is never probed again, because a store with a race condition sometimes passes. */
+  /**
+   * The result of `probeStore`. A store that failed is never probed again, because a store with a race condition
+   * sometimes passes.
+   */
   #probe: "due" | "passed" | WitnessError = "due";
   /** The watch of a token that was outdated from the first check on; undefined once this process has renewed it. */
   #original: OriginalWatch | undefined = new OriginalWatch();
@@ -36,8 +39,9 @@ export class WitnessClient {
   }
 
   /**
-   * Checks that an update would work (a rehearsal) by reading the record and renewing the token, and calls `onRehearsed`. Then
-   * probes the store if a probe is due, and returns the record's payload. A call during a running check gets that check's result.
+   * Checks that an update would work (a rehearsal) by reading the record and renewing the token, and calls
+   * `onRehearsed`. Then probes the store if a probe is due, and returns the record's payload. A call during a running
+   * check gets that check's result.
    */
   check(onRehearsed = () => {}): Promise<Uint8Array> {
     this.#checking ??= this.#check(onRehearsed).finally(() => {
@@ -53,8 +57,9 @@ export class WitnessClient {
   }
 
   /**
-   * Makes the next check replace a token that is newer than the data directory, once no other process has renewed it for
-   * `signOfLifeMs`. Resolves with whether it does. Call it repeatedly, and only while the member has all committed entries.
+   * Makes the next check replace a token that is newer than the data directory, once no other process has renewed it
+   * for `signOfLifeMs`. Resolves with whether it does. Call it repeatedly, and only while the member has all committed
+   * entries.
    */
   async reclaimToken(clock: Clock): Promise<boolean> {
     const found = await this.#original?.poll(this.#place, clock);
@@ -62,7 +67,9 @@ export class WitnessClient {
     return found?.state === "stopped";
   }
 
-  /** Updates the witness record with `step`, after checking that the store is safe to use. See `WitnessRecord.update`. */
+  /**
+   * Updates the witness record with `step`, after checking that the store is safe to use. See `WitnessRecord.update`.
+   */
   async update(step: RecordStep): Promise<Uint8Array> {
     await (this.#probe === "passed" ? this.#guard.verify() : this.check());
     assert(this.isProbed, "the witness record is written only to a store that has passed the probe");
@@ -77,8 +84,8 @@ export class WitnessClient {
 
   async #check(onRehearsed: () => void): Promise<Uint8Array> {
     if (this.#probe instanceof WitnessError) throw this.#probe;
-    // Read the record first, then renew the token, then probe. That way nothing is written to a folder that is not mounted, and a
-    // cloned member does not disturb the original member's probe.
+    // Read the record first, then renew the token, then probe. That way nothing is written to a folder that is not
+    // mounted, and a cloned member does not disturb the original member's probe.
     const payload = await this.#read().catch((error: Error) => {
       // The original could not renew its token during an outage either.
       this.#original &&= new OriginalWatch();

@@ -1,6 +1,6 @@
 /**
- * Advertises to peers that this release counts a witness in quorums, and excludes members whose release does not. The witness
- * setting itself is part of the membership, so this extension has no entries or records.
+ * Advertises to peers that this release counts a witness in quorums, and excludes members whose release does not. The
+ * witness setting itself is part of the membership, so this extension has no entries or records.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Extension, ExtensionState } from "../../state/apply/index.ts";

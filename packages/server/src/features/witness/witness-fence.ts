@@ -1,9 +1,9 @@
 /**
- * Lets a quorum recovery (ADR 0033) find out from the witness whether another member has committed alone, and then fence the
- * witness.
+ * Lets a quorum recovery (ADR 0033) find out from the witness whether another member has committed alone, and then
+ * fence the witness.
  *
- * Invariants: the fence replaces only the record that was consulted, and only the data directory that wrote a fence takes it for
- * its own.
+ * Invariants: the fence replaces only the record that was consulted, and only the data directory that wrote a fence
+ * takes it for its own.
  */
 import {
   decodeWitnessRecord,
@@ -22,25 +22,34 @@ import { fenceText, type MemberFolder, readOwnFences, writeOwnFences } from "./f
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
-/** The `sequence` of a fence is its owner's nonce, plus this for each earlier fence of the witness. So no two fences are equal. */
+/**
+ * The `sequence` of a fence is its owner's nonce, plus this for each earlier fence of the witness. So no two fences are
+ * equal.
+ */
 export const nonceLimit = 2 ** 32;
 
 /** The findings of `WitnessFence.consult` about the surviving member, on which the recovery runs. */
 export interface WitnessEvidence {
   readonly payload: Uint8Array;
   readonly record: State;
-  /** Whether the data directory is a clone or was reverted, as shown by a token in the store that the directory does not know. */
+  /**
+   * Whether the data directory is a clone or was reverted, as shown by a token in the store that the directory does not
+   * know.
+   */
   readonly isCopy: boolean;
   /** Whether entries may have been committed without a majority of the survivor's voters, and without the survivor. */
   readonly mayLackCommits: boolean;
   /** The ID of the member that may be committing without the survivor. */
   readonly holderId: bigint | undefined;
   /**
-   * The ID of the member whose quorum recovery has already fenced the witness, unless that recovery ran on this data directory. It
-   * is the survivor's own ID if the recovery ran on another copy of its data.
+   * The ID of the member whose quorum recovery has already fenced the witness, unless that recovery ran on this data
+   * directory. It is the survivor's own ID if the recovery ran on another copy of its data.
    */
   readonly rivalId: bigint | undefined;
-  /** Whether the old members have gone on in spite of the record's fence. Even the survivor's own fence then counts as a rival's. */
+  /**
+   * Whether the old members have gone on in spite of the record's fence. Even the survivor's own fence then counts as a
+   * rival's.
+   */
   readonly isOverruled: boolean;
 }
 
@@ -77,14 +86,17 @@ export class WitnessFence {
     return isOwn ? evidence : { ...evidence, mayLackCommits: true, rivalId: record.writer, isOverruled: wasOverruled };
   }
 
-  /** Returns a member's token, which changes every 10 s while that member runs. It is empty if the member has written none. */
+  /**
+   * Returns a member's token, which changes every 10 s while that member runs. It is empty if the member has written
+   * none.
+   */
   tokenOf(memberId: bigint): Promise<string> {
     return readToken({ ...this.#place, memberId });
   }
 
   /**
-   * Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`.
-   * An earlier fence is replaced, because members may have overruled it.
+   * Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since
+   * `consult`. An earlier fence is replaced, because members may have overruled it.
    */
   async fence(
     { payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence,
@@ -96,7 +108,8 @@ export class WitnessFence {
     const fenced = nextFence(record, { survivorId: this.#place.memberId, nonce, mayLack });
     const own = isFenced(record) && rivalId === undefined ? [payload, fenced] : [fenced];
 
-    // A full disk must not leave the witness unfenced. Without the file, only a repetition of this recovery needs --accept-data-loss.
+    // A full disk must not leave the witness unfenced. Without the file, only a repetition of this recovery needs
+    // --accept-data-loss.
     await writeOwnFences(this.#folder, own.map(fenceText)).catch((error: Error) => {
       if (!(error instanceof DiskError)) throw error;
     });
@@ -137,8 +150,8 @@ export async function isOverruled(place: WitnessPlace, fence: Uint8Array): Promi
 }
 
 /**
- * Tells the recovered cluster that owns `fence` that the old members go on in spite of it. Returns false if the record has a later
- * fence by now, or if another member was first. Rejects if the store fails.
+ * Tells the recovered cluster that owns `fence` that the old members go on in spite of it. Returns false if the record
+ * has a later fence by now, or if another member was first. Rejects if the store fails.
  */
 export async function announceOverruling(place: WitnessPlace, fence: Uint8Array): Promise<boolean> {
   const { store } = place;
@@ -160,7 +173,9 @@ export function survivorName({ memberId, membership }: Member, { writer }: State
   return `member ${membership.member(writer)?.name || formatId(writer)}`;
 }
 
-/** Returns whether the store has a token that this data directory does not know. Rejects if the token cannot be read. */
+/**
+ * Returns whether the store has a token that this data directory does not know. Rejects if the token cannot be read.
+ */
 export async function isOutdatedCopy(guard: CloneGuard): Promise<boolean> {
   try {
     await guard.verify();

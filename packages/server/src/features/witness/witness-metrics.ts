@@ -1,4 +1,6 @@
-/** The metrics of the witness. They exist on every member, and are 0 if there is neither a witness nor `--witness-url`. */
+/**
+ * The metrics of the witness. They exist on every member, and are 0 if there is neither a witness nor `--witness-url`.
+ */
 import type { witnesspb } from "@etcd-ts/proto";
 import type { Metrics } from "../../ports/index.ts";
 

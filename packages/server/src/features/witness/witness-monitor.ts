@@ -1,7 +1,7 @@
 /**
- * Keeps the store of one witness setting open, checks it, and remembers the last result. A check simulates a failover. It makes
- * the same round trips, which must finish in a fraction of the time that a failover allows, and the other voters must be able to
- * read what it wrote.
+ * Keeps the store of one witness setting open, checks it, and remembers the last result. A check simulates a failover.
+ * It makes the same round trips, which must finish in a fraction of the time that a failover allows, and the other
+ * voters must be able to read what it wrote.
  */
 
 import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
@@ -22,11 +22,13 @@ import { checkIntervalMs } from "./witness-timing.ts";
 
 const retryIntervalMs = 2_000;
 
-/** The lower bound of the timeout for an update of the witness record. It applies however short the election timeout is. */
+/**
+ * The lower bound of the timeout for an update of the witness record. It applies however short the election timeout is.
+ */
 export const updateTimeoutMs = 10_000;
 /**
- * Maximum time that a check's trial update (two reads and a write) may take. The rest of `updateTimeoutMs` is headroom for a
- * conflict, a retry or a slower store.
+ * Maximum time that a check's trial update (two reads and a write) may take. The rest of `updateTimeoutMs` is headroom
+ * for a conflict, a retry or a slower store.
  */
 const rehearsalMsMax = updateTimeoutMs / 4;
 const slowProblem = `the store is too slow for a dependable failover: two reads and a write took more than ${rehearsalMsMax / 1000} s`;
@@ -38,7 +40,9 @@ interface Connection {
   readonly comparison: StoreComparison;
 }
 
-/** Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it. */
+/**
+ * Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it.
+ */
 export type OpenWitnessStore = (url: string) => Promise<WitnessStore>;
 
 /** Returns the `WitnessPlace` through which a member accesses a witness. */
@@ -149,8 +153,8 @@ export class WitnessMonitor {
   }
 
   /**
-   * Returns the checksum of another member's token, for that member's `StoreComparison`. Resolves with undefined if this member
-   * cannot use the witness store.
+   * Returns the checksum of another member's token, for that member's `StoreComparison`. Resolves with undefined if
+   * this member cannot use the witness store.
    */
   async readToken(memberId: bigint): Promise<Uint8Array | undefined> {
     if (!this.#isAccessible) return undefined;
@@ -166,8 +170,8 @@ export class WitnessMonitor {
   }
 
   /**
-   * Schedules a check for the next tick if this member has just written the record as the holder of the witness. The check
-   * replaces the member's token, so that every earlier copy of the data directory is detected as outdated.
+   * Schedules a check for the next tick if this member has just written the record as the holder of the witness. The
+   * check replaces the member's token, so that every earlier copy of the data directory is detected as outdated.
    */
   #checkAfterHold(): void {
     const { record } = this;
@@ -209,7 +213,10 @@ export class WitnessMonitor {
     if (await client.reclaimToken(clock)) log.info("replacing the witness token of an earlier run of this member");
   }
 
-  /** Returns the problem with the record that was just read, or "" if none. `role` and `term` are the member's from before the read. */
+  /**
+   * Returns the problem with the record that was just read, or "" if none. `role` and `term` are the member's from
+   * before the read.
+   */
   #recordProblem({ role, term }: { role: WitnessLink["role"]; term: number }): string {
     const member = this.#member;
     const { record } = this;

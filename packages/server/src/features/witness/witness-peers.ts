@@ -1,4 +1,6 @@
-/** The requests that members send each other about the witness. A release without one of the routes responds with 404. */
+/**
+ * The requests that members send each other about the witness. A release without one of the routes responds with 404.
+ */
 
 import { DecodeError, witnesspb } from "@etcd-ts/proto";
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -8,8 +10,8 @@ import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 
 /**
- * The witness's sections of the peer report. `checked` checks the witness before it reports, and `last` reports the result of the
- * last check.
+ * The witness's sections of the peer report. `checked` checks the witness before it reports, and `last` reports the
+ * result of the last check.
  */
 export const witnessSections = {
   checked: { name: "witness", olderPath: "/raft/witness", codec: witnesspb.WitnessReport },
@@ -27,7 +29,10 @@ export const witnessRoutes = {
 /** The name of a route in `witnessRoutes`. */
 export type WitnessRoute = keyof typeof witnessRoutes;
 
-/** The HTTP statuses of the routes. `pending`: repeat the request. `unable`: the receiver cannot use the witness, or is stopping. */
+/**
+ * The HTTP statuses of the routes. `pending`: repeat the request. `unable`: the receiver cannot use the witness, or is
+ * stopping.
+ */
 export const statuses = { ok: 200, pending: 202, unknownRoute: 404, unable: 503 } as const;
 
 /** Sends a request to a peer. Resolves with undefined if it fails or times out. */

@@ -1,10 +1,11 @@
 /**
- * The objects of one witness. Each `witness set` generates a new ID, so it never touches the objects of another cluster or of an earlier
- * witness at the same URL:
+ * The objects of one witness. Each `witness set` generates a new ID, so it never touches the objects of another cluster
+ * or of an earlier witness at the same URL:
  *
  *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)
  *   etcd-witness-<ID>/overruled         the fence that the old members have overruled (`witness-claim.ts`)
- *   etcd-witness-<ID>/replaced-<nonce>  the one record that a pending fence with an accepted loss may replace (`witness-claim.ts`)
+ *   etcd-witness-<ID>/replaced-<nonce>  the one record that a pending fence with an accepted loss may replace
+ *                                       (`witness-claim.ts`)
  *   etcd-witness-<ID>/token-<member>    the token that detects a cloned member (`clone-guard.ts`)
  *   etcd-witness-<ID>/probe-<member>*   the objects on which a member tests the store (`probe-store.ts`)
  */
@@ -42,8 +43,9 @@ export function objectName(
 }
 
 /**
- * Why a member cannot use a witness that responds. `missing`, `damaged` and `foreign` describe the record. `unsafe`: the store does not
- * enforce conditional writes. `cloned`: the data directory or the store is a copy. `contended`: other writers won every attempt.
+ * Why a member cannot use a witness that responds. `missing`, `damaged` and `foreign` describe the record. `unsafe`:
+ * the store does not enforce conditional writes. `cloned`: the data directory or the store is a copy. `contended`:
+ * other writers won every attempt.
  */
 export type WitnessFailure = "missing" | "damaged" | "foreign" | "unsafe" | "cloned" | "contended";
 

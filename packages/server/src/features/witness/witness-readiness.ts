@@ -1,7 +1,8 @@
 /**
- * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a restarted member passes
- * only once it could take over. Load balancers also use `/readyz`, so the check passes if half of the voters are serving without
- * the other half. An outage of the witness store does not fail the check on a member that has used the store since it started.
+ * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a restarted
+ * member passes only once it could take over. Load balancers also use `/readyz`, so the check passes if half of the
+ * voters are serving without the other half. An outage of the witness store does not fail the check on a member that
+ * has used the store since it started.
  */
 import type { witnesspb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
@@ -12,7 +13,10 @@ import { connectedVoters, isInHalf, witnessSections } from "./witness-peers.ts";
 
 const peerTimeoutMs = 4_000;
 
-/** The messages of a failed readiness check. `/readyz` is unauthenticated, so they name neither the witness store nor its errors. */
+/**
+ * The messages of a failed readiness check. `/readyz` is unauthenticated, so they name neither the witness store nor
+ * its errors.
+ */
 const reasons = {
   unusable: 'this member cannot use the witness yet; run "etcdctl witness status"',
   unreleased: "the leader has not released the witness yet, so this member could not take over",
@@ -43,8 +47,8 @@ export class WitnessReadiness {
   }
 
   /**
-   * Returns why this member is not ready as the leader, or undefined if it is ready. A leader fails the check only until its first
-   * witness update ends. Otherwise an outage of the witness store would leave no member ready.
+   * Returns why this member is not ready as the leader, or undefined if it is ready. A leader fails the check only
+   * until its first witness update ends. Otherwise an outage of the witness store would leave no member ready.
    */
   #asLeader(monitor: WitnessMonitor | undefined): string | undefined {
     if (this.#hasPassed || monitor === undefined || monitor.hasUpdateFailed) return undefined;

@@ -3,8 +3,8 @@
  *
  *   | "etcdwit" | 1 | 8 bytes cluster ID | 8 bytes witness ID | 8 bytes write ID | payload | 4 bytes CRC-32C |
  *
- * The random write ID makes every content unique, and lets a writer recognize a write whose response was lost. Only `create` writes a
- * record that it has not read, so one that is missing, damaged or foreign never leads to a vote.
+ * The random write ID makes every content unique, and lets a writer recognize a write whose response was lost. Only
+ * `create` writes a record that it has not read, so one that is missing, damaged or foreign never leads to a vote.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -20,8 +20,8 @@ const checksumBytes = 4;
 const attemptsMax = 8;
 
 /**
- * Computes the witness record's next payload from the current one, or returns undefined to leave the record unchanged. It is
- * called again after each write conflict, so it must be pure.
+ * Computes the witness record's next payload from the current one, or returns undefined to leave the record unchanged.
+ * It is called again after each write conflict, so it must be pure.
  */
 export type RecordStep = (payload: Uint8Array) => Uint8Array | undefined;
 
@@ -54,9 +54,9 @@ export class WitnessRecord {
   }
 
   /**
-   * Applies `step` to the record atomically, and returns the resulting payload. If the step returned a payload, that payload was
-   * current and durable at some moment during the call. If the step returned undefined, the result may be stale. If the call
-   * rejects, the step may still take effect.
+   * Applies `step` to the record atomically, and returns the resulting payload. If the step returned a payload, that
+   * payload was current and durable at some moment during the call. If the step returned undefined, the result may be
+   * stale. If the call rejects, the step may still take effect.
    */
   async update(step: RecordStep): Promise<Uint8Array> {
     const { store, random } = this.#place;

@@ -1,6 +1,7 @@
 /**
- * Turns the current witness into an old one, which all members keep watching (ADR 0033). That happens when they go on in spite of its
- * fence, and when an operator changes it: a member that has missed the change, or an older disk image, would still fence it.
+ * Turns the current witness into an old one, which all members keep watching (ADR 0033). That happens when they go on
+ * in spite of its fence, and when an operator changes it: a member that has missed the change, or an older disk image,
+ * would still fence it.
  *
  * Invariant: a member that serves a change puts the old witness into the log before that change.
  */
@@ -16,7 +17,10 @@ import { absentVoters } from "./witness-peers.ts";
 import { folderOf, WitnessError } from "./witness-place.ts";
 
 const replaceRetryMs = 10_000;
-/** The time in which the witness and the voters must respond before a change. It is well below the default timeout of `etcdctl`. */
+/**
+ * The time in which the witness and the voters must respond before a change. It is well below the default timeout of
+ * `etcdctl`.
+ */
 const inquiryMsMax = 2_000;
 
 /** The ways to read and to replace the member's witness. */
@@ -32,7 +36,10 @@ export class WitnessRetirement {
   readonly #member: Member;
   readonly #parts: RetirementParts;
   #overrulesAtMs = Number.NEGATIVE_INFINITY;
-  /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
+  /**
+   * The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder
+   * behind.
+   */
   #nextId: bigint | undefined;
 
   constructor(member: Member, parts: RetirementParts) {
@@ -50,8 +57,9 @@ export class WitnessRetirement {
   }
 
   /**
-   * Records the current witness as an old one, before an operator replaces or removes it. Resolves with that witness, if there is one, and
-   * rejects if it cannot be recorded. It asks the witness and the voters now, because the last known state may be seconds old.
+   * Records the current witness as an old one, before an operator replaces or removes it. Resolves with that witness,
+   * if there is one, and rejects if it cannot be recorded. It asks the witness and the voters now, because the last
+   * known state may be seconds old.
    */
   async beforeChange(): Promise<witnesspb.OldWitness | undefined> {
     const member = this.#member;
@@ -82,8 +90,9 @@ export class WitnessRetirement {
   }
 
   /**
-   * Records the fenced witness as an old one. Followers do that too, because the leader may be unable to read the fence. A leader then
-   * sets a new witness in the same store: the fenced one grants no vote, and would stop every member that joins.
+   * Records the fenced witness as an old one. Followers do that too, because the leader may be unable to read the
+   * fence. A leader then sets a new witness in the same store: the fenced one grants no vote, and would stop every
+   * member that joins.
    */
   async #overrule(monitor: WitnessMonitor): Promise<void> {
     const member = this.#member;
@@ -107,7 +116,10 @@ export class WitnessRetirement {
       recordAction(member, { action: "replace-witness", reason: "its fence was overruled or canceled", error });
   }
 
-  /** Makes all members watch the current witness as an old one, and announce there that a void fence is overruled. This needs no store. */
+  /**
+   * Makes all members watch the current witness as an old one, and announce there that a void fence is overruled. This
+   * needs no store.
+   */
   async #recordAsOld({ setting: { id, url }, fence }: WitnessMonitor, retirement?: Retirement): Promise<void> {
     const member = this.#member;
     const { membership, cluster } = member;

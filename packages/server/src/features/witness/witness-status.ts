@@ -1,4 +1,7 @@
-/** Derives the state of a witness from the voters' reports. The state is `ready` only if every voter's report confirms it. */
+/**
+ * Derives the state of a witness from the voters' reports. The state is `ready` only if every voter's report confirms
+ * it.
+ */
 import type { witnesspb } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 
@@ -18,7 +21,9 @@ export interface WitnessVerdict {
 /** The risk of the `degraded` state, as shown to operators. */
 export const degradedRisk = "the cluster stops if its leader fails before the other members have caught up";
 
-/** Derives the state and problems of the witness from the voters' reports. `witnessId` is empty if no witness is set. */
+/**
+ * Derives the state and problems of the witness from the voters' reports. `witnessId` is empty if no witness is set.
+ */
 export function assessWitness(witnessId: string, voters: readonly VoterReport[]): WitnessVerdict {
   const problems = voters.flatMap(({ id, name, report }) => {
     const member = `member ${name || formatId(id)}`;

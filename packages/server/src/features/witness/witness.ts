@@ -1,4 +1,7 @@
-/** The witness as a feature of a member: sets and removes it, connects the Raft driver to its record, and reports its state. */
+/**
+ * The witness as a feature of a member: sets and removes it, connects the Raft driver to its record, and reports its
+ * state.
+ */
 import { EtcdError, etcdError, witnesspb } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";
 import { within } from "../../lib/wait.ts";
@@ -21,7 +24,9 @@ import { WitnessRecord } from "./witness-record.ts";
 import { WitnessRetirement } from "./witness-retirement.ts";
 import { assessWitness } from "./witness-status.ts";
 
-/** Timeouts for checking the witness and for fetching a peer's report. Each is below the default timeout of `etcdctl`. */
+/**
+ * Timeouts for checking the witness and for fetching a peer's report. Each is below the default timeout of `etcdctl`.
+ */
 const checkMsMax = 3_500;
 const reportMsMax = 4_200;
 const urlLengthMax = 2_048;
@@ -42,13 +47,19 @@ export interface OldWitnessStatus {
 interface SetOptions {
   /** Whether to set the witness only if the cluster has never had one. */
   readonly onlyFirst: boolean;
-  /** The ID of the witness that must still be in use. Members that are down then need not confirm again that they support one. */
+  /**
+   * The ID of the witness that must still be in use. Members that are down then need not confirm again that they
+   * support one.
+   */
   readonly replacedId?: bigint;
 }
 
 const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
 
-/** The service that manages the witness of a member's cluster. While no witness is set, it only tries to set that of `--witness-url`. */
+/**
+ * The service that manages the witness of a member's cluster. While no witness is set, it only tries to set that of
+ * `--witness-url`.
+ */
 export class Witness implements Service {
   readonly #member: Member;
   /** The link to Raft; undefined with a journal. */
@@ -206,8 +217,8 @@ export class Witness implements Service {
   }
 
   /**
-   * Probes the store at `url`, creates a new witness record in it, and sets it as the cluster's witness. Resolves with the former
-   * witness, if there was one. Rejects with an `EtcdError`.
+   * Probes the store at `url`, creates a new witness record in it, and sets it as the cluster's witness. Resolves with
+   * the former witness, if there was one. Rejects with an `EtcdError`.
    */
   async set(url: string): Promise<witnesspb.OldWitness | undefined> {
     if (this.#isSetting) throw refused("another request to set it is in progress");
@@ -288,8 +299,8 @@ export class Witness implements Service {
   }
 
   /**
-   * Returns the `WitnessLink` through which a change is proposed. Throws unless a majority of the voters is connected, because the
-   * change would otherwise just time out.
+   * Returns the `WitnessLink` through which a change is proposed. Throws unless a majority of the voters is connected,
+   * because the change would otherwise just time out.
    */
   #linkForChange(): WitnessLink {
     const { membership, memberId, cluster } = this.#member;
@@ -302,11 +313,15 @@ export class Witness implements Service {
     );
   }
 
-  /** Returns the monitor for the current witness setting. If the setting has changed, first closes and replaces the old monitor. */
+  /**
+   * Returns the monitor for the current witness setting. If the setting has changed, first closes and replaces the old
+   * monitor.
+   */
   #follow(): WitnessMonitor | undefined {
     const link = this.#link;
 
-    // A forced start has left the old witness behind. Consulting it during the replay could stop the member as an outdated holder.
+    // A forced start has left the old witness behind. Consulting it during the replay could stop the member as an
+    // outdated holder.
     const setting = this.#isForcing() ? undefined : link?.setting;
     if (setting?.id === this.#monitor?.setting.id) return this.#monitor;
     this.#monitor?.close();

@@ -1,4 +1,5 @@
-// Tests the checks that protect the quorum from membership changes, and the forwarding of promotions, with scripted peers.
+// Tests the checks that protect the quorum from membership changes, and the forwarding of promotions, with scripted
+// peers.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdError } from "@etcd-ts/proto";
@@ -24,7 +25,10 @@ const three = [1n, 2n, 3n].map((id) => memberOf(id));
 const withLearner = [...three, memberOf(4n, { isLearner: true })];
 const codeOf = (outcome: unknown) => (outcome instanceof Error ? (outcome as EtcdError).code : "ok");
 
-/** Returns the changes of member 1, which leads. At time 0, each peer has been connected for a minute and has all 100 entries. */
+/**
+ * Returns the changes of member 1, which leads. At time 0, each peer has been connected for a minute and has all 100
+ * entries.
+ */
 function fixture(members: readonly ReadonlyMember[], strict = true) {
   const clock = new FakeClock();
   const log = new RecordedLog();

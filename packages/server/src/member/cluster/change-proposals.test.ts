@@ -8,7 +8,9 @@ import { ChangeProposals } from "./change-proposals.ts";
 
 const removal = { type: ConfChangeType.removeNode, nodeId: 2n, context: noBytes };
 
-/** Returns the proposals of a member whose Raft core drops the first `dropCount` changes, and never commits the others. */
+/**
+ * Returns the proposals of a member whose Raft core drops the first `dropCount` changes, and never commits the others.
+ */
 async function fixture(dropCount: number) {
   const host = new BareHost();
   const member = await host.start();

@@ -1,6 +1,6 @@
 /**
- * Proposes membership changes. The Raft core accepts one at a time and silently drops the others, so each change is retried until
- * it is applied or times out.
+ * Proposes membership changes. The Raft core accepts one at a time and silently drops the others, so each change is
+ * retried until it is applied or times out.
  */
 
 import { etcdError } from "@etcd-ts/proto";
@@ -42,7 +42,8 @@ export class ChangeProposals {
       const done = (error: Error | undefined, response: unknown) => {
         this.#underWay.delete(id);
         this.#ownRemovals.delete(id);
-        // Wait for the end of this turn: the Raft core accepts the next change only after it has marked this one as applied.
+        // Wait for the end of this turn: the Raft core accepts the next change only after it has marked this one as
+        // applied.
         clock.endOfTurn(() => resolve(error ?? (response as readonly ReadonlyMember[])));
       };
       pending.add(id, { done, nowMs: clock.nowMs() });
@@ -50,7 +51,10 @@ export class ChangeProposals {
     });
   }
 
-  /** Completes the requests to remove this member. Call it when that has happened, because the entry may never be applied here. */
+  /**
+   * Completes the requests to remove this member. Call it when that has happened, because the entry may never be
+   * applied here.
+   */
   completeOwnRemoval(): void {
     const { requests, state, local } = this.#core;
     const response = state.membership.members.filter(({ id }) => id !== local.memberId);
@@ -58,9 +62,9 @@ export class ChangeProposals {
   }
 
   /**
-   * Proposes lost changes again. Call it after an empty entry is applied. A new leader appends such an entry, and a leader also
-   * substitutes one for a membership change that arrives while another may be unapplied. Any earlier change that has not been
-   * applied by then is lost.
+   * Proposes lost changes again. Call it after an empty entry is applied. A new leader appends such an entry, and a
+   * leader also substitutes one for a membership change that arrives while another may be unapplied. Any earlier change
+   * that has not been applied by then is lost.
    */
   proposeLost(): void {
     if (this.#underWay.size === 0) return;

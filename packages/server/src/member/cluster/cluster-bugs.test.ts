@@ -99,14 +99,18 @@ test("a member that catches up while the leader takes more snapshots does not cr
   assert.equal(await cluster.finish(late.member!.store.hash()), await cluster.finish(leader.member!.store.hash()));
 });
 
-/** Requests a linearizable read. Resolves with the revision at which the read may be served, or with the error message. */
+/**
+ * Requests a linearizable read. Resolves with the revision at which the read may be served, or with the error message.
+ */
 function read(member: Member): Promise<number | string> {
   return new Promise((resolve) =>
     member.linearizableRead((error) => resolve(error?.message ?? member.store.currentRevision)),
   );
 }
 
-/** Pauses and partitions the leader, waits until another member is elected, and returns the new leader and its follower. */
+/**
+ * Pauses and partitions the leader, waits until another member is elected, and returns the new leader and its follower.
+ */
 async function stopAndReplace(cluster: BareCluster, leader: BareClusterHost) {
   const rest = others(cluster, leader);
   leader.clock.pause();
@@ -172,7 +176,10 @@ test("a learner whose peer URLs change stays a learner on every member (etcd-io/
   assert.match(String(promoted), /in sync with leader/, "it is a learner still, so only not ready");
 });
 
-/** Restarts a member after a graceful shutdown (`inOrder`), or else after a power loss, which makes it replay part of its log. */
+/**
+ * Restarts a member after a graceful shutdown (`inOrder`), or else after a power loss, which makes it replay part of
+ * its log.
+ */
 async function restart(cluster: BareCluster, host: BareClusterHost, inOrder: boolean): Promise<void> {
   const { member } = host;
   await cluster.until(() => member!.appliedIndex === cluster.leader!.member!.appliedIndex);

@@ -167,7 +167,8 @@ test("a leader transfers leadership before its removal, whichever member gets th
 });
 
 test("a follower that is asked to remove a leader under write load completes the removal within a second", async () => {
-  // At these offsets the new leader still has unapplied entries and refuses membership changes, so the removal must be retried.
+  // At these offsets the new leader still has unapplied entries and refuses membership changes, so the removal must be
+  // retried.
   for (const offsetMs of [4, 9]) {
     const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);

@@ -4,9 +4,9 @@ import type { MemberCore } from "../member-core.ts";
 type Barrier = "linearizableRead" | "confirmQuorum";
 
 /**
- * Returns whether a quorum confirms this member as the leader of its current term. The term must stay the same, because the read
- * barrier would also succeed under another leader. With the default `barrier`, a true result also means that the member has
- * applied every committed entry.
+ * Returns whether a quorum confirms this member as the leader of its current term. The term must stay the same, because
+ * the read barrier would also succeed under another leader. With the default `barrier`, a true result also means that
+ * the member has applied every committed entry.
  */
 export async function confirmLeadership(
   { leader, requests }: MemberCore,

@@ -1,16 +1,20 @@
 /**
- * Lets a removed member finish the requests that it has accepted. The Raft core stops replicating to a member when it applies
- * the removal, so that member would learn neither the outcome of its forwarded writes nor, at times, that its removal is
- * committed. For `departureMs`, the leader therefore still accepts its writes and reads, and sends it the committed entries.
+ * Lets a removed member finish the requests that it has accepted. The Raft core stops replicating to a member when it
+ * applies the removal, so that member would learn neither the outcome of its forwarded writes nor, at times, that its
+ * removal is committed. For `departureMs`, the leader therefore still accepts its writes and reads, and sends it the
+ * committed entries.
  *
- * Invariant: a departing member has no influence on elections or commits, because its votes and acknowledgements are dropped.
- * Nothing is retransmitted: a member that misses an append fails its requests instead (`member-cluster.ts`).
+ * Invariant: a departing member has no influence on elections or commits, because its votes and acknowledgements are
+ * dropped. Nothing is retransmitted: a member that misses an append fails its requests instead (`member-cluster.ts`).
  */
 import { type BasicStatus, type MemoryStorage, type Message, MessageType, newMessage, Role } from "@etcd-ts/raft";
 import { type Clock, forwardTypes, type PeerNetwork, type Timer } from "../../ports/index.ts";
 import type { MemberEvents } from "../member-events.ts";
 
-/** The time from a member's removal to its shutdown, in which it finishes its requests and its peers learn of the removal. */
+/**
+ * The time from a member's removal to its shutdown, in which it finishes its requests and its peers learn of the
+ * removal.
+ */
 export const departureMs = 1_000;
 const appendBytesMax = 512 * 1024;
 const requestTypes: ReadonlySet<number> = new Set([
@@ -32,7 +36,10 @@ interface Departure {
   /** The term in which this member, as the leader, applied the removal. */
   readonly term: number;
   readonly timer: Timer;
-  /** The index that the next append follows. It is never below the member's commit index, or the member would ignore the append. */
+  /**
+   * The index that the next append follows. It is never below the member's commit index, or the member would ignore the
+   * append.
+   */
   sentIndex: number;
   hasSent: boolean;
 }
@@ -48,7 +55,10 @@ export class Departures {
     events.ticked.subscribe(() => this.#replicate());
   }
 
-  /** Disconnects a member whose removal was just applied, or begins its departure if this member leads and is connected to it. */
+  /**
+   * Disconnects a member whose removal was just applied, or begins its departure if this member leads and is connected
+   * to it.
+   */
   removed(id: bigint): void {
     const { clock, network, raft } = this.#parts;
     const { role, term, commit } = raft.basicStatus();

@@ -1,6 +1,6 @@
 /**
- * Validates, enables and cancels a downgrade of the cluster by one minor version (`etcdctl downgrade`), with etcd's errors. The
- * downgrade state is replicated through Raft, and the leader acts on it (`leader/version-monitor.ts`).
+ * Validates, enables and cancels a downgrade of the cluster by one minor version (`etcdctl downgrade`), with etcd's
+ * errors. The downgrade state is replicated through Raft, and the leader acts on it (`leader/version-monitor.ts`).
  */
 
 import { etcdError, membershippb } from "@etcd-ts/proto";

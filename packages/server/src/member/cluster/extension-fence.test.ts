@@ -7,7 +7,9 @@ import { ExtensionFence } from "./extension-fence.ts";
 
 const from = (id: bigint): Message => ({ ...newMessage(MessageType.appResp, 1n), from: id });
 
-/** Returns the fence of leader 1. Member 2 has the extension that is in use, member 3 lacks it, and member 4 is unknown. */
+/**
+ * Returns the fence of leader 1. Member 2 has the extension that is in use, member 3 lacks it, and member 4 is unknown.
+ */
 function fixture() {
   const clock = new FakeClock();
   const log = new RecordedLog();

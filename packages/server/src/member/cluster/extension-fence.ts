@@ -1,7 +1,8 @@
 /**
- * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply writes that the extension
- * rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
- * nor count toward its quorum. Afterwards they catch up from a snapshot, because they cannot replay the extension's entries.
+ * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply writes that the
+ * extension rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this
+ * member nor count toward its quorum. Afterwards they catch up from a snapshot, because they cannot replay the
+ * extension's entries.
  */
 
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
@@ -40,14 +41,15 @@ export class ExtensionFence {
   filter(messages: readonly Message[]): readonly Message[] {
     const fenced = messages.find(this.#isFenced);
     if (fenced === undefined) return messages;
-    // Do not warn about a peer whose release is not known yet: the release becomes known as soon as the peer has a stream.
+    // Do not warn about a peer whose release is not known yet: the release becomes known as soon as the peer has a
+    // stream.
     if (this.#parts.network.releaseOf(fenced.from) !== undefined) this.#warn(fenced.from);
     return messages.filter((message) => !this.#isFenced(message));
   }
 
   /**
-   * Sends a snapshot to a peer whose replication has paused at an extension entry that the peer cannot apply. Sends nothing while
-   * the peer lacks an extension that is still in use.
+   * Sends a snapshot to a peer whose replication has paused at an extension entry that the peer cannot apply. Sends
+   * nothing while the peer lacks an extension that is still in use.
    */
   paused(to: bigint): void {
     const { memberId, leader, snapshots, clock } = this.#parts;
@@ -65,8 +67,8 @@ export class ExtensionFence {
   readonly #isFenced = ({ from }: Message): boolean => this.#missingAt(from) !== undefined;
 
   /**
-   * Returns the `fence` descriptor of an extension that is in use and that the peer is not known to support; undefined if there is
-   * none.
+   * Returns the `fence` descriptor of an extension that is in use and that the peer is not known to support; undefined
+   * if there is none.
    */
   #missingAt(id: bigint) {
     return this.#parts.extensions.fenceAgainst(this.#parts.network.releaseOf(id)?.extensions);

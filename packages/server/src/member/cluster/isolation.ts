@@ -1,6 +1,7 @@
 /**
- * The state of a restarted member that cannot find a leader. It opens its client listeners anyway, so that an operator can read and
- * back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has published its attributes.
+ * The state of a restarted member that cannot find a leader. It opens its client listeners anyway, so that an operator
+ * can read and back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has
+ * published its attributes.
  */
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
 import type { Logger } from "../../ports/index.ts";
@@ -51,13 +52,17 @@ export class Isolation {
     return typeof unapplied === "string" || unapplied.some(changesAuth);
   }
 
-  /** Enters isolation and returns true. Returns false if the member has never served, has no cluster version, or may have stale auth. */
+  /**
+   * Enters isolation and returns true. Returns false if the member has never served, has no cluster version, or may
+   * have stale auth.
+   */
   begin(): boolean {
     const { memberId, membership, raftLog, log, appliedIndex } = this.#parts;
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
     if (!hasServed || membership.clusterVersion === undefined) return false;
 
-    // An unapplied auth change may already be committed and acknowledged: serving without it could undo `auth enable` or a revocation.
+    // An unapplied auth change may already be committed and acknowledged: serving without it could undo `auth enable`
+    // or a revocation.
     if (this.hasAuthChange()) {
       log.warn(
         "no leader, and the log ends with an auth change that may be committed: clients are not served until a quorum " +

@@ -1,8 +1,8 @@
 /**
  * Decides what a member does when a peer reports that the member was removed (ADR 0033).
  *
- * Invariant: a member leaves its generation for another only if the other generation descends from the member's own, and either
- * has all of the member's client writes or was begun by an operator who accepted their loss.
+ * Invariant: a member leaves its generation for another only if the other generation descends from the member's own,
+ * and either has all of the member's client writes or was begun by an operator who accepted their loss.
  */
 import { ExtensionRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
@@ -19,8 +19,8 @@ export interface OwnHistory {
 }
 
 /**
- * The reaction of a member to a peer that reports its removal. `leave`: the member really was removed. `ignore`: the peer is outdated.
- * `wait`: an operator must choose between two histories.
+ * The reaction of a member to a peer that reports its removal. `leave`: the member really was removed. `ignore`: the
+ * peer is outdated. `wait`: an operator must choose between two histories.
  */
 export type RemovalVerdict =
   | { readonly action: "leave" | "ignore" }
@@ -44,8 +44,9 @@ const housekeeping: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /**
- * Decides how to react to a peer's report that this member was removed. A peer that sends no lineage (its list of generations) is
- * trusted. `overruledIds` are the members whose recoveries an operator has overruled here, which revokes an accepted loss.
+ * Decides how to react to a peer's report that this member was removed. A peer that sends no lineage (its list of
+ * generations) is trusted. `overruledIds` are the members whose recoveries an operator has overruled here, which
+ * revokes an accepted loss.
  */
 export function judgeRemoval(
   own: OwnHistory,
@@ -92,18 +93,22 @@ export function entriesAfter(raftLog: MemoryStorage, index: number): readonly En
   return entries;
 }
 
-/** Returns whether the Raft log has a client write that the generation `branch` lacks, or is compacted too far to rule that out. */
+/**
+ * Returns whether the Raft log has a client write that the generation `branch` lacks, or is compacted too far to rule
+ * that out.
+ */
 export function hasWritesBeyond(
   { raftLog, appliedIndex }: Omit<OwnHistory, "membership">,
   branch: Pick<Generation, "index" | "term" | "commit" | "loss">,
 ): boolean {
-  // If this log's entry at `overlap` has the branch's term, both logs agree up to that index. Otherwise they are known to agree only
-  // up to the branch's commit index.
+  // If this log's entry at `overlap` has the branch's term, both logs agree up to that index. Otherwise they are known
+  // to agree only up to the branch's commit index.
   const overlap = Math.min(branch.index, raftLog.lastIndex());
   const shared = raftLog.term(overlap) === branch.term ? overlap : branch.commit;
   if (raftLog.firstIndex() > shared + 1 || appliedIndex > Math.max(shared, raftLog.lastIndex())) return true;
 
-  // A write is acknowledged before the commit index is durable. So any entry may be committed, unless the recovery was lossless.
+  // A write is acknowledged before the commit index is durable. So any entry may be committed, unless the recovery was
+  // lossless.
   const commit = Math.max(raftLog.initialState().hardState.commit, appliedIndex);
   const last = branch.loss === "none" ? commit : raftLog.lastIndex();
   return entriesAfter(raftLog, shared).some((entry) => entry.index <= last && isClientWrite(entry));

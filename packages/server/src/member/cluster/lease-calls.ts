@@ -1,6 +1,6 @@
 /**
- * Lease renewals and TTL queries. Only the leader tracks lease expiry, so other members forward these requests to it. Without a
- * leader, a request is retried until it times out. The errors are etcd's.
+ * Lease renewals and TTL queries. Only the leader tracks lease expiry, so other members forward these requests to it.
+ * Without a leader, a request is retried until it times out. The errors are etcd's.
  */
 import {
   etcdError,
@@ -29,9 +29,15 @@ export interface LeaseCallsParts {
   readonly timeoutMs: number;
   leaderId(): bigint;
   isLeader(): boolean;
-  /** Resolves to true if a quorum confirms that this member is still the leader, so that its lease state is authoritative. */
+  /**
+   * Resolves to true if a quorum confirms that this member is still the leader, so that its lease state is
+   * authoritative.
+   */
   confirmLeadership(): Promise<boolean>;
-  /** Like `confirmLeadership`, but does not wait for a large entry that is being applied. Absent if the log has no such shortcut. */
+  /**
+   * Like `confirmLeadership`, but does not wait for a large entry that is being applied. Absent if the log has no such
+   * shortcut.
+   */
   confirmQuorum?(): Promise<boolean>;
   proposeCheckpoint(request: Uint8Array, done: (error: Error | undefined) => void): void;
 }
@@ -59,13 +65,13 @@ export class LeaseCalls {
   }
 
   /**
-   * Renews a lease locally after confirming leadership. A stale leader would report new leases as missing, and renew leases that
-   * the new leader lets expire (etcd-io/etcd#15247, #20615).
+   * Renews a lease locally after confirming leadership. A stale leader would report new leases as missing, and renew
+   * leases that the new leader lets expire (etcd-io/etcd#15247, #20615).
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
     const { lessor } = this.#parts;
-    // The faster `confirmQuorum` is only for a known lease with a short TTL. An unknown lease must wait for `confirmLeadership`,
-    // because an entry that is not applied yet may grant it.
+    // The faster `confirmQuorum` is only for a known lease with a short TTL. An unknown lease must wait for
+    // `confirmLeadership`, because an entry that is not applied yet may grant it.
     const confirmed =
       (lessor.isShort(id) ? this.#parts.confirmQuorum?.() : undefined) ?? this.#parts.confirmLeadership();
     if (!(await lessor.clock.during(confirmed))) return "notLeader";
@@ -109,7 +115,10 @@ export class LeaseCalls {
     return options.keys ? store.betweenWrites(read) : read();
   }
 
-  /** Runs `here` if this member is the leader, and otherwise forwards `request` to the leader. Retries until the timeout. */
+  /**
+   * Runs `here` if this member is the leader, and otherwise forwards `request` to the leader. Retries until the
+   * timeout.
+   */
   async #atLeader<T>(
     here: () => Promise<T | undefined>,
     request: { readonly path: string; readonly body: Uint8Array },
@@ -135,9 +144,9 @@ export class LeaseCalls {
   }
 
   /**
-   * Resolves with the result of `attempt`, or with undefined as soon as another member becomes the leader. Otherwise a leader that
-   * is paused, or whose disk hangs, would block the request until its timeout, and with it all later responses on the client's
-   * stream.
+   * Resolves with the result of `attempt`, or with undefined as soon as another member becomes the leader. Otherwise a
+   * leader that is paused, or whose disk hangs, would block the request until its timeout, and with it all later
+   * responses on the client's stream.
    */
   #underThisLeader<T>(attempt: Promise<T>): Promise<T | undefined> {
     const { clock } = this.#parts;
@@ -154,7 +163,10 @@ export class LeaseCalls {
   }
 }
 
-/** Decodes the leader's response. Returns undefined, so that the caller retries, if the request failed or the response is invalid. */
+/**
+ * Decodes the leader's response. Returns undefined, so that the caller retries, if the request failed or the response
+ * is invalid.
+ */
 async function decodedOrUndefined<T>(response: Promise<PeerResponse>, decode: (response: PeerResponse) => T) {
   try {
     const received = await response;

@@ -1,6 +1,6 @@
 /**
- * The operations of a member that involve its peers: incoming messages and requests, membership changes, lease forwarding,
- * leadership transfer and the cluster version. The replicated state itself belongs to `LocalState`.
+ * The operations of a member that involve its peers: incoming messages and requests, membership changes, lease
+ * forwarding, leadership transfer and the cluster version. The replicated state itself belongs to `LocalState`.
  */
 
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -161,7 +161,10 @@ export class MemberCluster {
     if (this.#parts.core.local.options.forceNewCluster !== true) this.#leaveIfRemoved();
   }
 
-  /** Cancels the election, version and removal timers, and stops the witness link. Messages still arrive until the network is closed. */
+  /**
+   * Cancels the election, version and removal timers, and stops the witness link. Messages still arrive until the
+   * network is closed.
+   */
   stop(): void {
     this.#firstElection.stop();
     this.#earlyElection.stop();
@@ -172,7 +175,10 @@ export class MemberCluster {
     this.#removal?.cancel();
   }
 
-  /** Sets the handler that is offered each request on the peer port, except a snapshot request, before the built-in handlers. */
+  /**
+   * Sets the handler that is offered each request on the peer port, except a snapshot request, before the built-in
+   * handlers.
+   */
   serve(handler: MemberPeers["handler"]): void {
     this.#peers.handler = handler;
   }
@@ -230,7 +236,10 @@ export class MemberCluster {
     return new Map([...this.#parts.raft.status().progress].map(([id, { match }]) => [id, match]));
   }
 
-  /** Returns whether any member is known to run a Go etcd older than `release`. Members running this implementation are ignored. */
+  /**
+   * Returns whether any member is known to run a Go etcd older than `release`. Members running this implementation are
+   * ignored.
+   */
   hasEtcdBefore(release: string): boolean {
     const { core, network } = this.#parts;
     return core.state.membership.members.some(({ id }) => {
@@ -239,7 +248,10 @@ export class MemberCluster {
     });
   }
 
-  /** Throws if this member is bootstrapping and Go etcd members started with data that is not in the log, such as a restored snapshot. */
+  /**
+   * Throws if this member is bootstrapping and Go etcd members started with data that is not in the log, such as a
+   * restored snapshot.
+   */
   async checkBootstrapData(): Promise<void> {
     const { core, network } = this.#parts;
     const { store, membership } = core.state;
@@ -247,7 +259,8 @@ export class MemberCluster {
     const others = this.#known.filter(({ id }) => id !== memberId);
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
 
-    // A joining member receives all data anyway. Avoid needless hash requests, because Go etcd reads its whole store for each one.
+    // A joining member receives all data anyway. Avoid needless hash requests, because Go etcd reads its whole store
+    // for each one.
     if (hasServed || core.local.options.initialClusterState === "existing") return;
     if (others.every(({ id }) => network.releaseOf(id)?.isOurs === true)) return;
 

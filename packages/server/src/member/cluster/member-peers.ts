@@ -1,6 +1,6 @@
 /**
- * Dispatches incoming peer traffic: Raft messages to the Raft core, and requests to their handlers. Also keeps the network's peer
- * list in sync with the membership.
+ * Dispatches incoming peer traffic: Raft messages to the Raft core, and requests to their handlers. Also keeps the
+ * network's peer list in sync with the membership.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import {
@@ -118,9 +118,9 @@ export class MemberPeers implements PeerReceiver {
   }
 
   /**
-   * Returns false for writes while those are paused, and for proposals from a sender that is neither in the member list nor departing,
-   * such as a member that has joined a clone of this cluster. A real member is never mistaken for one: it forwards proposals only after
-   * it has heard from the leader, so the leader has already applied its addition.
+   * Returns false for writes while those are paused, and for proposals from a sender that is neither in the member list
+   * nor departing, such as a member that has joined a clone of this cluster. A real member is never mistaken for one:
+   * it forwards proposals only after it has heard from the leader, so the leader has already applied its addition.
    */
   #isWanted(message: Message): boolean {
     const { membership, services, departures } = this.#parts;

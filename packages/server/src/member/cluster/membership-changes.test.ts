@@ -12,7 +12,10 @@ function member(id: bigint, isLearner = false): ReadonlyMember {
   return { id, name: `m${id}`, peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner };
 }
 
-/** Returns the `MembershipChanges` of leader 1. Its peers, voters 2 and 3 and learner 4, are in sync and have been connected for 60 s. */
+/**
+ * Returns the `MembershipChanges` of leader 1. Its peers, voters 2 and 3 and learner 4, are in sync and have been
+ * connected for 60 s.
+ */
 function fixture({ strict = true } = {}) {
   const clock = new FakeClock();
   clock.advance(60_000);

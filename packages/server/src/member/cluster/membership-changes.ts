@@ -1,7 +1,7 @@
 /**
- * Handles membership change requests: validates them against local state, proposes them, and returns the resulting member list.
- * The checks protect the quorum (`--strict-reconfig-check`) and can only reject a request. Every member validates the change
- * again, deterministically, when it applies it.
+ * Handles membership change requests: validates them against local state, proposes them, and returns the resulting
+ * member list. The checks protect the quorum (`--strict-reconfig-check`) and can only reject a request. Every member
+ * validates the change again, deterministically, when it applies it.
  */
 import { type EtcdError, type EtcdErrorCode, errorCodeOfText, etcdError } from "@etcd-ts/proto";
 import { type ConfChange, ConfChangeType, noBytes, type Status } from "@etcd-ts/raft";
@@ -39,7 +39,10 @@ export type ProposedChange = Omit<ConfChange, "id"> & { readonly isWanted?: (() 
 
 /** Options of a removal or a promotion. */
 export interface ChangeOptions {
-  /** Whether the leader itself decided on the change. Such a change fails instead of being retried under another leader or membership. */
+  /**
+   * Whether the leader itself decided on the change. Such a change fails instead of being retried under another leader
+   * or membership.
+   */
   readonly isAutomatic?: boolean;
   /** The cause to record for a removal. Default: `automatic` if `isAutomatic` is set, and otherwise `operator`. */
   readonly cause?: RemovalCause | undefined;
@@ -92,8 +95,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Adds a learner under the member ID that the learner chose itself, as an automatic change of this leader. A learner does not
-   * affect the quorum.
+   * Adds a learner under the member ID that the learner chose itself, as an automatic change of this leader. A learner
+   * does not affect the quorum.
    */
   addLearner(member: ReadonlyMember): Promise<ChangeOutcome> {
     const change = { type: ConfChangeType.addLearnerNode, nodeId: member.id, context: encodeMember(member) };
@@ -120,7 +123,10 @@ export class MembershipChanges {
     return this.#parts.configure({ type: ConfChangeType.updateNode, nodeId: id, context: encodeMember(member) });
   }
 
-  /** Promotes a learner to a voter. Only the leader knows whether the learner is in sync, so other members forward the request. */
+  /**
+   * Promotes a learner to a voter. Only the leader knows whether the learner is in sync, so other members forward the
+   * request.
+   */
   async promote(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
     if (options.isAutomatic === true) return this.promoteHere(id, options);
 
@@ -156,7 +162,10 @@ export class MembershipChanges {
     return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context, isWanted: this.#guard(options) });
   }
 
-  /** For an automatic change, returns a check that this member is still the leader, with the same term and membership as now. */
+  /**
+   * For an automatic change, returns a check that this member is still the leader, with the same term and membership as
+   * now.
+   */
   #guard({ isAutomatic }: ChangeOptions): ProposedChange["isWanted"] {
     if (isAutomatic !== true) return undefined;
     const { membership, memberId, status, leaderId } = this.#parts;
@@ -214,7 +223,9 @@ export class MembershipChanges {
     return this.#parts.membership.voters.length - this.#unconnected().length;
   }
 
-  /** Returns the IDs of the other voters that are not connected, or have been connected for at most `healthIntervalMs`. */
+  /**
+   * Returns the IDs of the other voters that are not connected, or have been connected for at most `healthIntervalMs`.
+   */
   #unconnected(): bigint[] {
     const { membership, memberId, network, clock } = this.#parts;
     const sinceMs = clock.nowMs() - healthIntervalMs;

@@ -1,10 +1,10 @@
 /**
- * The report that each member serves to its peers about itself. Each feature declares a typed section of it, and a request names
- * the sections that it needs, because some take I/O to produce. Serving a report changes no data, and a report contains no secrets
- * and no keys.
+ * The report that each member serves to its peers about itself. Each feature declares a typed section of it, and a
+ * request names the sections that it needs, because some take I/O to produce. Serving a report changes no data, and a
+ * report contains no secrets and no keys.
  *
- * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that does not
- * serve the report.
+ * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that
+ * does not serve the report.
  */
 import { reportpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";

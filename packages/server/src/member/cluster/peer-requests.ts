@@ -1,6 +1,7 @@
 /**
- * Handles HTTP requests from peers: the member list, versions, downgrade state, key hashes, and the leader-only lease and promotion
- * requests. Paths, status codes and messages match etcd's. Only `holdsV2Path` is specific to this implementation.
+ * Handles HTTP requests from peers: the member list, versions, downgrade state, key hashes, and the leader-only lease
+ * and promotion requests. Paths, status codes and messages match etcd's. Only `holdsV2Path` is specific to this
+ * implementation.
  */
 import { EtcdError, LeaseKeepAliveRequest, LeaseKeepAliveResponse, leasepb, type ResponseHeader } from "@etcd-ts/proto";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";

@@ -1,7 +1,7 @@
 /**
- * Proposes a started member's attributes (name and client URLs) and the cluster version that the leader decided. A member is not
- * ready until both are applied, which ensures that it has joined the cluster and caught up. Peers that expect these requests in
- * another form receive them converted (`state/apply/entry-forms.ts`).
+ * Proposes a started member's attributes (name and client URLs) and the cluster version that the leader decided. A
+ * member is not ready until both are applied, which ensures that it has joined the cluster and caught up. Peers that
+ * expect these requests in another form receive them converted (`state/apply/entry-forms.ts`).
  */
 import { membershippb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
@@ -13,18 +13,21 @@ import type { RequestPath } from "../requests/request-path.ts";
 export interface PublishOptions {
   readonly clock: Clock;
   readonly clientUrls: readonly string[];
-  /** Waits for the cluster version. Absent when an external journal replaces Raft, because members of other releases cannot join. */
+  /**
+   * Waits for the cluster version. Absent when an external journal replaces Raft, because members of other releases
+   * cannot join.
+   */
   readonly cluster?: { versionDecided(): Promise<void> };
 }
 
 /**
- * Publishes the member's attributes. Resolves when the cluster version is set and the attributes are applied; retries until the
- * member stops.
+ * Publishes the member's attributes. Resolves when the cluster version is set and the attributes are applied; retries
+ * until the member stops.
  *
- * Retries wait one heartbeat interval; a proposal that fails synchronously would otherwise starve the event loop, and the member
- * would never learn of a leader. An attempt times out after two heartbeat intervals, doubling up to an election timeout.
- * Proposals sent before the leader's streams are open are lost, and a restarted member would otherwise not serve until the full
- * request timeout. Applying a duplicate is harmless.
+ * Retries wait one heartbeat interval; a proposal that fails synchronously would otherwise starve the event loop, and
+ * the member would never learn of a leader. An attempt times out after two heartbeat intervals, doubling up to an
+ * election timeout. Proposals sent before the leader's streams are open are lost, and a restarted member would
+ * otherwise not serve until the full request timeout. Applying a duplicate is harmless.
  */
 export async function publishSelf(
   { local, requests }: MemberCore,

@@ -1,4 +1,7 @@
-/** The wall clock can jump, for example through NTP or an operator. Members measure time with the monotonic clock, and must be unaffected. */
+/**
+ * The wall clock can jump, for example through NTP or an operator. Members measure time with the monotonic clock, and
+ * must be unaffected.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";

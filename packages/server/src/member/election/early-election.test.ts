@@ -4,7 +4,9 @@ import { silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { EarlyElection } from "./early-election.ts";
 
-/** Returns the `EarlyElection` of member 1, which follows member 2. Its random delay, at most 100 ms, is always 40 ms. */
+/**
+ * Returns the `EarlyElection` of member 1, which follows member 2. Its random delay, at most 100 ms, is always 40 ms.
+ */
 function follower({ preVote = true, leader = 2n } = {}) {
   const clock = new FakeClock();
   const facts = { leader, campaigns: 0 };

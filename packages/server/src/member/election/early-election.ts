@@ -1,10 +1,10 @@
 /**
- * Speeds up failover when the leader's process exits. If the leader's host refuses connections, a follower forgets the leader, so
- * that it can vote for others, and campaigns after a short random delay instead of a full election timeout.
+ * Speeds up failover when the leader's process exits. If the leader's host refuses connections, a follower forgets the
+ * leader, so that it can vote for others, and campaigns after a short random delay instead of a full election timeout.
  *
- * A refused connection does not prove that the leader is down. Pre-vote makes a false positive harmless: members that still
- * receive the leader's messages reject the pre-vote, and a message from the leader during the delay cancels the campaign. This
- * feature is disabled without pre-vote.
+ * A refused connection does not prove that the leader is down. Pre-vote makes a false positive harmless: members that
+ * still receive the leader's messages reject the pre-vote, and a message from the leader during the delay cancels the
+ * campaign. This feature is disabled without pre-vote.
  */
 
 import type { Clock, Logger, Random, Timer } from "../../ports/index.ts";

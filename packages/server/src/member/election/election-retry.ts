@@ -1,18 +1,19 @@
 /**
- * Retries a failed election without waiting for a full election timeout. Votes can split, and the first pre-vote after a leader
- * failure is rejected by members whose leader lease has not expired yet. The Raft core would then wait another election timeout,
- * during which writes are unavailable. Instead, a member without a leader campaigns again after a short random delay.
+ * Retries a failed election without waiting for a full election timeout. Votes can split, and the first pre-vote after
+ * a leader failure is rejected by members whose leader lease has not expired yet. The Raft core would then wait another
+ * election timeout, during which writes are unavailable. Instead, a member without a leader campaigns again after a
+ * short random delay.
  *
- * This is safe because it uses pre-vote: members that have a leader reject it, and the term does not increase. Every term change
- * restarts the delay, so members that have just voted do not disrupt an election in progress.
+ * This is safe because it uses pre-vote: members that have a leader reject it, and the term does not increase. Every
+ * term change restarts the delay, so members that have just voted do not disrupt an election in progress.
  * Bound: at most `triesMax` attempts without a leader; after that only the core's own timeouts apply.
  */
 import type { Clock, Random, Timer } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 
 /**
- * Retry delay and jitter, as fractions of the election timeout. An election takes about a quarter of that timeout on the slowest network
- * that the timeout is suitable for.
+ * Retry delay and jitter, as fractions of the election timeout. An election takes about a quarter of that timeout on
+ * the slowest network that the timeout is suitable for.
  */
 const waitPerElectionMin = 0.2;
 const waitPerElectionSpread = 0.25;

@@ -9,7 +9,9 @@ const voters = [1n, 2n, 3n].map((id): ReadonlyMember => {
   return { id, name: `m${id}`, peerUrls: [], clientUrls: [], isLearner: false };
 });
 
-/** Starts the `FirstElection` of one of three members. The returned `facts` record when it advances ticks or campaigns. */
+/**
+ * Starts the `FirstElection` of one of three members. The returned `facts` record when it advances ticks or campaigns.
+ */
 function started({ memberId = 1n, advance = true, preVote = true, active = [] as bigint[], leader = 0n }) {
   const clock = new FakeClock();
   const startMs = clock.nowMs();

@@ -1,12 +1,12 @@
 /**
- * Implements `--initial-election-tick-advance`: a starting member that finds peers but no leader campaigns before the first
- * election timeout. Once connected to a quorum, it starts a pre-vote. Members that have a leader reject it, so rejoining a
- * healthy cluster is not disruptive. Members that start together campaign in ID order to avoid split votes, and skip their turn
- * if the term has changed, which means that an election is in progress.
+ * Implements `--initial-election-tick-advance`: a starting member that finds peers but no leader campaigns before the
+ * first election timeout. Once connected to a quorum, it starts a pre-vote. Members that have a leader reject it, so
+ * rejoining a healthy cluster is not disruptive. Members that start together campaign in ID order to avoid split votes,
+ * and skip their turn if the term has changed, which means that an election is in progress.
  *
- * Without pre-vote, a campaign would depose the leader. In that case, as in etcd, the election timer is advanced to two ticks
- * before it expires once two peers are connected, which leaves time for a heartbeat to arrive. A member that has too few peers
- * after five seconds waits for the normal timeout.
+ * Without pre-vote, a campaign would depose the leader. In that case, as in etcd, the election timer is advanced to two
+ * ticks before it expires once two peers are connected, which leaves time for a heartbeat to arrive. A member that has
+ * too few peers after five seconds waits for the normal timeout.
  */
 
 import type { Clock, Logger, PeerNetwork, Timer } from "../../ports/index.ts";
@@ -16,8 +16,8 @@ import { electionTicks, type MemberOptions } from "../member-options.ts";
 const lookEveryMs = 10;
 const looksMax = 500;
 /**
- * Delay between the campaigns of successive members, as a fraction of the election timeout. It is long enough for a fast election
- * to finish.
+ * Delay between the campaigns of successive members, as a fraction of the election timeout. It is long enough for a
+ * fast election to finish.
  */
 const turnPerElection = 0.05;
 /** Minimum number of connected peers before the election timer is advanced. It applies only without pre-vote. */

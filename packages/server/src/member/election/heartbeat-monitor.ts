@@ -1,6 +1,6 @@
 /**
- * Detects late heartbeats. A gap of more than two heartbeat intervals between heartbeats to the same member means that the leader
- * is overloaded, usually by a slow disk. Late heartbeats are counted and logged as in etcd.
+ * Detects late heartbeats. A gap of more than two heartbeat intervals between heartbeats to the same member means that
+ * the leader is overloaded, usually by a slow disk. Late heartbeats are counted and logged as in etcd.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Clock, Counter, Logger } from "../../ports/index.ts";

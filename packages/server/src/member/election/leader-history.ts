@@ -1,6 +1,7 @@
 /**
- * Tracks when a leader was last elected or lost. This determines the cause reported for a timed-out request (with etcd's errors
- * and conditions, which clients and operators rely on), and how long calls that require a leader wait for one.
+ * Tracks when a leader was last elected or lost. This determines the cause reported for a timed-out request (with
+ * etcd's errors and conditions, which clients and operators rely on), and how long calls that require a leader wait for
+ * one.
  */
 import { type EtcdError, etcdError, grpcCodes } from "@etcd-ts/proto";
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
@@ -55,9 +56,9 @@ export class LeaderHistory {
   }
 
   /**
-   * Waits for a leadership transfer or an election to finish. Call it while there is no leader. Calls `resume` once there is a
-   * leader, or one election timeout after the previous leader was lost. Returns false, and never calls `resume`, if that time has
-   * already passed, this member has never had a leader, or `waitingMax` calls are waiting.
+   * Waits for a leadership transfer or an election to finish. Call it while there is no leader. Calls `resume` once
+   * there is a leader, or one election timeout after the previous leader was lost. Returns false, and never calls
+   * `resume`, if that time has already passed, this member has never had a leader, or `waitingMax` calls are waiting.
    */
   awaitLeader(resume: () => void): boolean {
     if (!this.#expectsLeader || this.#waiting.length >= waitingMax) return false;
@@ -65,7 +66,9 @@ export class LeaderHistory {
     return true;
   }
 
-  /** Like `awaitLeader`, but waits until there is a leader or `isMissing` is true. Returns false if it is true already. */
+  /**
+   * Like `awaitLeader`, but waits until there is a leader or `isMissing` is true. Returns false if it is true already.
+   */
   awaitLeaderOrMissing(resume: () => void): boolean {
     if (this.#isMissing || this.#waitingUntilMissing.length >= waitingMax) return false;
     this.#waitingUntilMissing.push(resume);
@@ -90,8 +93,8 @@ export class LeaderHistory {
   }
 
   /**
-   * Registers a listener for each time the cluster has had no leader for three election timeouts. Returns a function that
-   * unregisters it.
+   * Registers a listener for each time the cluster has had no leader for three election timeouts. Returns a function
+   * that unregisters it.
    */
   onMissing(run: () => void): () => void {
     this.#missingListeners.add(run);
@@ -127,7 +130,10 @@ export class LeaderHistory {
     return etcdError(leader === 0n || this.#wasConnected(leader, startedMs) ? "timeout" : "timeoutDueToConnectionLost");
   }
 
-  /** Returns whether this member has been connected to the leader (or, as leader, to a quorum) continuously since `sinceMs`. */
+  /**
+   * Returns whether this member has been connected to the leader (or, as leader, to a quorum) continuously since
+   * `sinceMs`.
+   */
   #wasConnected(leader: bigint, sinceMs: number): boolean {
     const { memberId, membership, network } = this.#parts;
     const isConnected = (id: bigint) => (network.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) < sinceMs;

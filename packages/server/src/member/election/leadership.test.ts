@@ -6,7 +6,10 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { Leadership } from "./leadership.ts";
 
-/** Returns the `Leadership` of leader 1, with voters 2 and 3 and learner 4. All are up to date, and 2 connected before 3. */
+/**
+ * Returns the `Leadership` of leader 1, with voters 2 and 3 and learner 4. All are up to date, and 2 connected
+ * before 3.
+ */
 function fixture() {
   const clock = new FakeClock();
   clock.advance(1_000);

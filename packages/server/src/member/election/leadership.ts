@@ -1,6 +1,6 @@
 /**
- * Leadership transfer, on an operator's request or before this member stops or is removed. The Raft core performs the transfer;
- * this module picks the target and waits for the result.
+ * Leadership transfer, on an operator's request or before this member stops or is removed. The Raft core performs the
+ * transfer; this module picks the target and waits for the result.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Status } from "@etcd-ts/raft";
@@ -25,7 +25,9 @@ export interface LeadershipParts {
   /** Returns the Raft core's status, which on the leader includes each member's replication progress. */
   status(): Pick<Status, "commit" | "progress">;
   transfer(target: bigint): void;
-  /** Ranks a voter as this leader's successor; higher is better. Rank 0 is chosen only if there is no other candidate. */
+  /**
+   * Ranks a voter as this leader's successor; higher is better. Rank 0 is chosen only if there is no other candidate.
+   */
   rankOf(id: bigint): number;
 }
 
@@ -42,8 +44,8 @@ export class Leadership {
   }
 
   /**
-   * Transfers leadership to a voter, on an operator's request unless `isAutomatic`. Resolves with an error if the transfer is
-   * rejected or times out.
+   * Transfers leadership to a voter, on an operator's request unless `isAutomatic`. Resolves with an error if the
+   * transfer is rejected or times out.
    */
   async moveTo(target: bigint, { isAutomatic = false } = {}): Promise<Error | undefined> {
     const { memberId, membership, leaderId, clock, timeoutMs, electionMs } = this.#parts;
@@ -59,9 +61,9 @@ export class Leadership {
   }
 
   /**
-   * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the most
-   * committed entries, then the higher rank, then the one that has been connected longest. Voters of rank 0 come last.
-   * A failure is only logged.
+   * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the
+   * most committed entries, then the higher rank, then the one that has been connected longest. Voters of rank 0 come
+   * last. A failure is only logged.
    */
   transferToSuccessor(): Promise<void> {
     this.#transferring ??= this.#transferToSuccessor().finally(() => {
@@ -71,9 +73,9 @@ export class Leadership {
   }
 
   /**
-   * Moves leadership away from a member that is about to be removed, if it is the leader. Otherwise its peers would ignore it
-   * after the removal and have no leader for an election timeout. If the removed member is not this member, this member takes over
-   * leadership itself. A failed transfer is not an error.
+   * Moves leadership away from a member that is about to be removed, if it is the leader. Otherwise its peers would
+   * ignore it after the removal and have no leader for an election timeout. If the removed member is not this member,
+   * this member takes over leadership itself. A failed transfer is not an error.
    */
   async release(id: bigint): Promise<void> {
     const { memberId, membership, clock, electionMs, leaderId, transfer } = this.#parts;

@@ -1,16 +1,19 @@
 /**
- * Detects a stalled leader: one whose disk has not completed a WAL append, or whose event loop has not run, for longer than an
- * election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers leadership itself.
+ * Detects a stalled leader: one whose disk has not completed a WAL append, or whose event loop has not run, for longer
+ * than an election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers
+ * leadership itself.
  *
- * Deleting millions of keys is different: it stalls every member, each for a slightly different time. Afterwards a member neither transfers
- * leadership nor lets its election timeout expire, for twice as long as its own deletion took.
+ * Deleting millions of keys is different: it stalls every member, each for a slightly different time. Afterwards a
+ * member neither transfers leadership nor lets its election timeout expire, for twice as long as its own deletion took.
  *
- * Invariants: at most one attempt per election timeout. After an event loop stall, the transfer starts only if this member is
- * still the leader one tick later, because messages received during the stall may already have deposed it.
+ * Invariants: at most one attempt per election timeout. After an event loop stall, the transfer starts only if this
+ * member is still the leader one tick later, because messages received during the stall may already have deposed it.
  */
 import type { Clock, Logger } from "../../ports/index.ts";
 
-/** Minimum number of keys that applied entries must remove to count as a mass deletion, which is slow on every member. */
+/**
+ * Minimum number of keys that applied entries must remove to count as a mass deletion, which is slow on every member.
+ */
 const massDeletionKeys = 20_000;
 
 /** Dependencies of `StallGuard`: a clock, the leadership state and the transfer operation. */
@@ -45,7 +48,9 @@ export class StallGuard {
     this.#lastTickMs = this.#nowMs;
   }
 
-  /** Whether the peers may still be applying a mass deletion, in which case their silence does not indicate a failure. */
+  /**
+   * Whether the peers may still be applying a mass deletion, in which case their silence does not indicate a failure.
+   */
   get arePeersBusy(): boolean {
     return this.#nowMs < this.#peersBusyUntilMs;
   }
@@ -84,7 +89,8 @@ export class StallGuard {
     if (pausedMs > electionMs) {
       // Completions of disk writes could not be delivered during the pause, so restart the disk timer.
       this.#appendsSinceMs = nowMs;
-      // The peers of an embedded member have stalled with it. A transfer would gain nothing, and would extend all leases.
+      // The peers of an embedded member have stalled with it. A transfer would gain nothing, and would extend all
+      // leases.
       this.#loopStalled = this.#parts.clock.isSharedWithPeers !== true;
       return;
     }
@@ -96,8 +102,8 @@ export class StallGuard {
   }
 
   /**
-   * The current time, less any amount by which an embedded member's clock was advanced. Advancing the clock must not count as a
-   * stall, because a new leader would extend the expiring leases.
+   * The current time, less any amount by which an embedded member's clock was advanced. Advancing the clock must not
+   * count as a stall, because a new leader would extend the expiring leases.
    */
   get #nowMs(): number {
     const { clock } = this.#parts;

@@ -1,7 +1,7 @@
 /**
- * Detects a member that bootstraps empty while its peers were restored from a snapshot. The restored data is not in the Raft log,
- * so this member would never receive it. With etcd peers before 3.6 it would serve different data; with later ones it would wait
- * forever for a cluster version.
+ * Detects a member that bootstraps empty while its peers were restored from a snapshot. The restored data is not in the
+ * Raft log, so this member would never receive it. With etcd peers before 3.6 it would serve different data; with later
+ * ones it would wait forever for a cluster version.
  */
 import { formatId } from "../../state/membership/index.ts";
 import type { MvccStore } from "../../state/mvcc/index.ts";

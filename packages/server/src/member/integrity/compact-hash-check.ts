@@ -1,6 +1,6 @@
 /**
- * The leader's comparison of the hashes that members compute during compaction (`CompactHashCheck`). It is cheap, because it
- * needs no extra hashing. If some member has no hash for a revision, the next older revision is tried.
+ * The leader's comparison of the hashes that members compute during compaction (`CompactHashCheck`). It is cheap,
+ * because it needs no extra hashing. If some member has no hash for a revision, the next older revision is tried.
  */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
@@ -36,7 +36,10 @@ export class CompactHashCheck {
     log.info("finished compaction hash check", { "number-of-hashes-checked": checkedCount });
   }
 
-  /** Compares the hashes at one revision. Returns whether the result is conclusive: all members agree, or there is a mismatch. */
+  /**
+   * Compares the hashes at one revision. Returns whether the result is conclusive: all members agree, or there is a
+   * mismatch.
+   */
   #compare(own: HashKv, responses: readonly PeerHash[]): boolean {
     const { memberId, log } = this.#parts;
     const votes: Vote[] = [{ id: memberId, hash: own.hash }];

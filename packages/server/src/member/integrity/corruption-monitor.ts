@@ -1,7 +1,7 @@
 /**
- * Runs the periodic corruption checks on the leader: a full hash comparison every `--corrupt-check-time` and, if enabled, a
- * comparison of compaction hashes every `--compact-hash-check-time`. A mismatch raises the CORRUPT alarm, which blocks writes
- * until an operator disarms it.
+ * Runs the periodic corruption checks on the leader: a full hash comparison every `--corrupt-check-time` and, if
+ * enabled, a comparison of compaction hashes every `--compact-hash-check-time`. A mismatch raises the CORRUPT alarm,
+ * which blocks writes until an operator disarms it.
  */
 
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
@@ -53,7 +53,10 @@ export class CorruptionMonitor {
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
-  /** Runs `check` at a fixed interval while this member is the leader, skipping a run if the previous one has not finished. */
+  /**
+   * Runs `check` at a fixed interval while this member is the leader, skipping a run if the previous one has not
+   * finished.
+   */
   #every(pauseMs: number, check: () => Promise<void>): void {
     const core = this.#core;
     const { clock, log } = core.local.ports;
@@ -79,7 +82,10 @@ export class CorruptionMonitor {
     return ended((done) => this.#core.requests.linearizableRead(done));
   }
 
-  /** Proposes the CORRUPT alarm unless it is already active for that member. It stays active until an operator disarms it. */
+  /**
+   * Proposes the CORRUPT alarm unless it is already active for that member. It stays active until an operator disarms
+   * it.
+   */
   #raise(memberId: bigint): void {
     const core = this.#core;
     const alarm = AlarmType.CORRUPT;

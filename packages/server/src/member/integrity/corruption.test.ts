@@ -1,4 +1,7 @@
-/** Tests that a cluster detects a corrupt member, names it in a CORRUPT alarm, and blocks writes until the alarm is disarmed. */
+/**
+ * Tests that a cluster detects a corrupt member, names it in a CORRUPT alarm, and blocks writes until the alarm is
+ * disarmed.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest, KeyValue, PutRequest } from "@etcd-ts/proto";

@@ -1,6 +1,6 @@
 /**
- * The corruption check that runs before a member serves clients (`InitialCorruptCheck`). It compares the hash of the local store
- * with the peers' hashes at the same revision.
+ * The corruption check that runs before a member serves clients (`InitialCorruptCheck`). It compares the hash of the
+ * local store with the peers' hashes at the same revision.
  */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
@@ -8,7 +8,10 @@ import { formatId } from "../../state/membership/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
 import type { CheckParts, PeerHash, PeerHashFailure } from "./peer-hashes.ts";
 
-/** Throws if a peer has a different hash at the same revision and compact revision, or if the local store cannot be hashed. */
+/**
+ * Throws if a peer has a different hash at the same revision and compact revision, or if the local store cannot be
+ * hashed.
+ */
 export async function checkBeforeServing({
   memberId,
   store,

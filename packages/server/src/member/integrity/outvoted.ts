@@ -7,8 +7,8 @@ export interface Vote {
 }
 
 /**
- * Returns the members whose hash differs from the majority's. `memberCount` includes members that reported no hash. Returns
- * undefined if no hash has a majority, so that the corrupt members cannot be identified.
+ * Returns the members whose hash differs from the majority's. `memberCount` includes members that reported no hash.
+ * Returns undefined if no hash has a majority, so that the corrupt members cannot be identified.
  */
 export function findOutvoted(votes: readonly Vote[], memberCount: number): readonly bigint[] | undefined {
   const counts = new Map<number, number>();

@@ -1,6 +1,6 @@
 /**
- * Requests and serves key-value hashes at a revision. It uses etcd's peer endpoint and JSON format, so that this implementation
- * and Go etcd can check each other. A missing or failed response is not evidence of corruption.
+ * Requests and serves key-value hashes at a revision. It uses etcd's peer endpoint and JSON format, so that this
+ * implementation and Go etcd can check each other. A missing or failed response is not evidence of corruption.
  */
 
 import type { Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";

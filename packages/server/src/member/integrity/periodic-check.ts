@@ -1,7 +1,8 @@
 /**
- * The leader's check every `--corrupt-check-time`: it hashes its store and compares the result with the peers' hashes at the same
- * revision. A CORRUPT alarm is raised for each member that differs from the majority, or for member 0 if there is no majority.
- * One is also raised for a follower that is ahead of the leader, and for a leader whose data changed without a write.
+ * The leader's check every `--corrupt-check-time`: it hashes its store and compares the result with the peers' hashes
+ * at the same revision. A CORRUPT alarm is raised for each member that differs from the majority, or for member 0 if
+ * there is no majority. One is also raised for a follower that is ahead of the leader, and for a leader whose data
+ * changed without a write.
  */
 
 import type { Logger } from "../../ports/index.ts";
@@ -12,8 +13,8 @@ import type { CheckParts, MemberHash, PeerHash } from "./peer-hashes.ts";
 
 interface Comparison {
   /**
-   * `asked` is the leader's own hash at the revision that it requested from the peers. `later` is the leader's hash after the
-   * peers responded.
+   * `asked` is the leader's own hash at the revision that it requested from the peers. `later` is the leader's hash
+   * after the peers responded.
    */
   readonly asked: HashKv;
   readonly later: HashKv;
@@ -21,7 +22,10 @@ interface Comparison {
   readonly memberCount: number;
 }
 
-/** Runs one check. `confirmRead` is a linearizable read. Rejects if that read fails, or if the local store cannot be hashed. */
+/**
+ * Runs one check. `confirmRead` is a linearizable read. Rejects if that read fails, or if the local store cannot be
+ * hashed.
+ */
 export async function checkPeriodically(parts: CheckParts, confirmRead: () => Promise<void>): Promise<void> {
   const { store, peers, log, memberId, raise } = parts;
   const asked = await hashOf(store);
@@ -65,8 +69,8 @@ function changedUnexpectedly(log: Logger, { asked, later }: Comparison): boolean
 }
 
 /**
- * Returns the followers whose revision or compact revision is ahead of the leader's. If a majority is ahead, returns the leader
- * instead.
+ * Returns the followers whose revision or compact revision is ahead of the leader's. If a majority is ahead, returns
+ * the leader instead.
  */
 function findAhead({ log, memberId }: CheckParts, { later, answers, memberCount }: Comparison): bigint[] {
   const ahead: bigint[] = [];

@@ -8,7 +8,10 @@ import { type AutoCompactionPolicy, AutoCompactor } from "./auto-compactor.ts";
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-/** Starts an AutoCompactor whose store gains one revision per minute. `compacted` records each compaction's minute and revision. */
+/**
+ * Starts an AutoCompactor whose store gains one revision per minute. `compacted` records each compaction's minute and
+ * revision.
+ */
 function scripted(policy: AutoCompactionPolicy) {
   const clock = new FakeClock();
   const state = { isLeader: true, error: undefined as Error | undefined, frozenAt: undefined as number | undefined };

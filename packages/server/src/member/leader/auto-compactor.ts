@@ -1,10 +1,10 @@
 /**
  * Automatic compaction (`--auto-compaction-mode`, `--auto-compaction-retention`), with etcd's timing.
  *
- * In periodic mode, the interval is the retention period or one hour, whichever is shorter, and the revision is sampled ten times
- * per interval. After one full retention period, and then once per interval, the store is compacted to the oldest sample. In
- * revision mode, all but the last N revisions are compacted every five minutes. Only the leader proposes compactions. Followers
- * sample too, so that a new leader can continue the schedule.
+ * In periodic mode, the interval is the retention period or one hour, whichever is shorter, and the revision is sampled
+ * ten times per interval. After one full retention period, and then once per interval, the store is compacted to the
+ * oldest sample. In revision mode, all but the last N revisions are compacted every five minutes. Only the leader
+ * proposes compactions. Followers sample too, so that a new leader can continue the schedule.
  *
  * Bounds: ten samples per interval of the retention period, plus one; one compaction at a time.
  */
@@ -43,7 +43,10 @@ export class AutoCompactor {
   #stopped = false;
   #lastSuccessMs = 0;
   #lastRevision = 0;
-  /** Whether the next compaction is the first, which waits for a full retention period. Later ones wait for one interval. */
+  /**
+   * Whether the next compaction is the first, which waits for a full retention period. Later ones wait for one
+   * interval.
+   */
   #isFirst = true;
 
   constructor(parts: AutoCompactorParts, policy: AutoCompactionPolicy) {

@@ -1,6 +1,6 @@
 /**
- * Runs the leader-only tasks: expiry of leases and v2 nodes through the Raft log, and cluster monitoring. If the leader has no v2
- * store (etcd 3.6 or later), every follower that has one proposes v2 expiry instead.
+ * Runs the leader-only tasks: expiry of leases and v2 nodes through the Raft log, and cluster monitoring. If the leader
+ * has no v2 store (etcd 3.6 or later), every follower that has one proposes v2 expiry instead.
  */
 import type { MemberCore } from "../member-core.ts";
 import type { ClusterOperations } from "../replication.ts";
@@ -43,8 +43,9 @@ export class LeaderTasks {
   }
 
   /**
-   * Starts the tasks; running timers are not restarted. A read-only cluster replicates expiry from its primary instead. Leases do not
-   * count down while writes are paused, because a load balancer sends no client to a member that is not ready.
+   * Starts the tasks; running timers are not restarted. A read-only cluster replicates expiry from its primary instead.
+   * Leases do not count down while writes are paused, because a load balancer sends no client to a member that is not
+   * ready.
    */
   #lead(): void {
     const { services } = this.#core.local;

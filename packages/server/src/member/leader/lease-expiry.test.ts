@@ -7,7 +7,10 @@ import { Lessor } from "../../state/lease/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 
-/** Returns a leader with leases 1 and 2, each with a TTL of ten seconds. The callbacks in `asked` complete its quorum checks. */
+/**
+ * Returns a leader with leases 1 and 2, each with a TTL of ten seconds. The callbacks in `asked` complete its quorum
+ * checks.
+ */
 function fixture() {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };

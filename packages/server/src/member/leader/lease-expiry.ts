@@ -1,9 +1,11 @@
 /**
- * Expires leases. Twice a second, the leader proposes revocations of expired leases and checkpoints of the remaining TTL of long
- * leases. Both go through the Raft log, so every member revokes a lease at the same revision, never based on its own clock.
+ * Expires leases. Twice a second, the leader proposes revocations of expired leases and checkpoints of the remaining
+ * TTL of long leases. Both go through the Raft log, so every member revokes a lease at the same revision, never based
+ * on its own clock.
  *
- * A Go member applies checkpoints but by default never clears them: as the leader, it would renew a lease only for the checkpointed
- * time. So checkpoints are written only while every member is known to run etcd-ts, and withdrawn when a Go member appears.
+ * A Go member applies checkpoints but by default never clears them: as the leader, it would renew a lease only for the
+ * checkpointed time. So checkpoints are written only while every member is known to run etcd-ts, and withdrawn when a
+ * Go member appears.
  *
  * Bounds: at most `revokesPerRoundMax` revocations per round, and one round per `intervalMs`, as in etcd.
  */
@@ -21,7 +23,9 @@ export interface LeaseExpiryParts {
   readonly lessor: Lessor;
   /** Confirms with a quorum that this member is still the leader, and waits until every committed entry is applied. */
   confirmLeadership(done: (leads: boolean) => void): void;
-  /** Returns whether any member runs Go etcd; undefined if no Go member is known, but some member's release is unknown. */
+  /**
+   * Returns whether any member runs Go etcd; undefined if no Go member is known, but some member's release is unknown.
+   */
   hasGoMember(): boolean | undefined;
   proposeRevoke(request: Uint8Array): void;
   proposeCheckpoint(request: Uint8Array): void;
@@ -40,9 +44,9 @@ export class LeaseExpiry {
   }
 
   /**
-   * Starts lease expiry when this member becomes the leader. Leases are extended by `extendMs` to make up for the election.
-   * The countdowns start only when the entries of earlier terms are applied: one of them may withdraw the checkpoint of a lease
-   * whose renewal was acknowledged.
+   * Starts lease expiry when this member becomes the leader. Leases are extended by `extendMs` to make up for the
+   * election. The countdowns start only when the entries of earlier terms are applied: one of them may withdraw the
+   * checkpoint of a lease whose renewal was acknowledged.
    */
   lead(extendMs: number): void {
     const { clock, lessor } = this.#parts;
@@ -94,9 +98,10 @@ export class LeaseExpiry {
   }
 
   /**
-   * Proposes revocations after a quorum has confirmed leadership. A stale leader, for example after a process pause, would
-   * otherwise revoke leases that were renewed on the new leader (etcd-io/etcd#15247). The epoch check covers a leader that was
-   * deposed and re-elected meanwhile, which extended its leases. The lessor reports unrevoked leases again after a delay.
+   * Proposes revocations after a quorum has confirmed leadership. A stale leader, for example after a process pause,
+   * would otherwise revoke leases that were renewed on the new leader (etcd-io/etcd#15247). The epoch check covers a
+   * leader that was deposed and re-elected meanwhile, which extended its leases. The lessor reports unrevoked leases
+   * again after a delay.
    */
   #revoke(ids: readonly bigint[]): void {
     if (ids.length === 0) return;

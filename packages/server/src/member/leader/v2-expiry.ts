@@ -1,9 +1,9 @@
 /**
- * Expires v2 nodes. While any node has a TTL, the leader proposes `SYNC` entries with its wall-clock time, and every member
- * expires the same nodes when it applies them. Expiry never depends on the applying member's clock.
+ * Expires v2 nodes. While any node has a TTL, the leader proposes `SYNC` entries with its wall-clock time, and every
+ * member expires the same nodes when it applies them. Expiry never depends on the applying member's clock.
  *
- * Bound: one proposal per `intervalMs`, as in etcd, and at most one in flight. A proposal in flight when leadership is lost may
- * be dropped, so a re-elected leader does not wait for it.
+ * Bound: one proposal per `intervalMs`, as in etcd, and at most one in flight. A proposal in flight when leadership is
+ * lost may be dropped, so a re-elected leader does not wait for it.
  */
 import { Request } from "@etcd-ts/proto";
 import type { Clock, Timer } from "../../ports/index.ts";

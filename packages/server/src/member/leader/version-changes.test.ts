@@ -6,7 +6,10 @@ import { drainMicrotasks } from "../testing/index.ts";
 import { memberOf, responseOf } from "../testing/scripted-peers.ts";
 import { VersionMonitor, type VersionMonitorParts } from "./version-monitor.ts";
 
-/** Returns the monitor of a leader that runs 3.7.1, and has one peer. An empty `target` means that there is no downgrade. */
+/**
+ * Returns the monitor of a leader that runs 3.7.1, and has one peer. An empty `target` means that there is no
+ * downgrade.
+ */
 function fixture(clusterVersion: string | undefined, target = "", parts: Partial<VersionMonitorParts> = {}) {
   const clock = new FakeClock();
   const log = new RecordedLog();

@@ -5,7 +5,10 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { clusterVersionOf, VersionMonitor } from "./version-monitor.ts";
 
-/** Returns the `VersionMonitor` of member 1 of three, which runs 3.7.1. `releases` maps each peer's ID to the release it reports. */
+/**
+ * Returns the `VersionMonitor` of member 1 of three, which runs 3.7.1. `releases` maps each peer's ID to the release it
+ * reports.
+ */
 function fixture(releases: Record<string, string>, clusterVersion: string | undefined) {
   const clock = new FakeClock();
   const members = [1n, 2n, 3n].map(

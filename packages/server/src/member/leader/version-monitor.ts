@@ -1,7 +1,8 @@
 /**
- * Decides the cluster version on the leader. It is the lowest minor version of all members, and is raised once the last old
- * member is upgraded. During a downgrade it is lowered by one minor version, so that older members can join, and stays there
- * until all members run that version or the downgrade is cancelled. Members report their version at `/version`.
+ * Decides the cluster version on the leader. It is the lowest minor version of all members, and is raised once the last
+ * old member is upgraded. During a downgrade it is lowered by one minor version, so that older members can join, and
+ * stays there until all members run that version or the downgrade is cancelled. Members report their version at
+ * `/version`.
  */
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { type Clock, type Logger, type PeerNetwork, releaseHeader, type Timer } from "../../ports/index.ts";
@@ -43,7 +44,10 @@ export class VersionMonitor {
     this.#parts = parts;
   }
 
-  /** Checks the versions now and then periodically; only the leader acts on them. Call it again when this member becomes the leader. */
+  /**
+   * Checks the versions now and then periodically; only the leader acts on them. Call it again when this member becomes
+   * the leader.
+   */
   look(): void {
     this.#timer?.cancel();
     if (!this.#looking && !this.#stopped) void this.#round();
@@ -90,7 +94,10 @@ export class VersionMonitor {
     await propose(next);
   }
 
-  /** Returns the downgrade's target version once every member supports it, or undefined to leave the cluster version unchanged. */
+  /**
+   * Returns the downgrade's target version once every member supports it, or undefined to leave the cluster version
+   * unchanged.
+   */
   #lowered(current: string, versions: readonly string[] | undefined): string | undefined {
     const { membership, log } = this.#parts;
     const { targetVersion: target } = membership.downgrade;

@@ -1,8 +1,10 @@
 /**
- * This member's knowledge of the named requests in the log (ADR 0037). A leader uses it to append each request at most once, and
- * every member uses it to give a further attempt the result of the first. Nothing here is replicated or stored.
+ * This member's knowledge of the named requests in the log (ADR 0037). A leader uses it to append each request at most
+ * once, and every member uses it to give a further attempt the result of the first. Nothing here is replicated or
+ * stored.
  *
- * Invariant: `covers` is true for a position only if the window has every named request that was applied after that position.
+ * Invariant: `covers` is true for a position only if the window has every named request that was applied after that
+ * position.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { AppliedRequest, Outcome } from "../../state/apply/index.ts";
@@ -54,8 +56,8 @@ export class NamedRequests {
   /** The index after which this process has seen every entry. */
   #startIndex = Number.POSITIVE_INFINITY;
   /**
-   * A revision that the store has had under this log. A restore starts a new log with other indexes, from a store that may contain the
-   * effect of a request. That request's position then has a lower revision than this.
+   * A revision that the store has had under this log. A restore starts a new log with other indexes, from a store that
+   * may contain the effect of a request. That request's position then has a lower revision than this.
    */
   #baseRevision = Number.POSITIVE_INFINITY;
   /** The IDs that this member has appended as the leader of `#appendedTerm`, and has not applied yet. */
@@ -73,18 +75,24 @@ export class NamedRequests {
     return { index: this.#store.appliedIndex, revision: this.#store.currentRevision };
   }
 
-  /** Records that the log continues after `index`, at startup or after a snapshot. The entries up to it may not have been seen. */
+  /**
+   * Records that the log continues after `index`, at startup or after a snapshot. The entries up to it may not have
+   * been seen.
+   */
   startAt(index: number): void {
     this.#startIndex = index;
     this.#baseRevision = this.#store.currentRevision;
   }
 
-  /** Records a named request of the log. `applied` is undefined if the store already contained its effect at startup. */
+  /**
+   * Records a named request of the log. `applied` is undefined if the store already contained its effect at startup.
+   */
   record(index: number, { name, username }: NamedHeader, applied: AppliedRequest | undefined): void {
     if (name.length < nameBytes) return;
     if (this.#appended.size > 0) this.#appended.delete(keyOf(name));
 
-    // A leader has accepted this position, so its revision belongs to this log. That extends the coverage to before a restart.
+    // A leader has accepted this position, so its revision belongs to this log. That extends the coverage to before a
+    // restart.
     if (applied === undefined) this.#baseRevision = Math.min(this.#baseRevision, positionOf(name).revision);
 
     const { windowCount: capacity, seed } = this.#options;
@@ -93,15 +101,16 @@ export class NamedRequests {
   }
 
   /**
-   * Returns whether the leader of `term` may append this request, and if so reserves its ID until it is applied or released. The
-   * leader must have applied every entry of earlier terms. `commit` is its commit index.
+   * Returns whether the leader of `term` may append this request, and if so reserves its ID until it is applied or
+   * released. The leader must have applied every entry of earlier terms. `commit` is its commit index.
    */
   reserve(name: RequestName, { term, commit }: { readonly term: number; readonly commit: number }): boolean {
     if (term !== this.#appendedTerm) this.#appended.clear();
     this.#appendedTerm = term;
     if (name.length < nameBytes) return false;
 
-    // A position beyond the commit index is from a history that was lost. An entry before it would escape a later leader's check.
+    // A position beyond the commit index is from a history that was lost. An entry before it would escape a later
+    // leader's check.
     const position = positionOf(name);
     if (position.index > commit || !this.#covers(position)) return false;
 
@@ -141,8 +150,8 @@ export class NamedRequests {
   }
 
   /**
-   * Caches a result, and returns the revision for its record. Most puts respond with only a revision. That is returned negated, and
-   * needs no place in the cache.
+   * Caches a result, and returns the revision for its record. Most puts respond with only a revision. That is returned
+   * negated, and needs no place in the cache.
    */
   #keep(index: number, [, outcome, field]: AppliedRequest): number {
     const response = outcome.response as { header: { revision: number }; prevKv?: Uint8Array } | undefined;

@@ -1,5 +1,6 @@
 /**
- * The name of a write that carries a request ID, as the header of its log entry stores it (ADR 0037). It is a stored format:
+ * The name of a write that carries a request ID, as the header of its log entry stores it (ADR 0037). It is a stored
+ * format:
  *
  *   | bytes    | content                                                                       |
  *   | 0 to 15  | the client's request ID                                                       |

@@ -1,9 +1,9 @@
 /**
- * The most recent named requests of the log, found by ID. Every member adds a record for each one that it applies, so the records
- * live in typed arrays and cause no garbage collection.
+ * The most recent named requests of the log, found by ID. Every member adds a record for each one that it applies, so
+ * the records live in typed arrays and cause no garbage collection.
  *
- * Records are numbered from 1, and a new one overwrites the oldest. Each hash bucket is a chain from newer to older records, which
- * ends at the first overwritten number, so that eviction changes no links.
+ * Records are numbered from 1, and a new one overwrites the oldest. Each hash bucket is a chain from newer to older
+ * records, which ends at the first overwritten number, so that eviction changes no links.
  */
 import { digestOf, type RequestName, wordOf } from "./request-name.ts";
 
@@ -39,7 +39,10 @@ export class RequestWindow {
   /** The number of the newest record in each bucket, or 0. */
   readonly #buckets: Float64Array;
   readonly #usernames: string[] = [];
-  /** One copy of each recent user name. Every entry decodes to a new string, which its record would otherwise keep alive. */
+  /**
+   * One copy of each recent user name. Every entry decodes to a new string, which its record would otherwise keep
+   * alive.
+   */
   readonly #users = new Map<string, string>();
   #count = 0;
   #evictedIndex = 0;

@@ -1,6 +1,6 @@
 /**
- * The results of the most recent named requests, by log index, within a limit in bytes. The cache stores copies, because a response
- * consists of views into larger buffers, which it would keep alive.
+ * The results of the most recent named requests, by log index, within a limit in bytes. The cache stores copies,
+ * because a response consists of views into larger buffers, which it would keep alive.
  */
 import { RangeRequest } from "@etcd-ts/proto";
 import type { AppliedResponses, Outcome } from "../../state/apply/index.ts";
@@ -52,7 +52,10 @@ export class ResultCache {
     }
   }
 
-  /** Returns the result of the entry at `index`, or undefined if it is no longer available. The caller may replace its header. */
+  /**
+   * Returns the result of the entry at `index`, or undefined if it is no longer available. The caller may replace its
+   * header.
+   */
   get(index: number): Outcome | undefined {
     const result = this.#results.get(index);
     if (result === undefined || result.readRevision < this.#store.compactRevision) return undefined;

@@ -1,12 +1,15 @@
 /**
- * Tracks the peers that catch up from a snapshot, so that the leader keeps the entries that follow it. Installing a large snapshot takes
- * tens of seconds. If the log were compacted as soon as the transfer ended, a peer of a busy cluster would need one snapshot after another.
+ * Tracks the peers that catch up from a snapshot, so that the leader keeps the entries that follow it. Installing a
+ * large snapshot takes tens of seconds. If the log were compacted as soon as the transfer ended, a peer of a busy
+ * cluster would need one snapshot after another.
  *
  * Bound: after its transfer, a peer gets as much time as the transfer took, and at least `graceMsMin`.
  */
 import type { Clock } from "../../ports/index.ts";
 
-/** Minimum time that a peer gets to catch up after a snapshot transfer. It matches etcd's `releaseDelayAfterSnapshot`. */
+/**
+ * Minimum time that a peer gets to catch up after a snapshot transfer. It matches etcd's `releaseDelayAfterSnapshot`.
+ */
 const graceMsMin = 30_000;
 
 /** Dependencies of `CatchUps`: a clock and the state of each peer. */
@@ -17,7 +20,10 @@ export interface CatchUpsParts {
   isFarBehind(id: bigint): boolean;
 }
 
-/** Tracks the peers that are receiving a snapshot or catching up after one, for which the in-memory log must not be compacted. */
+/**
+ * Tracks the peers that are receiving a snapshot or catching up after one, for which the in-memory log must not be
+ * compacted.
+ */
 export class CatchUps {
   readonly #parts: CatchUpsParts;
   readonly #transfers = new Map<bigint, { readonly beganMs: number; endedMs: number }>();

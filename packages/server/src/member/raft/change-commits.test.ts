@@ -1,4 +1,7 @@
-/** Tests, with complete members on fakes, that a cluster can elect a leader after a power cut during a membership change. */
+/**
+ * Tests, with complete members on fakes, that a cluster can elect a leader after a power cut during a membership
+ * change.
+ */
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -27,8 +30,8 @@ interface Removal {
   readonly removed: "leader" | "follower";
   readonly asked: "survivor" | "removed member";
   /**
-   * The number of the survivor's disk operation at which its power is cut. If the removal finishes before that operation, the
-   * power is cut after the removal.
+   * The number of the survivor's disk operation at which its power is cut. If the removal finishes before that
+   * operation, the power is cut after the removal.
    */
   readonly operation: number;
 }

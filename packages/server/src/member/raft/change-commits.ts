@@ -1,10 +1,10 @@
 /**
- * Makes the commit of a membership change durable before the change has any effect. The commit index is normally persisted lazily,
- * because a restarted member learns it again from a leader. After a membership change there may be no leader to learn it from: a member
- * that forgot the removal of its only peer would wait for that peer's vote forever.
+ * Makes the commit of a membership change durable before the change has any effect. The commit index is normally
+ * persisted lazily, because a restarted member learns it again from a leader. After a membership change there may be no
+ * leader to learn it from: a member that forgot the removal of its only peer would wait for that peer's vote forever.
  *
- * Invariant: a change is neither applied here nor announced as committed to other members until this member's log durably holds a
- * commit index that covers it. That costs one fsync per change and none for other entries.
+ * Invariant: a change is neither applied here nor announced as committed to other members until this member's log
+ * durably holds a commit index that covers it. That costs one fsync per change and none for other entries.
  */
 import {
   ConfChangeType,
@@ -26,8 +26,8 @@ export interface ChangeCommitsParts {
 }
 
 /**
- * Tracks the membership changes that no durable commit index covers yet, and limits the Raft core's commit index to just below the
- * first such change.
+ * Tracks the membership changes that no durable commit index covers yet, and limits the Raft core's commit index to
+ * just below the first such change.
  */
 export class ChangeCommits {
   readonly #parts: ChangeCommitsParts;
@@ -64,13 +64,13 @@ export class ChangeCommits {
   }
 
   /**
-   * Handles a leader that replicates its own removal to the only other voter. The survivor must have the commit index on disk before the
-   * leader leaves, and no message acknowledges a commit index. But with two voters, an entry of the current term that is durable on the
-   * leader is committed as soon as the follower stores it. So the commit index can travel with the entries, and the follower syncs both
-   * before it acknowledges them.
+   * Handles a leader that replicates its own removal to the only other voter. The survivor must have the commit index
+   * on disk before the leader leaves, and no message acknowledges a commit index. But with two voters, an entry of the
+   * current term that is durable on the leader is committed as soon as the follower stores it. So the commit index can
+   * travel with the entries, and the follower syncs both before it acknowledges them.
    *
-   * Returns such an append with the raised commit index; it must be sent only after the leader's own log is synced. Returns undefined for
-   * every other message.
+   * Returns such an append with the raised commit index; it must be sent only after the leader's own log is synced.
+   * Returns undefined for every other message.
    */
   asCommitting(message: Message): Message | undefined {
     if (this.#pending.length === 0 || message.type !== MessageType.app) return undefined;
@@ -78,7 +78,8 @@ export class ChangeCommits {
     const change = this.#pending[0]!;
     const last = message.entries.at(-1) ?? { index: message.index, term: message.logTerm };
     if (last.index < change.index || last.term !== message.term || !removes(change, memberId)) return undefined;
-    // The current `confState` is the membership that the change applies to, because a leader has applied every earlier change.
+    // The current `confState` is the membership that the change applies to, because a leader has applied every earlier
+    // change.
     const { voters, votersOutgoing } = node.status().confState;
     const isPair = voters.length === 2 && votersOutgoing.length === 0 && voters.includes(memberId);
     if (!isPair || !voters.includes(message.to)) return undefined;

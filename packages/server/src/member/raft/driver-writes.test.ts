@@ -18,7 +18,10 @@ interface FixtureOptions {
   readonly consumer?: Partial<LogConsumer>;
 }
 
-/** Returns a follower in term 1 whose entry 11 is stored and not committed. Its WAL writes complete only when the test says so. */
+/**
+ * Returns a follower in term 1 whose entry 11 is stored and not committed. Its WAL writes complete only when the test
+ * says so.
+ */
 function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {} }: FixtureOptions = {}) {
   const clock = new FakeClock();
   const raftLog = raftLogOf([eleventh], { voters });

@@ -1,24 +1,36 @@
 /**
- * Keeps the memory use of the in-memory Raft log close to the size of its entries. An entry's data is usually a view of an
- * encoder's slab or of a socket's read buffer. When writes are rare, that buffer holds mostly responses and heartbeats, which the
- * entry would keep alive, so the data is copied out. When writes are frequent, the buffer holds mostly other entries, and nothing
- * is copied.
+ * Keeps the memory use of the in-memory Raft log close to the size of its entries. An entry's data is usually a view of
+ * an encoder's slab or of a socket's read buffer. When writes are rare, that buffer holds mostly responses and
+ * heartbeats, which the entry would keep alive, so the data is copied out. When writes are frequent, the buffer holds
+ * mostly other entries, and nothing is copied.
  */
 import type { Entry } from "@etcd-ts/raft";
 
 /**
- * Number of entries that are considered for packing together. It limits how many buffers the entries that are not yet packed keep
- * alive.
+ * Number of entries that are considered for packing together. It limits how many buffers the entries that are not yet
+ * packed keep alive.
  */
 const groupEntries = 128;
-/** Maximum ratio of a group's buffer size to its data size. Above this ratio, the group's data is copied into a new buffer. */
+/**
+ * Maximum ratio of a group's buffer size to its data size. Above this ratio, the group's data is copied into a new
+ * buffer.
+ */
 const wasteFactorMax = 1.5;
-/** Maximum size in bytes of an entry's data that is packed. Larger data already occupies all or most of its underlying buffer. */
+/**
+ * Maximum size in bytes of an entry's data that is packed. Larger data already occupies all or most of its underlying
+ * buffer.
+ */
 const sharedBytesMax = 64 * 1024;
-/** Maximum size of a typed array that V8 stores on the JavaScript heap. Reading such an array's `buffer` would move it off the heap. */
+/**
+ * Maximum size of a typed array that V8 stores on the JavaScript heap. Reading such an array's `buffer` would move it
+ * off the heap.
+ */
 const heapArrayBytesMax = 64;
 
-/** Copies the data of applied entries out of large, mostly unused buffers, so that those buffers can be garbage-collected. */
+/**
+ * Copies the data of applied entries out of large, mostly unused buffers, so that those buffers can be
+ * garbage-collected.
+ */
 export class EntryPacker {
   #group: Entry[] = [];
   #dataBytes = 0;

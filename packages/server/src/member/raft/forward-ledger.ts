@@ -1,10 +1,10 @@
 /**
- * A leader's record of the numbered forwards (batches of proposals that a follower forwards with a sequence number) that it has
- * accepted in one term. The record is kept in memory only, because a member that restarts
- * never leads the same term again.
+ * A leader's record of the numbered forwards (batches of proposals that a follower forwards with a sequence number)
+ * that it has accepted in one term. The record is kept in memory only, because a member that restarts never leads the
+ * same term again.
  *
- * Invariant: `accept` returns true at most once for a forward, however it is delayed, duplicated or reordered. Size limits only make
- * it reject more forwards.
+ * Invariant: `accept` returns true at most once for a forward, however it is delayed, duplicated or reordered. Size
+ * limits only make it reject more forwards.
  */
 import type { Message } from "@etcd-ts/raft";
 
@@ -30,7 +30,10 @@ export class ForwardLedger {
   readonly term: number;
   readonly #sessionsMax: number;
   readonly #sessions = new Map<bigint, Session>();
-  /** The highest `commit` of any evicted session. A forwarded proposal that carries this commit index or a lower one may be a duplicate. */
+  /**
+   * The highest `commit` of any evicted session. A forwarded proposal that carries this commit index or a lower one may
+   * be a duplicate.
+   */
   #evictedCommit = -1;
 
   constructor(term: number, { sessionsMax = defaultSessionsMax } = {}) {
@@ -45,8 +48,8 @@ export class ForwardLedger {
   }
 
   /**
-   * Records a forwarded batch and returns true. Returns false if the batch may have been accepted before, or if its sender no
-   * longer wants it.
+   * Records a forwarded batch and returns true. Returns false if the batch may have been accepted before, or if its
+   * sender no longer wants it.
    */
   accept({ vote: sessionId, index: sequence, rejectHint: firstWanted, commit }: Forward): boolean {
     if (commit <= this.#evictedCommit) return false;

@@ -21,7 +21,10 @@ function query(...sequences: number[]): Message {
   };
 }
 
-/** Returns the receiver of the leader of term 3. `receive` processes one batch, and returns the entry sizes of each proposal. */
+/**
+ * Returns the receiver of the leader of term 3. `receive` processes one batch, and returns the entry sizes of each
+ * proposal.
+ */
 function fixture() {
   const raft = { role: "leader", term: 3, transferee: 0n };
   const sent: Message[] = [];

@@ -1,8 +1,8 @@
 /**
  * The leader's side of forwarding proposals with sequence numbers (ADR 0035). The sender is in `proposal-tracker.ts`.
  *
- * Invariant: a forwarded batch is appended at most once, only in the term that it names, and is never passed on to another member.
- * The sender recovers any batch that is dropped here.
+ * Invariant: a forwarded batch is appended at most once, only in the term that it names, and is never passed on to
+ * another member. The sender recovers any batch that is dropped here.
  */
 import { type Message, newMessage, noNode, payloadsSize, type RawNode, Role } from "@etcd-ts/raft";
 import { forwardTypes, isForward } from "../../ports/index.ts";
@@ -34,8 +34,8 @@ export class ForwardReceiver {
   }
 
   /**
-   * Queues forwarded proposals, or a query about them, for the next batch. Both share one queue, so that a query does not report
-   * queued proposals as missing.
+   * Queues forwarded proposals, or a query about them, for the next batch. Both share one queue, so that a query does
+   * not report queued proposals as missing.
    */
   receive(message: Message): void {
     const { batches } = this.#parts;
@@ -53,7 +53,8 @@ export class ForwardReceiver {
     this.#queue = [];
     if (this.#held.length > 0) this.#held = [];
 
-    // The Raft core drops proposals during a leadership transfer. Keep them out of the ledger, so they can be resent if it fails.
+    // The Raft core drops proposals during a leadership transfer. Keep them out of the ledger, so they can be resent if
+    // it fails.
     const { role, term, transferee } = this.#parts.node.basicStatus();
     if (role !== Role.leader || transferee !== noNode) return;
     if (this.#ledger.term !== term) this.#ledger = new ForwardLedger(term);
@@ -80,7 +81,10 @@ export class ForwardReceiver {
     });
   }
 
-  /** Proposes the forwards' entries. Small forwards are merged, because the Raft core sends every follower an append for each batch. */
+  /**
+   * Proposes the forwards' entries. Small forwards are merged, because the Raft core sends every follower an append for
+   * each batch.
+   */
   #append(forwards: readonly Message[], log: Pick<RawNode, "proposeBatch">): void {
     let batch: Uint8Array[] = [];
     let batchBytes = 0;

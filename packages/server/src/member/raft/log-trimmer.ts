@@ -1,9 +1,10 @@
 /**
- * Bounds the applied entries in the in-memory Raft log by bytes. Snapshots bound them only by number, and 15,000 large values are gigabytes.
+ * Bounds the applied entries in the in-memory Raft log by bytes. Snapshots bound them only by number, and 15,000 large
+ * values are gigabytes.
  *
- * Applied entries serve one purpose: a follower that lacks them can catch up without a snapshot. So a leader keeps what a follower has not
- * acknowledged, up to `laggingBytesMax`. Apart from that, every member keeps a tail in case it becomes the leader. The tail grows with
- * the store, as the cost of a snapshot does. The WAL is not affected.
+ * Applied entries serve one purpose: a follower that lacks them can catch up without a snapshot. So a leader keeps what
+ * a follower has not acknowledged, up to `laggingBytesMax`. Apart from that, every member keeps a tail in case it
+ * becomes the leader. The tail grows with the store, as the cost of a snapshot does. The WAL is not affected.
  */
 import { type MemoryStorage, noBytes } from "@etcd-ts/raft";
 import { EntryPacker } from "./entry-packer.ts";
@@ -49,7 +50,10 @@ export class LogTrimmer {
     this.#parts = parts;
   }
 
-  /** Records that the entries up to `index` were applied, and returns the size of the newly applied ones. Call `trim` afterwards. */
+  /**
+   * Records that the entries up to `index` were applied, and returns the size of the newly applied ones. Call `trim`
+   * afterwards.
+   */
   applied(index: number): number {
     const { raftLog } = this.#parts;
     const first = Math.max(this.#appliedIndex + 1, raftLog.firstIndex());
@@ -70,7 +74,10 @@ export class LogTrimmer {
     return bytes;
   }
 
-  /** Drops the entries that are no longer needed. Also call it periodically, since a follower may catch up while nothing is applied. */
+  /**
+   * Drops the entries that are no longer needed. Also call it periodically, since a follower may catch up while nothing
+   * is applied.
+   */
   trim(): void {
     const { raftLog, storeBytes, bytesMax, isSnapshotting } = this.#parts;
     if (this.#spansBytes <= Math.min(tail.bytesMin, bytesMax)) return;
@@ -84,8 +91,8 @@ export class LogTrimmer {
       through = this.#dropSpan();
     }
     if (through === 0) return;
-    // Raft needs a snapshot in place of the dropped entries. This one can be empty, because a snapshot that is sent takes its index,
-    // members and content from the store.
+    // Raft needs a snapshot in place of the dropped entries. This one can be empty, because a snapshot that is sent
+    // takes its index, members and content from the store.
     raftLog.createSnapshot(through, { data: noBytes });
     raftLog.compact(through);
   }

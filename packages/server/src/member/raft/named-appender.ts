@@ -1,8 +1,8 @@
 /**
  * Appends batches that contain named requests, on the leader (ADR 0037). No other code appends such requests.
  *
- * A request that may already be in the log is replaced by an entry without effect, which keeps the proposer's ID. When the proposer
- * applies that entry, it has also applied any earlier copy, and so can look up the result.
+ * A request that may already be in the log is replaced by an entry without effect, which keeps the proposer's ID. When
+ * the proposer applies that entry, it has also applied any earlier copy, and so can look up the result.
  */
 import { emptyBytes, wrapInternalRequest } from "@etcd-ts/proto";
 import type { ProposeResult, RawNode } from "@etcd-ts/raft";
@@ -29,8 +29,8 @@ export class NamedAppender {
   }
 
   /**
-   * Returns whether this leader knows the requests that earlier leaders have appended. It does once it has applied an entry of its
-   * own term. If it does not, `onReady` follows.
+   * Returns whether this leader knows the requests that earlier leaders have appended. It does once it has applied an
+   * entry of its own term. If it does not, `onReady` follows.
    */
   checkReady(): boolean {
     const isReady = this.#appliedTerm === this.#parts.node.basicStatus().term;

@@ -2,7 +2,8 @@
  * Sends Raft messages to peers and coalesces them, by two rules:
  *
  * - A message that a later one in the same batch supersedes is dropped (`isSuperseded`).
- * - An append response with no new information for the leader is deferred until the next message to the leader (`respond`).
+ * - An append response with no new information for the leader is deferred until the next message to the leader
+ *   (`respond`).
  *
  * Neither affects safety: each is equivalent to a lost or delayed message, which Raft tolerates.
  */
@@ -27,14 +28,20 @@ export class Outbox {
   #acknowledged: Pick<Message, "to" | "term" | "index"> = { to: 0n, term: 0, index: 0 };
   /** Whether the leader has sent entries or a snapshot since `#acknowledged` was set. */
   #owesResponse = false;
-  /** A deferred redundant append response. It is sent with the next message to the leader, at the latest with a heartbeat response. */
+  /**
+   * A deferred redundant append response. It is sent with the next message to the leader, at the latest with a
+   * heartbeat response.
+   */
   #deferred: Message | undefined;
 
   constructor(parts: OutboxParts) {
     this.#parts = parts;
   }
 
-  /** Records an incoming message, which determines what its sender is waiting for. Call it before the Raft core gets the message. */
+  /**
+   * Records an incoming message, which determines what its sender is waiting for. Call it before the Raft core gets the
+   * message.
+   */
   received(message: Message): void {
     if (carriesEntries(message) || message.type === MessageType.snap) this.#owesResponse = true;
   }
@@ -65,7 +72,10 @@ export class Outbox {
     this.#parts.network.flush();
   }
 
-  /** Returns whether a response carries new information for its recipient. The response to a commit-only append rarely does. */
+  /**
+   * Returns whether a response carries new information for its recipient. The response to a commit-only append rarely
+   * does.
+   */
   #isNews(response: Message): boolean {
     if (!isAcknowledgement(response)) return true;
 
@@ -81,9 +91,9 @@ export class Outbox {
 }
 
 /**
- * Returns whether a later message to the same member supersedes the one at `at`. That applies to an append that carries only a
- * commit index and is followed by an append at the same log position. It also applies to an append response followed by one with
- * an equal or higher index.
+ * Returns whether a later message to the same member supersedes the one at `at`. That applies to an append that carries
+ * only a commit index and is followed by an append at the same log position. It also applies to an append response
+ * followed by one with an equal or higher index.
  */
 export function isSuperseded(messages: readonly Message[], at: number): boolean {
   const message = messages[at]!;

@@ -6,7 +6,10 @@ import { forwardTypes } from "../../ports/index.ts";
 import { emptyEntry } from "../testing/log-entries.ts";
 import { ProposalTracker } from "./proposal-tracker.ts";
 
-/** Returns the tracker of member 1 in term 2. Member 2 accepts numbered forwards, and the release of member 3 is unknown. */
+/**
+ * Returns the tracker of member 1 in term 2. Member 2 accepts numbered forwards, and the release of member 3 is
+ * unknown.
+ */
 function fixture(leader: bigint) {
   const status: BasicStatus = {
     id: 1n,

@@ -5,7 +5,9 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import { emptyEntry } from "../testing/log-entries.ts";
 import { joinedBytesMax, ProposalBatcher } from "./proposal-batcher.ts";
 
-/** Returns the batcher of a busy leader. `stepped` has the entry sizes of each message that the Raft core has accepted. */
+/**
+ * Returns the batcher of a busy leader. `stepped` has the entry sizes of each message that the Raft core has accepted.
+ */
 function fixture() {
   const clock = new FakeClock();
   clock.seemsBusy = true;

@@ -1,14 +1,16 @@
 /**
- * Batches proposals on a busy leader: the next batch starts only when the previous one is committed. Each batch costs every
- * member an fsync, messages and wake-ups regardless of its size. Queued proposals share that cost, and their append also carries
- * the new commit index. The batch also waits for a small number of closed-loop writers (`returning-writers.ts`).
+ * Batches proposals on a busy leader: the next batch starts only when the previous one is committed. Each batch costs
+ * every member an fsync, messages and wake-ups regardless of its size. Queued proposals share that cost, and their
+ * append also carries the new commit index. The batch also waits for a small number of closed-loop writers
+ * (`returning-writers.ts`).
  *
- * A leader with idle time does not delay proposals, because pipelined batches have lower latency. Neither does a single-member
- * cluster. Bound: the delay is at most `heldMsMax`, so distant or unreachable members cannot stall proposals. Each member's
- * proposals stay in order.
+ * A leader with idle time does not delay proposals, because pipelined batches have lower latency. Neither does a
+ * single-member cluster. Bound: the delay is at most `heldMsMax`, so distant or unreachable members cannot stall
+ * proposals. Each member's proposals stay in order.
  *
- * The Raft core drops proposals during a leadership transfer or an election, and a peer that forwarded them with `MsgProp` cannot know.
- * They are parked here and submitted again once there is a leader. They were never in a log, so none is applied twice.
+ * The Raft core drops proposals during a leadership transfer or an election, and a peer that forwarded them with
+ * `MsgProp` cannot know. They are parked here and submitted again once there is a leader. They were never in a log, so
+ * none is applied twice.
  */
 import { type Message, MessageType, newMessage, noNode, payloadsSize, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../../ports/index.ts";
@@ -17,7 +19,10 @@ import { ReturningWriters } from "./returning-writers.ts";
 const heldMsMax = 5;
 /** Size limit for merging forwarded proposals into one message. Above it, the per-message overhead is negligible. */
 export const joinedBytesMax = 64 * 1024;
-/** Maximum age and total size of parked proposals. Proposals beyond either limit are dropped, and their requests time out. */
+/**
+ * Maximum age and total size of parked proposals. Proposals beyond either limit are dropped, and their requests time
+ * out.
+ */
 const parkedMsMax = 2_000;
 const parkedBytesMax = 32 * 1024 * 1024;
 
@@ -65,7 +70,10 @@ export class ProposalBatcher {
     this.#writers.arrived(count);
   }
 
-  /** Queues the proposals of a `MsgProp`. They are merged, because the Raft core sends every follower an append for each message. */
+  /**
+   * Queues the proposals of a `MsgProp`. They are merged, because the Raft core sends every follower an append for each
+   * message.
+   */
   forwarded(message: Message): void {
     const { entries } = message;
     const sizeBytes = payloadsSize(entries);
@@ -81,7 +89,10 @@ export class ProposalBatcher {
     for (let i = 0; i < entries.length; i++) this.#joined.entries.push(entries[i]!);
   }
 
-  /** Records that entries up to this index were sent to a follower. Committed entries sent for catch-up do not count as a batch. */
+  /**
+   * Records that entries up to this index were sent to a follower. Committed entries sent for catch-up do not count as
+   * a batch.
+   */
   sent(lastIndex: number): void {
     const { clock, node } = this.#parts;
     if (lastIndex <= this.#awaitedIndex || !clock.isBusy()) return;
@@ -134,8 +145,8 @@ export class ProposalBatcher {
   }
 
   /**
-   * Submits the proposals that were parked during an election or transfer, if a leader accepts proposals now. They are not parked
-   * again. Drops them if they have waited too long.
+   * Submits the proposals that were parked during an election or transfer, if a leader accepts proposals now. They are
+   * not parked again. Drops them if they have waited too long.
    */
   #unpark(): void {
     const { clock, node } = this.#parts;

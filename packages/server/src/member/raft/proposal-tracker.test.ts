@@ -40,7 +40,10 @@ async function fixture(t: TestContext, options: Partial<MemberOptions> = {}) {
     killLeader: () => cluster.kill(leaderHost),
     isolateLeader: () => network.partition([[leader.memberId], [follower.memberId, other.memberId]]),
     repeatCount: () => repeats.mock.calls.reduce((sum, call) => sum + (call.arguments[0] ?? 1), 0),
-    /** Waits for the put, and for any late copy. Returns its outcome and the number of puts that the cluster has applied. */
+    /**
+     * Waits for the put, and for any late copy. Returns its outcome and the number of puts that the cluster has
+     * applied.
+     */
     resultOf: async (put: TrackedPut) => {
       await cluster.until(() => put.outcome !== undefined);
       await pass(1_000);

@@ -1,11 +1,15 @@
 /**
- * Submits this member's proposals to Raft, and recovers those that are lost (ADR 0035). Each attempt is bound to one term:
+ * Submits this member's proposals to Raft, and recovers those that are lost (ADR 0035). Each attempt is bound to one
+ * term:
  *
- * - Within that term, a forwarded batch that the leader reports as missing is sent again under the same sequence number.
- * - Terms in a log never decrease. Once an entry of a later term is applied, a pending attempt can never commit, and is repeated.
+ * - Within that term, a forwarded batch that the leader reports as missing is sent again under the same sequence
+ *   number.
+ * - Terms in a log never decrease. Once an entry of a later term is applied, a pending attempt can never commit, and is
+ *   repeated.
  *
- * A leader that does not support forwarding with sequence numbers gets etcd's `MsgProp`, which is bound to no term and so is never
- * repeated. A batch with a client's request ID is never sent that way, because the leader must check the ID (ADR 0037).
+ * A leader that does not support forwarding with sequence numbers gets etcd's `MsgProp`, which is bound to no term and
+ * so is never repeated. A batch with a client's request ID is never sent that way, because the leader must check the ID
+ * (ADR 0037).
  *
  * Bound: an attempt is forgotten no later than one tick after its last proposal has completed or timed out.
  */
@@ -24,8 +28,8 @@ import type { Submission } from "../replicated-log.ts";
 import type { NamedAppender } from "./named-appender.ts";
 
 /**
- * Number of ticks until a forwarded batch is overdue. Two ticks span a full heartbeat interval, which should exceed the round-trip
- * time.
+ * Number of ticks until a forwarded batch is overdue. Two ticks span a full heartbeat interval, which should exceed the
+ * round-trip time.
  */
 const overdueTicks = 2;
 const queriedMax = 4_096;
@@ -51,7 +55,10 @@ interface Attempt {
   readonly commit: number;
   /** The number of ticks since the batch was last sent. */
   ticks: number;
-  /** Whether this member has applied every entry itself since the attempt began, so that it would have seen the batch commit. */
+  /**
+   * Whether this member has applied every entry itself since the attempt began, so that it would have seen the batch
+   * commit.
+   */
   isObserved: boolean;
 }
 
@@ -92,8 +99,8 @@ export class ProposalTracker {
   }
 
   /**
-   * Proposes again the batches that were attempted in earlier terms. Call it when an entry of `term` is applied, and all proposals
-   * up to that entry have completed.
+   * Proposes again the batches that were attempted in earlier terms. Call it when an entry of `term` is applied, and
+   * all proposals up to that entry have completed.
    */
   applied(term: number): void {
     const attempts = this.#attempts;
@@ -105,16 +112,16 @@ export class ProposalTracker {
   }
 
   /**
-   * Prevents the pending proposals from being repeated in a later term, because the installed snapshot may already contain their
-   * effects.
+   * Prevents the pending proposals from being repeated in a later term, because the installed snapshot may already
+   * contain their effects.
    */
   snapshotInstalled(): void {
     for (const attempt of this.#attempts) attempt.isObserved = false;
   }
 
   /**
-   * Asks the leader which overdue forwarded batches it is missing. Resending them blindly would add load to a leader or link that
-   * is merely slow.
+   * Asks the leader which overdue forwarded batches it is missing. Resending them blindly would add load to a leader or
+   * link that is merely slow.
    */
   tick(): void {
     const { node, memberId, send } = this.#parts;
@@ -131,7 +138,10 @@ export class ProposalTracker {
     send(query);
   }
 
-  /** Resends the forwarded batches that the leader's `missing` message lists, without the proposals whose clients have stopped waiting. */
+  /**
+   * Resends the forwarded batches that the leader's `missing` message lists, without the proposals whose clients have
+   * stopped waiting.
+   */
   resend({ vote: session, logTerm: term, entries }: Message): void {
     if (session !== this.#parts.session) return;
 

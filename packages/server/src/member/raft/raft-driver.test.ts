@@ -172,7 +172,10 @@ test("a new commit index that no entry follows is written to the WAL once, at th
   assert.deepEqual([commits, synced], [[4], []]);
 });
 
-/** Returns the leader of three members. Entry 3 is in flight, and each member has since made one proposal, in separate turns. */
+/**
+ * Returns the leader of three members. Entry 3 is in flight, and each member has since made one proposal, in separate
+ * turns.
+ */
 function withBatchUnderWay({ isBusy, sizeBytes = 1 }: { isBusy: boolean; sizeBytes?: number }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;
@@ -263,7 +266,10 @@ test("a leader sends heartbeats and does not step down while it assumes that its
   assert.notEqual(roleAfter(20), Role.leader);
 });
 
-/** Returns the leader of three members, after four batches from the same four writers. Three writers have proposed again. */
+/**
+ * Returns the leader of three members, after four batches from the same four writers. Three writers have proposed
+ * again.
+ */
 function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;

@@ -1,15 +1,15 @@
 /**
- * Runs the Raft Ready loop: feeds ticks, proposals and messages to the Raft core and processes its output. Writing, sending and
- * applying overlap (asynchronous storage writes): entries are sent to peers while the local fsync is in flight, and the next
- * batch accumulates meanwhile. This is safe because the core attaches every response that implies durability to the append it
- * depends on, and the driver delivers it only after the fsync.
+ * Runs the Raft Ready loop: feeds ticks, proposals and messages to the Raft core and processes its output. Writing,
+ * sending and applying overlap (asynchronous storage writes): entries are sent to peers while the local fsync is in
+ * flight, and the next batch accumulates meanwhile. This is safe because the core attaches every response that implies
+ * durability to the append it depends on, and the driver delivers it only after the fsync.
  *
- * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers (`outbox.ts`) and, once
- * a quorum has persisted them, to apply them (`consumer`). A follower first forwards the proposal to the leader, which replicates
- * it back (`proposal-tracker.ts`, `forward-receiver.ts`).
+ * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers
+ * (`outbox.ts`) and, once a quorum has persisted them, to apply them (`consumer`). A follower first forwards the
+ * proposal to the leader, which replicates it back (`proposal-tracker.ts`, `forward-receiver.ts`).
  *
- * Invariants: the Ready loop is not reentrant (`#pumping`); entries reach the consumer exactly once, in index order; a membership
- * change takes effect only when its commit index is durable (`change-commits.ts`).
+ * Invariants: the Ready loop is not reentrant (`#pumping`); entries reach the consumer exactly once, in index order; a
+ * membership change takes effect only when its commit index is durable (`change-commits.ts`).
  * Source: Raft thesis, section 10.2.1 (writing to the leader's disk in parallel).
  */
 import {
@@ -68,7 +68,10 @@ export interface RaftDriverParts {
   sendSnapshot(message: Message): void;
   /** Runs a request against the witness. The outcome must not be reported to the Raft core during the call. */
   askWitness?(request: WitnessRequest): void;
-  /** Called when a WAL write, snapshot install or paused apply fails, or on a log mismatch. Nothing may be acknowledged after that. */
+  /**
+   * Called when a WAL write, snapshot install or paused apply fails, or on a log mismatch. Nothing may be acknowledged
+   * after that.
+   */
   onFatal(error: Error): void;
 }
 
@@ -88,9 +91,14 @@ export class RaftDriver {
   /** Inputs to run against the Raft core together at the end of this event-loop turn. */
   #inputs: (() => void)[] = [];
   #stopped = false;
-  /** Local append and apply messages queued, in order, during a snapshot install or a paused apply; otherwise undefined. */
+  /**
+   * Local append and apply messages queued, in order, during a snapshot install or a paused apply; otherwise undefined.
+   */
   #deferred: Message[] | undefined;
-  /** The `MsgApp` messages of the current Ready that must be sent only after this member's own fsync: see `ChangeCommits.asCommitting`. */
+  /**
+   * The `MsgApp` messages of the current Ready that must be sent only after this member's own fsync: see
+   * `ChangeCommits.asCommitting`.
+   */
   readonly #afterSync: Message[] = [];
   #committedIndex: number;
   /** The number of WAL appends that have not completed. */
@@ -131,7 +139,10 @@ export class RaftDriver {
     return this.#proposals.checksRequestIds;
   }
 
-  /** Runs `input` against the Raft core and processes the resulting output. Does nothing and returns undefined after `stop`. */
+  /**
+   * Runs `input` against the Raft core and processes the resulting output. Does nothing and returns undefined after
+   * `stop`.
+   */
   run<T>(input: (node: RawNode) => T): T | undefined {
     if (this.#stopped) return undefined;
     const result = input(this.#parts.node);
@@ -147,8 +158,8 @@ export class RaftDriver {
   }
 
   /**
-   * Runs `input` at the end of the event-loop turn, in FIFO order. The output of all inputs of a turn is processed together: one
-   * WAL append, one fsync and one message per peer.
+   * Runs `input` at the end of the event-loop turn, in FIFO order. The output of all inputs of a turn is processed
+   * together: one WAL append, one fsync and one message per peer.
    */
   atEndOfTurn(input: () => void): void {
     this.#inputs.push(input);
@@ -185,9 +196,9 @@ export class RaftDriver {
   }
 
   /**
-   * Advances the Raft clock by one tick, and writes a buffered commit index to the WAL, without fsync. The index must survive a
-   * process crash, because `--force-new-cluster` and `etcdctl backup` rely on it. Under continuous writes, each append already
-   * includes the previous commit index.
+   * Advances the Raft clock by one tick, and writes a buffered commit index to the WAL, without fsync. The index must
+   * survive a process crash, because `--force-new-cluster` and `etcdctl backup` rely on it. Under continuous writes,
+   * each append already includes the previous commit index.
    */
   tick(): void {
     if (this.#parts.stalls.arePeersBusy) this.#parts.node.resetElectionTimer();
@@ -208,7 +219,10 @@ export class RaftDriver {
     this.#batches.clear();
   }
 
-  /** Runs the inputs that were queued in this event-loop turn, and processes the Raft core's output only after the last input. */
+  /**
+   * Runs the inputs that were queued in this event-loop turn, and processes the Raft core's output only after the last
+   * input.
+   */
   #runInputs(): void {
     const inputs = this.#inputs;
     this.#inputs = [];
@@ -224,8 +238,8 @@ export class RaftDriver {
   }
 
   /**
-   * Passes a peer's message to the Raft core. If this member's log contradicts the leader's, stops the member with an error
-   * message instead of crashing.
+   * Passes a peer's message to the Raft core. If this member's log contradicts the leader's, stops the member with an
+   * error message instead of crashing.
    */
   #stepFromPeer(message: Message): void {
     if (message.type === MessageType.app && this.#pendingWrites >= pendingWritesMax) return;
@@ -264,8 +278,8 @@ export class RaftDriver {
     this.#reportState(ready);
     this.#changes.appended(entries);
 
-    // An fsync may block the event loop, so first respond to the clients whose entries are committed, and let them continue. If no
-    // client is waiting, fsync first, because the leader is waiting for that fsync.
+    // An fsync may block the event loop, so first respond to the clients whose entries are committed, and let them
+    // continue. If no client is waiting, fsync first, because the leader is waiting for that fsync.
     const respondsFirst =
       entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
     const releaseWal = respondsFirst ? this.#parts.wal.hold() : undefined;
@@ -279,7 +293,10 @@ export class RaftDriver {
     if (releaseWal !== undefined) this.#parts.clock.afterTurn(releaseWal);
   }
 
-  /** Passes on the parts of a Ready that need no I/O here: the term, the leader, confirmed reads and a request to the witness. */
+  /**
+   * Passes on the parts of a Ready that need no I/O here: the term, the leader, confirmed reads and a request to the
+   * witness.
+   */
   #reportState({ hardState, softState, readStates, witnessRequest }: Ready): void {
     const { leader } = this.#parts;
     if (hardState !== undefined) {
@@ -406,8 +423,8 @@ export class RaftDriver {
   }
 
   /**
-   * Appends to the WAL and fsyncs. A commit index alone is buffered until the next entries or tick, unless it covers a membership
-   * change.
+   * Appends to the WAL and fsyncs. A commit index alone is buffered until the next entries or tick, unless it covers a
+   * membership change.
    */
   #append(message: Message): void {
     const hardState = this.#stateOf(message);
@@ -454,7 +471,10 @@ export class RaftDriver {
     return { term: message.term, vote: message.vote, commit: message.commit };
   }
 
-  /** Returns whether a hard state needs an fsync even without entries: it has a new term or vote, or the commit of a membership change. */
+  /**
+   * Returns whether a hard state needs an fsync even without entries: it has a new term or vote, or the commit of a
+   * membership change.
+   */
   #mustSync(state: HardState | undefined): boolean {
     if (state === undefined) return false;
     const known = this.#parts.raftLog.initialState().hardState;

@@ -1,4 +1,7 @@
-/** Implements the replicated log with Raft. It owns the Raft core and its driver, which no code outside this folder accesses. */
+/**
+ * Implements the replicated log with Raft. It owns the Raft core and its driver, which no code outside this folder
+ * accesses.
+ */
 import {
   type BasicStatus,
   type BootstrapPeer,
@@ -65,7 +68,8 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   }
 
   propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult {
-    // Ask the Raft core, because `leader` is updated only at the end of the turn. A deposed leader would forward the batch.
+    // Ask the Raft core, because `leader` is updated only at the end of the turn. A deposed leader would forward the
+    // batch.
     if (term !== undefined && this.#node.basicStatus().term !== term) return "dropped";
 
     return this.#driver.propose(batch, submission);

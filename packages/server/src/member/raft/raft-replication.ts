@@ -1,4 +1,6 @@
-/** Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers. */
+/**
+ * Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers.
+ */
 
 import type { PeerNetwork } from "../../ports/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
@@ -159,8 +161,9 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
-  // An fsync may block the event loop only if nothing needs the loop while the disk hangs. It is needed to forward lease renewals,
-  // to send watchers to another member and, in a single-member cluster, to serve probes and serializable reads.
+  // An fsync may block the event loop only if nothing needs the loop while the disk hangs. It is needed to forward
+  // lease renewals, to send watchers to another member and, in a single-member cluster, to serve probes and
+  // serializable reads.
   const isDispensable = () =>
     state.membership.members.length > 1 && state.lessor.size === 0 && state.watchHub.watchedAtMost(0).others === 0;
   if (options.walTuning?.syncMode !== "direct") wal.mayBlock = isDispensable;

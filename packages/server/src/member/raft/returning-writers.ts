@@ -1,25 +1,25 @@
 /**
- * Predicts how many proposals the next batch will have. Closed-loop writers, which wait for each response before they write again,
- * split into two groups that alternate between batches. If a batch waits for the writers that were just acknowledged, all of them
- * share one round of fsyncs and messages instead of two.
+ * Predicts how many proposals the next batch will have. Closed-loop writers, which wait for each response before they
+ * write again, split into two groups that alternate between batches. If a batch waits for the writers that were just
+ * acknowledged, all of them share one round of fsyncs and messages instead of two.
  *
- * Waiting for a writer that does not write again delays the others needlessly. So a correct prediction earns one credit and a
- * wrong one costs several. When the credit runs out, prediction pauses for a second.
+ * Waiting for a writer that does not write again delays the others needlessly. So a correct prediction earns one credit
+ * and a wrong one costs several. When the credit runs out, prediction pauses for a second.
  *
- * Open-loop (fixed-rate) requests must not be mistaken for closed-loop writers: waiting for them makes the prediction come true
- * and throttles all other writers to their rate. So the prediction is the minimum of several recent counts, and is periodically
- * lowered by one to test whether waiting for the last arrival was necessary.
+ * Open-loop (fixed-rate) requests must not be mistaken for closed-loop writers: waiting for them makes the prediction
+ * come true and throttles all other writers to their rate. So the prediction is the minimum of several recent counts,
+ * and is periodically lowered by one to test whether waiting for the last arrival was necessary.
  */
 
 /**
- * Minimum and maximum number of writers for which a batch waits. Fewer writers gain nothing from sharing a batch, and more writers
- * fill two batches.
+ * Minimum and maximum number of writers for which a batch waits. Fewer writers gain nothing from sharing a batch, and
+ * more writers fill two batches.
  */
 const writersMin = 4;
 const writersMax = 32;
 /**
- * `countsKept` is the number of recent batches whose writer counts a prediction uses. One of every `trialEvery` predictions is
- * deliberately too low by one.
+ * `countsKept` is the number of recent batches whose writer counts a prediction uses. One of every `trialEvery`
+ * predictions is deliberately too low by one.
  */
 const countsKept = 4;
 const trialEvery = 8;
@@ -49,7 +49,10 @@ export class ReturningWriters {
     this.#waiting += count;
   }
 
-  /** Predicts the next batch from the writers of the last batch plus those already queued. Call it when the last batch commits. */
+  /**
+   * Predicts the next batch from the writers of the last batch plus those already queued. Call it when the last batch
+   * commits.
+   */
   batchCommitted(nowMs: number): void {
     this.#counts[this.#commits++ % countsKept] = this.#waiting + this.#inFlight;
     const writers = Math.min(...this.#counts) - (this.#commits % trialEvery === 0 ? 1 : 0);

@@ -1,6 +1,6 @@
 /**
- * Connects the Raft core to the witness (ADR 0030): runs its requests against the stored record, and proposes changes of the
- * replicated setting. The function that reads and writes the record is supplied through `connect`.
+ * Connects the Raft core to the witness (ADR 0030): runs its requests against the stored record, and proposes changes
+ * of the replicated setting. The function that reads and writes the record is supplied through `connect`.
  */
 import { type ConfChange, type Message, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
@@ -15,15 +15,15 @@ import {
 import type { RaftControl } from "./raft-control.ts";
 
 /**
- * Number of election timeouts after which a witness request counts as failed, unless `timeoutMsMin` is longer. The request may still
- * take effect, which is safe.
+ * Number of election timeouts after which a witness request counts as failed, unless `timeoutMsMin` is longer. The
+ * request may still take effect, which is safe.
  */
 const requestTimeouts = 3;
 
 /**
- * Reads the payload of the witness record, runs `step` on it, and stores the result by compare-and-swap. On a conflict it starts
- * over. Resolves with the stored payload, or with the payload that was read if `step` returned undefined. Rejects on any failure.
- * Calls may overlap.
+ * Reads the payload of the witness record, runs `step` on it, and stores the result by compare-and-swap. On a conflict
+ * it starts over. Resolves with the stored payload, or with the payload that was read if `step` returned undefined.
+ * Rejects on any failure. Calls may overlap.
  */
 export type UpdateWitness = (
   setting: WitnessSetting,
@@ -69,14 +69,17 @@ export class WitnessLink {
     return this.#parts.membership.hadWitness;
   }
 
-  /** The log index since which the witness counts in quorums. It is 0 with an odd voter count, and briefly after the voters change. */
+  /**
+   * The log index since which the witness counts in quorums. It is 0 with an odd voter count, and briefly after the
+   * voters change.
+   */
   get epoch(): number {
     return this.#parts.membership.witness?.epoch ?? 0;
   }
 
   /**
-   * This member's role toward the witness; `none` unless it is the leader. The cluster survives the loss of either half of the
-   * voters only while the role is `released`.
+   * This member's role toward the witness; `none` unless it is the leader. The cluster survives the loss of either half
+   * of the voters only while the role is `released`.
    */
   get role(): WitnessRole {
     return this.#parts.raft.witnessRole;
@@ -87,7 +90,10 @@ export class WitnessLink {
     return this.setting === undefined ? messages : messages.filter(this.admits);
   }
 
-  /** Sets the function that updates the witness record, and its minimum timeout. Every witness request fails until this is called. */
+  /**
+   * Sets the function that updates the witness record, and its minimum timeout. Every witness request fails until this
+   * is called.
+   */
   connect(update: UpdateWitness, { timeoutMsMin = 0 } = {}): void {
     this.#update = update;
     this.#timeoutMsMin = timeoutMsMin;
@@ -99,8 +105,8 @@ export class WitnessLink {
   }
 
   /**
-   * Sets or replaces the witness, whose record must already exist. With `onlyFirst`, does nothing if a witness was ever set. The
-   * change times out unless a majority of the voters is available.
+   * Sets or replaces the witness, whose record must already exist. With `onlyFirst`, does nothing if a witness was ever
+   * set. The change times out unless a majority of the voters is available.
    */
   set({ id, url }: WitnessSetting, { onlyFirst = false } = {}): Promise<Error | undefined> {
     return this.#propose(witnessConfChange({ type: "set", id, url, onlyFirst }));
@@ -111,12 +117,18 @@ export class WitnessLink {
     return this.#propose(witnessConfChange({ type: "remove" }));
   }
 
-  /** Changes the witnesses that quorum recoveries have fenced. It needs a majority of the voters, and otherwise times out. */
+  /**
+   * Changes the witnesses that quorum recoveries have fenced. It needs a majority of the voters, and otherwise times
+   * out.
+   */
   changeOld(change: OldWitnessChange): Promise<Error | undefined> {
     return this.#propose(oldWitnessConfChange(change));
   }
 
-  /** Logs changes of this member's witness role. On the leader, starts a new witness epoch when the number of voters has become even. */
+  /**
+   * Logs changes of this member's witness role. On the leader, starts a new witness epoch when the number of voters has
+   * become even.
+   */
   tick(): void {
     const { membership, isLeader } = this.#parts;
     if (membership.witness === undefined) return;

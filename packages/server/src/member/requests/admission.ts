@@ -1,7 +1,7 @@
 /**
- * The admission point, which every client request on every API passes before it is executed. `api/v3/admitted-call.ts` routes the
- * gRPC and JSON calls here, and `api/v2/http-admission.ts` routes the other HTTP requests. Features add checks, which may delay or
- * refuse a request, and observers, which see its result.
+ * The admission point, which every client request on every API passes before it is executed. `api/v3/admitted-call.ts`
+ * routes the gRPC and JSON calls here, and `api/v2/http-admission.ts` routes the other HTTP requests. Features add
+ * checks, which may delay or refuse a request, and observers, which see its result.
  */
 
 import type { RequestKind } from "@etcd-ts/proto";
@@ -46,8 +46,9 @@ export interface Refusal {
 /** The result of an `AdmissionCheck` that makes a request wait before it is served. */
 export interface Delay {
   /**
-   * Starts the wait. Calls `done` once, possibly synchronously: without an argument if the request may proceed, or else with its refusal,
-   * ahead of the deadline. Returns a function that abandons the wait; that function returns false if the wait had already ended.
+   * Starts the wait. Calls `done` once, possibly synchronously: without an argument if the request may proceed, or else
+   * with its refusal, ahead of the deadline. Returns a function that abandons the wait; that function returns false if
+   * the wait had already ended.
    */
   start(deadlineMs: number | undefined, done: (refusal?: Refusal) => void): () => boolean;
 }
@@ -60,31 +61,38 @@ export interface RequestResult {
   readonly message: string;
   /** The size of the response, or of all messages of a v3 stream. */
   readonly responseBytes: number;
-  /** The encoded response of a unary v3 call, unless it was written directly to the connection, as read responses are. */
+  /**
+   * The encoded response of a unary v3 call, unless it was written directly to the connection, as read responses are.
+   */
   readonly response?: Uint8Array | undefined;
   readonly http?: HttpResponse;
 }
 
-/** Returns a refusal, a delay, or undefined to let the request pass. It runs after authentication, and must not throw. */
+/**
+ * Returns a refusal, a delay, or undefined to let the request pass. It runs after authentication, and must not throw.
+ */
 export type AdmissionCheck = (request: ClientRequest) => Refusal | Delay | undefined;
 
 /**
- * Called at most once per request, just before the response is sent, also for requests that were denied or refused. A write is
- * reported with its real result even if the client has gone. A read that its client abandoned may not be reported. A v3 stream is
- * reported when it ends, and an HTTP stream when it starts.
+ * Called at most once per request, just before the response is sent, also for requests that were denied or refused. A
+ * write is reported with its real result even if the client has gone. A read that its client abandoned may not be
+ * reported. A v3 stream is reported when it ends, and an HTTP stream when it starts.
  */
 export type RequestObserver = (request: ClientRequest, result: RequestResult) => void;
 
 /**
- * An observer that may delay the response of a unary or HTTP request by returning a promise, which must not reject. If that
- * resolves to a refusal, the client gets the refusal in place of a successful response.
+ * An observer that may delay the response of a unary or HTTP request by returning a promise, which must not reject. If
+ * that resolves to a refusal, the client gets the refusal in place of a successful response.
  */
 export type RequestRecorder = (
   request: ClientRequest,
   result: RequestResult,
 ) => Promise<Refusal | undefined> | undefined;
 
-/** Called with the size of a long response to a write, which is known only after the write was reported to the observers. */
+/**
+ * Called with the size of a long response to a write, which is known only after the write was reported to the
+ * observers.
+ */
 export type LateBytesObserver = (request: ClientRequest, responseBytes: number) => void;
 
 /** The creation of one watch within a v3 stream. */
@@ -137,8 +145,8 @@ export class Admission {
   }
 
   /**
-   * Runs the checks in order, and returns the first refusal or delay. If a check delays the request, the remaining checks run when
-   * the wait is over.
+   * Runs the checks in order, and returns the first refusal or delay. If a check delays the request, the remaining
+   * checks run when the wait is over.
    */
   admit(request: ClientRequest): Refusal | Delay | undefined {
     return this.#admitFrom(0, request);
@@ -153,7 +161,10 @@ export class Admission {
     return undefined;
   }
 
-  /** Reports the result of a request to the observers and the recorder. Returns the recorder's promise, if the response must wait. */
+  /**
+   * Reports the result of a request to the observers and the recorder. Returns the recorder's promise, if the response
+   * must wait.
+   */
   finish(request: ClientRequest, result: RequestResult): ReturnType<RequestRecorder> {
     for (let i = 0; i < this.#observers.length; i++) this.#observers[i]!(request, result);
     return this.#recorder?.(request, result);
@@ -185,7 +196,10 @@ export function requestBytesOf({ message, http }: ClientRequest): number {
   return http === undefined ? (message?.length ?? 0) : http.path.length + http.query.length + http.body.length;
 }
 
-/** Returns `Client.address` for the `address:port` of a connection. An IPv4-mapped IPv6 address becomes the IPv4 address. */
+/**
+ * Returns `Client.address` for the `address:port` of a connection. An IPv4-mapped IPv6 address becomes the IPv4
+ * address.
+ */
 export function clientAddressOf(remote: string): string {
   const host = /^\[?(?:::ffff:(?=\d+\.))?([\d.]+|[\da-f]*:[\da-f:.]*(?:%[^\]]+)?)\]?:\d+$/i.exec(remote)?.[1];
   return host ?? "local";

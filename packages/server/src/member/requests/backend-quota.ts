@@ -1,7 +1,7 @@
 /**
- * The storage quota (`--quota-backend-bytes`). Requests that would grow the backend beyond it are rejected before they are
- * proposed. As in etcd, a request's cost is estimated as its size plus a fixed overhead per key or lease. Reads, deletes,
- * compactions and lease revocations are always admitted, because they are needed to free space.
+ * The storage quota (`--quota-backend-bytes`). Requests that would grow the backend beyond it are rejected before they
+ * are proposed. As in etcd, a request's cost is estimated as its size plus a fixed overhead per key or lease. Reads,
+ * deletes, compactions and lease revocations are always admitted, because they are needed to free space.
  */
 import type { LeaseGrantRequest, PutRequest, TxnRequest } from "@etcd-ts/proto";
 import type { QuotaUsage } from "./quota-usage.ts";
@@ -38,7 +38,10 @@ export function leaseGrantCostBytes(_request: LeaseGrantRequest): number {
   return leaseOverheadBytes;
 }
 
-/** Returns the estimated storage cost of a transaction: that of its more expensive branch, including nested transactions. */
+/**
+ * Returns the estimated storage cost of a transaction: that of its more expensive branch, including nested
+ * transactions.
+ */
 export function txnCostBytes(request: TxnRequest): number {
   return Math.max(branchCostBytes(request.success), branchCostBytes(request.failure));
 }

@@ -1,9 +1,9 @@
 /**
- * Detects that this member has uncommitted log entries and the commit index does not advance, for example because the disks of a
- * majority hang. Heartbeats and linearizable reads need no disk, so they still succeed.
+ * Detects that this member has uncommitted log entries and the commit index does not advance, for example because the
+ * disks of a majority hang. Heartbeats and linearizable reads need no disk, so they still succeed.
  *
- * Like `ApplyMonitor`, which watches committed entries, this monitor counts ticks, so a pause of the process does not count as a
- * stall.
+ * Like `ApplyMonitor`, which watches committed entries, this monitor counts ticks, so a pause of the process does not
+ * count as a stall.
  */
 import type { MemberCore } from "../member-core.ts";
 import { electionTicks } from "../member-options.ts";
@@ -25,7 +25,10 @@ export class CommitMonitor {
     this.#ticksMax = stallElections * electionTicks(core.local.options);
   }
 
-  /** A message that explains why no entry commits; undefined unless the member is stalled. The next applied entry ends a stall at once. */
+  /**
+   * A message that explains why no entry commits; undefined unless the member is stalled. The next applied entry ends a
+   * stall at once.
+   */
   get stall(): string | undefined {
     if (this.#stalledTicks < this.#ticksMax || this.#core.requests.appliedIndex !== this.#appliedIndex)
       return undefined;

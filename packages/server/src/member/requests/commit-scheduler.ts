@@ -1,11 +1,11 @@
 /**
- * Schedules backend commits of staged writes. Responses do not wait for them, because the WAL already makes the
- * writes durable. So commits are batched: one starts `intervalMs` after `worthwhileBytes` are staged, when the oldest staged
- * write is `delayMaxMs` old, or immediately at `stagedBytesMax`. Frequent small commits would cost more: each one slows down
- * concurrent WAL fsyncs, which responses do wait for.
+ * Schedules backend commits of staged writes. Responses do not wait for them, because the WAL already makes the writes
+ * durable. So commits are batched: one starts `intervalMs` after `worthwhileBytes` are staged, when the oldest staged
+ * write is `delayMaxMs` old, or immediately at `stagedBytesMax`. Frequent small commits would cost more: each one slows
+ * down concurrent WAL fsyncs, which responses do wait for.
  *
- * Bounds: while twice `stagedBytesMax` is staged, `overloaded` is true and the member submits no new proposals, so staged writes
- * stay bounded on a slow disk. A failed commit is fatal, because the store may no longer match the log.
+ * Bounds: while twice `stagedBytesMax` is staged, `overloaded` is true and the member submits no new proposals, so
+ * staged writes stay bounded on a slow disk. A failed commit is fatal, because the store may no longer match the log.
  */
 import type { Backend, Clock, Histogram, Timer } from "../../ports/index.ts";
 
@@ -25,17 +25,20 @@ export interface CommitSchedulerOptions {
   readonly intervalMs: number;
   /** Number of staged bytes at which the delay drops from `delayMaxMs` to `intervalMs`. */
   readonly worthwhileBytes: number;
-  /** Delay of a commit while less than `worthwhileBytes` is staged. After a crash, uncommitted writes are replayed from the WAL. */
+  /**
+   * Delay of a commit while less than `worthwhileBytes` is staged. After a crash, uncommitted writes are replayed from
+   * the WAL.
+   */
   readonly delayMaxMs: number;
   /** Number of staged bytes at which a commit starts immediately. */
   readonly stagedBytesMax: number;
 }
 
 /**
- * The backend commit schedule used in production. The interval is etcd's batch interval. The sizes were tuned with a single
- * client, whose puts are delayed by every slow fsync. `delayMaxMs` bounds what `--force-new-cluster` may drop after a power loss:
- * the WAL does not fsync a commit index on its own, so entries after the last backend commit may no longer be known to be
- * committed.
+ * The backend commit schedule used in production. The interval is etcd's batch interval. The sizes were tuned with a
+ * single client, whose puts are delayed by every slow fsync. `delayMaxMs` bounds what `--force-new-cluster` may drop
+ * after a power loss: the WAL does not fsync a commit index on its own, so entries after the last backend commit may no
+ * longer be known to be committed.
  */
 export const commitSchedule: CommitSchedulerOptions = {
   intervalMs: 100,

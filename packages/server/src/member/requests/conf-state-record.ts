@@ -1,6 +1,6 @@
 /**
- * Stores the Raft ConfState in the "meta" bucket as JSON, as etcd does. It is staged together with the entry that changed it, so
- * every snapshot of the store contains the matching membership.
+ * Stores the Raft ConfState in the "meta" bucket as JSON, as etcd does. It is staged together with the entry that
+ * changed it, so every snapshot of the store contains the matching membership.
  */
 import type { ConfState } from "@etcd-ts/raft";
 import { type Backend, buckets } from "../../ports/index.ts";

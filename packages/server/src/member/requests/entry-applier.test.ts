@@ -25,8 +25,8 @@ import type { ReadRounds } from "./read-rounds.ts";
 const errors: Record<number, Error> = { 3: etcdError("compacted"), 4: etcdError("leaseNotFound") };
 
 /**
- * Returns an applier whose store has applied up to index `held`, and an array of the node IDs whose membership changes reach the
- * Raft core.
+ * Returns an applier whose store has applied up to index `held`, and an array of the node IDs whose membership changes
+ * reach the Raft core.
  */
 function applier(
   backend: MemoryBackend,

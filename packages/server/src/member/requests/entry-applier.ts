@@ -1,10 +1,10 @@
 /**
- * Applies committed entries in index order: requests go to the state machine, membership changes go to the membership and the
- * Raft core, and a new leader's empty entry only advances the applied index. A request proposed on this member is completed with
- * its outcome.
+ * Applies committed entries in index order: requests go to the state machine, membership changes go to the membership
+ * and the Raft core, and a new leader's empty entry only advances the applied index. A request proposed on this member
+ * is completed with its outcome.
  *
- * Invariant: `appliedIndex` grows by one per entry. Replaying an entry that the store already contained at startup changes only
- * state outside the store (the Raft core's membership).
+ * Invariant: `appliedIndex` grows by one per entry. Replaying an entry that the store already contained at startup
+ * changes only state outside the store (the Raft core's membership).
  */
 
 import { EtcdError } from "@etcd-ts/proto";
@@ -68,7 +68,10 @@ export class EntryApplier {
   #appliedIndex = 0;
   #confState: ConfState = emptyConfState();
   #paused: Promise<void> | undefined;
-  /** Whether the shutdown left entries unapplied until the next start. The log may still deliver later entries before it stops. */
+  /**
+   * Whether the shutdown left entries unapplied until the next start. The log may still deliver later entries before it
+   * stops.
+   */
   #hasAbandoned = false;
 
   constructor(parts: EntryApplierParts) {
@@ -81,8 +84,8 @@ export class EntryApplier {
   }
 
   /**
-   * A promise that exists while `beforeEntry` or a large entry delays the rest of a batch. It resolves when the batch is applied,
-   * and `apply` must not be called until then.
+   * A promise that exists while `beforeEntry` or a large entry delays the rest of a batch. It resolves when the batch
+   * is applied, and `apply` must not be called until then.
    */
   get paused(): Promise<void> | undefined {
     return this.#paused;
@@ -103,8 +106,8 @@ export class EntryApplier {
   }
 
   /**
-   * Applies the next committed entries. Then flushes watch events, schedules a backend commit, releases the reads that waited for
-   * these entries, and starts a Raft snapshot if one is due.
+   * Applies the next committed entries. Then flushes watch events, schedules a backend commit, releases the reads that
+   * waited for these entries, and starts a Raft snapshot if one is due.
    */
   apply(entries: readonly Entry[]): void {
     assert(this.#paused === undefined, "a batch is applied only after the one before it");
@@ -143,7 +146,10 @@ export class EntryApplier {
     events.entriesApplied.emit(isWhole ? entries : entries.filter(({ index }) => index <= this.#appliedIndex));
   }
 
-  /** Applies the entries from position `first` on. Returns early, with `paused` set, if an entry must wait or takes several slices. */
+  /**
+   * Applies the entries from position `first` on. Returns early, with `paused` set, if an entry must wait or takes
+   * several slices.
+   */
   #applyAll(entries: readonly Entry[], first: number): void {
     const { clock, pending, events } = this.#parts;
     const { machine, store } = this.#parts.state;
@@ -181,8 +187,8 @@ export class EntryApplier {
   }
 
   /**
-   * Applies the first entry in steps (slices), and yields to the event loop between them. The turn that runs the last slice also
-   * applies the remaining entries, so no backend commit falls between two entries of a batch.
+   * Applies the first entry in steps (slices), and yields to the event loop between them. The turn that runs the last
+   * slice also applies the remaining entries, so no backend commit falls between two entries of a batch.
    */
   async #applySlices(entries: readonly Entry[], slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
     const { clock, reads, opened } = this.#parts;
@@ -190,8 +196,8 @@ export class EntryApplier {
     let step: IteratorResult<undefined, AppliedRequest>;
 
     do {
-      // Release urgent reads only while applying an entry of the current term. A previous leader's lease revocations may still be
-      // queued behind an entry of an older term.
+      // Release urgent reads only while applying an entry of the current term. A previous leader's lease revocations
+      // may still be queued behind an entry of an older term.
       if (entry.term === opened.replicatedLog.leader.term) reads.releaseUrgent();
       await waitMs(clock, 0);
       step = slices.next();
@@ -200,8 +206,8 @@ export class EntryApplier {
     this.#paused = undefined;
     this.#complete(entry, step.value, startMs);
 
-    // A stopping member abandons the rest of the batch, but still schedules this entry's backend commit, flushes its watch events and
-    // releases its reads.
+    // A stopping member abandons the rest of the batch, but still schedules this entry's backend commit, flushes its
+    // watch events and releases its reads.
     this.#resume(() => this.#applyFrom(this.#abandonIfStopping() ? [entry] : entries, 1));
     return this.paused;
   }
@@ -213,7 +219,10 @@ export class EntryApplier {
     if (isNamed) this.#parts.named.record(index, request as NamedHeader, undefined);
   }
 
-  /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the end time, at which the next entry starts. */
+  /**
+   * Settles the entry's proposal, advances the applied index and records the metrics. Returns the end time, at which
+   * the next entry starts.
+   */
   #complete(entry: Entry, applied: AppliedRequest | undefined, startMs: number): number {
     const { clock, pending, applyTimes, responseTimes, warningApplyMs } = this.#parts;
     const { store } = this.#parts.state;
@@ -266,13 +275,19 @@ export class EntryApplier {
     else replicatedLog.resumeBatch(applyRest);
   }
 
-  /** Returns whether the rest of a paused batch is left to the next start: the member is stopping, and the log has no `resumeBatch`. */
+  /**
+   * Returns whether the rest of a paused batch is left to the next start: the member is stopping, and the log has no
+   * `resumeBatch`.
+   */
   #abandonIfStopping(): boolean {
     this.#hasAbandoned ||= this.#parts.lifetime.isOver && this.#parts.opened.replicatedLog.resumeBatch === undefined;
     return this.#hasAbandoned;
   }
 
-  /** Applies a membership change to the state and to the Raft core. A replayed change goes only to the core, which is not persistent. */
+  /**
+   * Applies a membership change to the state and to the Raft core. A replayed change goes only to the core, which is
+   * not persistent.
+   */
   #changeMembership(entry: Entry, isReplayed: boolean): void {
     const { backend, machine } = this.#parts.state;
     const { opened, pending } = this.#parts;
@@ -296,8 +311,9 @@ function isCompacted(error: Error): boolean {
 }
 
 /**
- * Returns whether the change removes the last voter. That member shuts down like any removed member, but the change must not
- * reach the Raft core, which does not support a cluster without voters and could not restart with this entry in its log.
+ * Returns whether the change removes the last voter. That member shuts down like any removed member, but the change
+ * must not reach the Raft core, which does not support a cluster without voters and could not restart with this entry
+ * in its log.
  */
 function removesOnlyVoter({ changes }: ConfChangeV2, { voters }: ConfState): boolean {
   if (voters.length !== 1) return false;

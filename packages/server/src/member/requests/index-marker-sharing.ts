@@ -3,8 +3,8 @@ import type { Request } from "@etcd-ts/proto";
 import { indexMarkerPath, recordIndexMarker, type V2Store } from "../../state/v2/index.ts";
 
 /**
- * Returns a function that proposes the v2 index marker if its value is still `local` and no such proposal is in flight. `propose`
- * must always call `done`.
+ * Returns a function that proposes the v2 index marker if its value is still `local` and no such proposal is in flight.
+ * `propose` must always call `done`.
  */
 export function createIndexMarkerSharing(
   v2: V2Store,

@@ -1,6 +1,6 @@
 /**
- * The proposals that pass while writes are paused (`Services.writePause`). They let a member start, and an operator log in and end the
- * pause. None changes a client's data.
+ * The proposals that pass while writes are paused (`Services.writePause`). They let a member start, and an operator log
+ * in and end the pause. None changes a client's data.
  */
 import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
@@ -17,7 +17,9 @@ export function isExemptField(field: string | undefined): boolean {
   return exemptFields.has(field);
 }
 
-/** Returns whether an entry that a peer proposes may be appended while writes are paused. Every membership change may. */
+/**
+ * Returns whether an entry that a peer proposes may be appended while writes are paused. Every membership change may.
+ */
 export function isExemptEntry({ type, data }: Entry): boolean {
   if (type !== EntryType.normal) return true;
 

@@ -1,7 +1,7 @@
 /**
- * Detects that the process was paused or its event loop blocked. Requests waited in the sockets meanwhile, and their clients
- * may have given up. The member reads a closed connection, or a cancellation that an I/O thread relays, in a later event
- * loop turn than the request, so the proposer must not submit these requests at once (ADR 0035).
+ * Detects that the process was paused or its event loop blocked. Requests waited in the sockets meanwhile, and their
+ * clients may have given up. The member reads a closed connection, or a cancellation that an I/O thread relays, in a
+ * later event loop turn than the request, so the proposer must not submit these requests at once (ADR 0035).
  */
 import type { Clock } from "../../ports/index.ts";
 
@@ -11,7 +11,10 @@ const lengthMsMax = 2_000;
 /** The factor by which `extend` can prolong a window. It bounds how long clients that half-close are refused. */
 const extensionFactorMax = 5;
 
-/** The period after a pause in which the member reads its backlog of requests: half as long as the pause, unless extended. */
+/**
+ * The period after a pause in which the member reads its backlog of requests: half as long as the pause, unless
+ * extended.
+ */
 export class PauseWindow {
   readonly #clock: Pick<Clock, "nowMs" | "leaptMs">;
   readonly #tickMs: number;

@@ -1,7 +1,7 @@
 /**
- * Tracks this member's proposals until they are applied, and generates the request IDs that identify their entries. Each proposal
- * completes exactly once: with the result of applying its entry, or with an error. A timeout does not mean that the proposal
- * failed: the entry may still be committed later, as etcd documents.
+ * Tracks this member's proposals until they are applied, and generates the request IDs that identify their entries.
+ * Each proposal completes exactly once: with the result of applying its entry, or with an error. A timeout does not
+ * mean that the proposal failed: the entry may still be committed later, as etcd documents.
  *
  * Bounds: at most `countMax` pending proposals, each for at most `timeoutMs` (enforced by `expire`).
  */
@@ -10,9 +10,9 @@ import { assert } from "../../lib/assert.ts";
 import { type Queued, QueueMap } from "../../lib/queue-map.ts";
 
 /**
- * Generates request IDs in etcd's layout: 16 bits of the member ID, 40 bits of wall-clock milliseconds at startup, and an 8-bit
- * counter that overflows into the milliseconds. A member's IDs are unique, even across restarts, as long as it averages fewer
- * than 256 per millisecond.
+ * Generates request IDs in etcd's layout: 16 bits of the member ID, 40 bits of wall-clock milliseconds at startup, and
+ * an 8-bit counter that overflows into the milliseconds. A member's IDs are unique, even across restarts, as long as it
+ * averages fewer than 256 per millisecond.
  */
 export class RequestIds {
   #next: bigint;
@@ -89,7 +89,10 @@ export class PendingRequests {
     this.#waiters.add({ id, done, deadlineMs, v2, field, older: undefined, newer: undefined, alike: undefined });
   }
 
-  /** Returns the decoded v2 request of a pending proposal if `data` is the very buffer that was proposed. This saves decoding the entry. */
+  /**
+   * Returns the decoded v2 request of a pending proposal if `data` is the very buffer that was proposed. This saves
+   * decoding the entry.
+   */
   requestOf(id: bigint, data: Uint8Array): Request | undefined {
     const v2 = this.#waiters.get(id)?.v2;
     return v2?.data === data ? v2.request : undefined;

@@ -1,11 +1,12 @@
 /**
- * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one WAL append and
- * one fsync. Proposals stay queued while there is no leader or backend commits are lagging. A batch that the log proves lost returns
- * to the queue, with its original request IDs and deadlines. A proposal whose client has given up is dropped (ADR 0035).
+ * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one
+ * WAL append and one fsync. Proposals stay queued while there is no leader or backend commits are lagging. A batch that
+ * the log proves lost returns to the queue, with its original request IDs and deadlines. A proposal whose client has
+ * given up is dropped (ADR 0035).
  *
- * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
- * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
- * bytes, or is a single larger entry.
+ * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the
+ * queue. A follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries
+ * and `batchBytesMax` bytes, or is a single larger entry.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Clock, Counter } from "../../ports/index.ts";
@@ -27,8 +28,8 @@ const queuedBytesMax = 256 * 1024 * 1024;
 /** Maximum number of committed but unapplied entries before proposals are rejected, as in etcd. */
 const applyLagMax = 5_000;
 /**
- * Request types that the member proposes itself. They may be up to `ownBytesMax` regardless of `--max-request-bytes`, because the
- * member could not start or expire leases without them.
+ * Request types that the member proposes itself. They may be up to `ownBytesMax` regardless of `--max-request-bytes`,
+ * because the member could not start or expire leases without them.
  */
 const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
   "clusterMemberAttrSet",
@@ -46,12 +47,16 @@ const promptMs = 100;
 const holdMs = 10;
 
 /**
- * Returns whether a client still waits for its write. If not, the write is neither submitted nor repeated. An HTTP client
- * that half-closes its connection after the request looks like one that gave up, so it counts as waiting unless `isLate`.
+ * Returns whether a client still waits for its write. If not, the write is neither submitted nor repeated. An HTTP
+ * client that half-closes its connection after the request looks like one that gave up, so it counts as waiting unless
+ * `isLate`.
  */
 export type IsAwaited = (isLate: boolean) => boolean;
 
-/** Called once with the outcome of a request: an error or the response. The response is undefined for request types that have none. */
+/**
+ * Called once with the outcome of a request: an error or the response. The response is undefined for request types that
+ * have none.
+ */
 export type RequestDone<Field extends RequestField> = (
   error: Error | undefined,
   response?: AppliedResponses[Field],
@@ -60,7 +65,10 @@ export type RequestDone<Field extends RequestField> = (
 /** Proposes an encoded request, and calls `done` once when it is applied, is rejected or times out. */
 export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array, done: RequestDone<Field>) => void;
 
-/** Dependencies of `Proposer`: the replicated log that accepts the batches, and the state that decides whether they can be submitted. */
+/**
+ * Dependencies of `Proposer`: the replicated log that accepts the batches, and the state that decides whether they can
+ * be submitted.
+ */
 export interface ProposerParts {
   readonly clock: Clock;
   readonly replicatedLog: Pick<
@@ -92,7 +100,10 @@ export interface Proposal {
   /** The request type; set only for v3 requests. */
   readonly field?: RequestField;
   readonly data: Uint8Array;
-  /** Checked just before submission to the log: if false, the proposal fails with "leader changed". Default: always submit. */
+  /**
+   * Checked just before submission to the log: if false, the proposal fails with "leader changed". Default: always
+   * submit.
+   */
   readonly isWanted?: (() => boolean) | undefined;
   readonly isAwaited?: IsAwaited | undefined;
   /** Whether the entry carries a client's request ID. It is then submitted only to a leader that checks such IDs. */
@@ -127,9 +138,9 @@ export class Proposer {
   }
 
   /**
-   * Queues a request for the end of this event-loop turn. `done` is called once, when the request is applied or fails. It fails
-   * immediately if the member has stopped, writes are paused, the entry is too large, the queue is full, or the apply lag exceeds
-   * `applyLagMax`.
+   * Queues a request for the end of this event-loop turn. `done` is called once, when the request is applied or fails.
+   * It fails immediately if the member has stopped, writes are paused, the entry is too large, the queue is full, or
+   * the apply lag exceeds `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
     const { clock, replicatedLog } = this.#parts;
@@ -150,7 +161,10 @@ export class Proposer {
     this.schedule();
   }
 
-  /** Returns the error if a proposal cannot be queued, or else undefined. The apply lag is checked before the size, as in etcd. */
+  /**
+   * Returns the error if a proposal cannot be queued, or else undefined. The apply lag is checked before the size, as
+   * in etcd.
+   */
   #refusalOf({ field, data }: Proposal, entryBytesMax: number): Error | undefined {
     const { replicatedLog, lifetime, services } = this.#parts;
     if (lifetime.isOver) return etcdError("stopped");
@@ -167,7 +181,10 @@ export class Proposer {
     return isFull ? etcdError("requestTooManyRequests") : undefined;
   }
 
-  /** Schedules the queued proposals for the next batch, normally at the end of this turn. They stay queued if the log cannot accept them. */
+  /**
+   * Schedules the queued proposals for the next batch, normally at the end of this turn. They stay queued if the log
+   * cannot accept them.
+   */
   schedule(): void {
     if (this.#isScheduled || this.#queue.length === 0) return;
 
@@ -192,8 +209,8 @@ export class Proposer {
       return errorOf({ startedMs, wasProposed: !queued.has(id) });
     });
 
-    // Remove the timed-out proposals from the queue. Without a leader nothing else drains it, and client retries would keep growing
-    // it.
+    // Remove the timed-out proposals from the queue. Without a leader nothing else drains it, and client retries would
+    // keep growing it.
     if (count > 0) this.#replaceQueue(this.#queue.filter(({ id }) => this.pending.has(id)));
     return count;
   }
@@ -255,8 +272,8 @@ export class Proposer {
   }
 
   /**
-   * Returns the data of the proposals to resend. Those whose client has stopped waiting are left out but stay pending, because
-   * their first copy may still commit.
+   * Returns the data of the proposals to resend. Those whose client has stopped waiting are left out but stay pending,
+   * because their first copy may still commit.
    */
   #takeForResend(batch: readonly Proposal[]): Uint8Array[] {
     const awaited = batch.filter(({ id, isAwaited }) => this.pending.has(id) && isAwaited?.(true) !== false);
@@ -281,7 +298,10 @@ export class Proposer {
     this.schedule();
   }
 
-  /** Returns whether a proposal should still be submitted, and fails it if not. Call it only if no copy of the proposal can commit. */
+  /**
+   * Returns whether a proposal should still be submitted, and fails it if not. Call it only if no copy of the proposal
+   * can commit.
+   */
   #isWanted({ id, isWanted, isAwaited, isNamed }: Proposal, isLate: boolean): boolean {
     if (!this.pending.has(id)) return false;
 
@@ -312,7 +332,9 @@ function dataOf({ data }: Proposal): Uint8Array {
   return data;
 }
 
-/** Returns the exclusive end index of the batch that starts at `from`. All proposals of a batch have the same `term`. */
+/**
+ * Returns the exclusive end index of the batch that starts at `from`. All proposals of a batch have the same `term`.
+ */
 function endOfBatch(proposals: readonly Proposal[], from: number): number {
   const first = proposals[from]!;
   const endMax = Math.min(proposals.length, from + batchCountMax);

@@ -1,10 +1,10 @@
 /**
- * The bytes of the backend that count against the quota: the pages in use. Free pages do not count, because later writes reuse
- * them.
+ * The bytes of the backend that count against the quota: the pages in use. Free pages do not count, because later
+ * writes reuse them.
  *
- * The same data can take more space here than in a bbolt database, and an
- * import must not raise the NOSPACE alarm. So the growth caused by an import is not counted. This allowance never exceeds it, and
- * shrinks in proportion when the store does.
+ * The same data can take more space here than in a bbolt database, and an import must not raise the NOSPACE alarm. So
+ * the growth caused by an import is not counted. This allowance never exceeds it, and shrinks in proportion when the
+ * store does.
  */
 
 import type { Backend } from "../../ports/index.ts";
@@ -19,11 +19,14 @@ export type MeasuredStore = Pick<
 /** Measures how much of the storage quota the backend uses. */
 export class QuotaUsage {
   /**
-   * Whether free pages count against the quota. True while the disk is nearly full, so that NOSPACE stops writes before the store
-   * fills the disk.
+   * Whether free pages count against the quota. True while the disk is nearly full, so that NOSPACE stops writes before
+   * the store fills the disk.
    */
   countsFreePages = false;
-  /** Maps the bytes in use to the bytes that count against the quota. Set only while the member's own maintenance delays compaction. */
+  /**
+   * Maps the bytes in use to the bytes that count against the quota. Set only while the member's own maintenance delays
+   * compaction.
+   */
   discount: ((bytes: number) => number) | undefined = undefined;
   readonly #backend: MeasuredStore;
   #allowanceBytes = 0;

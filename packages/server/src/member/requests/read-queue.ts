@@ -1,15 +1,15 @@
 /**
- * Queues linearizable reads that wait for a read index. All reads of one event-loop turn share one round. A round completes when
- * a quorum has confirmed leadership (immediately in a single-member cluster) and its read index is applied.
- * Source: Raft thesis, section 6.4.
+ * Queues linearizable reads that wait for a read index. All reads of one event-loop turn share one round. A round
+ * completes when a quorum has confirmed leadership (immediately in a single-member cluster) and its read index is
+ * applied. Source: Raft thesis, section 6.4.
  *
  * Bounds: at most `countMax` pending reads, each for at most `timeoutMs`, after which its round fails.
  */
 import { assert } from "../../lib/assert.ts";
 
 /**
- * The callback of a linearizable read, called once. Without an error, the state machine reflects every write acknowledged before
- * the read was requested.
+ * The callback of a linearizable read, called once. Without an error, the state machine reflects every write
+ * acknowledged before the read was requested.
  */
 export type ReadDone = (error: Error | undefined) => void;
 
@@ -51,8 +51,8 @@ export class ReadQueue {
   }
 
   /**
-   * Starts a round for the collected reads, with its timeout counted from `sinceMs`. Returns the round number, for the read index
-   * context.
+   * Starts a round for the collected reads, with its timeout counted from `sinceMs`. Returns the round number, for the
+   * read index context.
    */
   startRound(sinceMs: number): number {
     assert(this.#collecting.length > 0, "a round needs a read");
@@ -70,8 +70,8 @@ export class ReadQueue {
   }
 
   /**
-   * Records the read index that a quorum confirmed for a round. It also confirms all earlier rounds, because their reads were
-   * requested before this round started.
+   * Records the read index that a quorum confirmed for a round. It also confirms all earlier rounds, because their
+   * reads were requested before this round started.
    */
   confirm(round: number, index: number): void {
     for (const waiting of this.#rounds) {
@@ -93,7 +93,10 @@ export class ReadQueue {
     }
   }
 
-  /** Completes the reads of confirmed rounds for which `isUrgent` is true, without waiting until their read index is applied. */
+  /**
+   * Completes the reads of confirmed rounds for which `isUrgent` is true, without waiting until their read index is
+   * applied.
+   */
   releaseConfirmed(isUrgent: (done: ReadDone) => boolean): void {
     for (const round of this.#rounds.filter(({ index, isFiltered }) => index !== undefined && isFiltered !== true)) {
       const urgent = round.reads.filter(isUrgent);

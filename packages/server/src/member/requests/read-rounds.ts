@@ -1,9 +1,9 @@
 /**
- * Requests read indexes from the replicated log, one round for all reads of one or more event-loop turns. An unconfirmed request is
- * retried, because it can be lost, for example when the leader fails.
+ * Requests read indexes from the replicated log, one round for all reads of one or more event-loop turns. An
+ * unconfirmed request is retried, because it can be lost, for example when the leader fails.
  *
- * A round costs messages and wake-ups regardless of how many reads it serves. So reads that arrive just after a request wait for
- * its response before they start a new round. Later reads do not, because the round-trip time may be long.
+ * A round costs messages and wake-ups regardless of how many reads it serves. So reads that arrive just after a request
+ * wait for its response before they start a new round. Later reads do not, because the round-trip time may be long.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { ReadState } from "@etcd-ts/raft";
@@ -15,11 +15,13 @@ import { type ReadDone, ReadQueue } from "./read-queue.ts";
 
 /** Retry interval for an unconfirmed read index request, as in etcd. */
 const retryMs = 500;
-/** The time after a read index request during which new reads wait for its response instead of starting another round. */
+/**
+ * The time after a read index request during which new reads wait for its response instead of starting another round.
+ */
 const holdMsMax = 2;
 /**
- * Shared buffer for encoding and decoding contexts (nonce, then round). A DataView per context would make V8 allocate a backing
- * store for each.
+ * Shared buffer for encoding and decoding contexts (nonce, then round). A DataView per context would make V8 allocate a
+ * backing store for each.
  */
 const scratch = new Uint8Array(16);
 const scratchView = new DataView(scratch.buffer);
@@ -31,7 +33,10 @@ export interface ReadRoundsParts {
   readonly lifetime: Pick<Lifetime, "isOver">;
   /** Counters for read index rounds that timed out, and for read index requests that a leader change invalidated. */
   readonly counters: Pick<MemberCounters, "slowReadIndexes" | "readIndexesFailed">;
-  /** A nonce included in every read index context, so that responses meant for another member, or for this one before a restart, are ignored. */
+  /**
+   * A nonce included in every read index context, so that responses meant for another member, or for this one before a
+   * restart, are ignored.
+   */
   readonly nonce: bigint;
 }
 
@@ -110,8 +115,8 @@ export class ReadRounds {
   }
 
   /**
-   * Resends an unconfirmed read index request, because the previous leader will not respond to it. Call it when a new leader is
-   * elected. Go etcd fails such reads with `leader changed` instead.
+   * Resends an unconfirmed read index request, because the previous leader will not respond to it. Call it when a new
+   * leader is elected. Go etcd fails such reads with `leader changed` instead.
    */
   leaderChanged(): void {
     const round = this.#queue.unconfirmed;

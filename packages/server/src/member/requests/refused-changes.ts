@@ -1,10 +1,11 @@
 /**
- * Records, in the "meta" bucket, the log indexes of membership changes that were rejected at apply time. A change's validity
- * depends on the membership at that index, which a store that is ahead of the replayed log no longer has. Validating again during
- * replay could pass a rejected change to the Raft core, and this member would then compute a different quorum than its peers.
+ * Records, in the "meta" bucket, the log indexes of membership changes that were rejected at apply time. A change's
+ * validity depends on the membership at that index, which a store that is ahead of the replayed log no longer has.
+ * Validating again during replay could pass a rejected change to the Raft core, and this member would then compute a
+ * different quorum than its peers.
  *
- * Bound: only the newest `keptMax` are kept, which is more than a log contains in practice. Only an invalid change, such as an
- * update of an unknown member or one that raced with another change, is rejected at apply time.
+ * Bound: only the newest `keptMax` are kept, which is more than a log contains in practice. Only an invalid change,
+ * such as an update of an unknown member or one that raced with another change, is rejected at apply time.
  */
 import { type Backend, buckets } from "../../ports/index.ts";
 

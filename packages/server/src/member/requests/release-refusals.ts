@@ -13,7 +13,10 @@ export interface ClusterReleases {
   readonly log: Logger;
 }
 
-/** Returns an error that names the first member not known to support this kind of entry; undefined if all members support it. */
+/**
+ * Returns an error that names the first member not known to support this kind of entry; undefined if all members
+ * support it.
+ */
 export function refusalOfExtension(kind: string, cluster: ClusterReleases): EtcdError | undefined {
   for (const { id, name } of cluster.membership.members) {
     if (id === cluster.memberId) continue;
@@ -34,8 +37,9 @@ function reasonOf(release: PeerRelease | undefined, kind: string): string {
 }
 
 /**
- * Returns the error for an auth or downgrade request during a rolling upgrade from this server's first release (commit 0d187ec), and logs
- * the cause. A member of that release would skip the request, and keep different users and permissions after its own upgrade.
+ * Returns the error for an auth or downgrade request during a rolling upgrade from this server's first release (commit
+ * 0d187ec), and logs the cause. A member of that release would skip the request, and keep different users and
+ * permissions after its own upgrade.
  */
 export function refusalForFirstRelease(field: RequestField, around: ClusterReleases): EtcdError | undefined {
   if (!isSkippedByFirstRelease(field)) return undefined;

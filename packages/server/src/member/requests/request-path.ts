@@ -1,9 +1,9 @@
 /**
- * The path of a request, from its proposal to the replicated log until its result. Every write is proposed here. A read either waits for
- * `linearizableRead` or accesses the state directly.
+ * The path of a request, from its proposal to the replicated log until its result. Every write is proposed here. A read
+ * either waits for `linearizableRead` or accesses the state directly.
  *
- * Invariants: each entry is applied once, in index order; a proposal succeeds only after its entry is committed and applied; a
- * linearizable read sees every write that was acknowledged before the read started.
+ * Invariants: each entry is applied once, in index order; a proposal succeeds only after its entry is committed and
+ * applied; a linearizable read sees every write that was acknowledged before the read started.
  */
 
 import { type EtcdError, etcdError, Request, wrapInternalRequest } from "@etcd-ts/proto";
@@ -37,9 +37,15 @@ const nameFieldBytes = nameBytes + 4;
 export interface ProposeOptions {
   /** The user to record in the entry as the requester. Default: none. */
   readonly by?: Requester | undefined;
-  /** Returns whether the client still waits for the result. If absent, the client is assumed to wait until the request times out. */
+  /**
+   * Returns whether the client still waits for the result. If absent, the client is assumed to wait until the request
+   * times out.
+   */
   readonly isAwaited?: IsAwaited | undefined;
-  /** The client's name for the request. Of all attempts with one name, at most one is applied, and each gets its result (ADR 0037). */
+  /**
+   * The client's name for the request. Of all attempts with one name, at most one is applied, and each gets its result
+   * (ADR 0037).
+   */
   readonly name?: RequestName | undefined;
 }
 
@@ -112,8 +118,9 @@ export class RequestPath {
   }
 
   /**
-   * Proposes an encoded request. `done` is called once, when the request is applied, is rejected or times out. Authorization is
-   * not checked here: the entry records the requester, and every member checks it at apply time (`state/auth/authorizer.ts`).
+   * Proposes an encoded request. `done` is called once, when the request is applied, is rejected or times out.
+   * Authorization is not checked here: the entry records the requester, and every member checks it at apply time
+   * (`state/auth/authorizer.ts`).
    */
   propose<Field extends RequestField>(
     field: Field,
@@ -138,8 +145,9 @@ export class RequestPath {
   }
 
   /**
-   * Wraps the callback of a named proposal. If the proposal ends without a response, another attempt may have been applied, and its
-   * result takes precedence. A proposal ends with neither a response nor an error if the leader has replaced its entry.
+   * Wraps the callback of a named proposal. If the proposal ends without a response, another attempt may have been
+   * applied, and its result takes precedence. A proposal ends with neither a response nor an error if the leader has
+   * replaced its entry.
    */
   #completing(header: NamedHeader, done: ProposalDone): ProposalDone {
     return (error, response) => {
@@ -151,14 +159,20 @@ export class RequestPath {
     };
   }
 
-  /** Whether clients should send request IDs: this log checks them, and no member is known to run a release that does not. */
+  /**
+   * Whether clients should send request IDs: this log checks them, and no member is known to run a release that does
+   * not.
+   */
   get supportsRequestIds(): boolean {
     const { memberId, membership, network } = this.#releases;
     const lacksSupport = (id: bigint) => id !== memberId && ignoresRequestIds(network.releaseOf(id));
     return this.#log.checksRequestIds !== undefined && !membership.members.some(({ id }) => lacksSupport(id));
   }
 
-  /** Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is dropped, not forwarded. */
+  /**
+   * Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is
+   * dropped, not forwarded.
+   */
   proposeWhileLeading(field: RequestField, raw: Uint8Array, done: (error: Error | undefined) => void = () => {}): void {
     const { term } = this.#leader;
     const isWanted = () => this.#leadsIn(term);
@@ -208,13 +222,15 @@ export class RequestPath {
     const term = numbered.method === v2Methods.sync && this.#leader.isSelf ? this.#leader.term : undefined;
     const isWanted = term === undefined ? undefined : () => this.#leadsIn(term);
 
-    // Pass no size limit, because the listener has already limited the body size, as in etcd. The smaller limit for v3 entries does
-    // not apply.
+    // Pass no size limit, because the listener has already limited the body size, as in etcd. The smaller limit for v3
+    // entries does not apply.
     const proposal = { id, data, request: decoded, term, isWanted, isAwaited };
     this.proposer.add(proposal, done as ProposalDone, Number.POSITIVE_INFINITY);
   }
 
-  /** Returns whether this member is still the leader of `term`. The log refuses a proposal that is bound to a past term. */
+  /**
+   * Returns whether this member is still the leader of `term`. The log refuses a proposal that is bound to a past term.
+   */
   #leadsIn(term: number): boolean {
     return this.#leader.isSelf && this.#leader.term === term;
   }
@@ -237,7 +253,10 @@ export class RequestPath {
     this.reads.add(done);
   }
 
-  /** Like `linearizableRead`, but does not wait for a large entry of this term that is being applied. For lease renewals and probes. */
+  /**
+   * Like `linearizableRead`, but does not wait for a large entry of this term that is being applied. For lease renewals
+   * and probes.
+   */
   confirmQuorum(done: ReadDone): void {
     this.reads.addUrgent(done);
   }

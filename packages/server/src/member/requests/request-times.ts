@@ -1,11 +1,14 @@
 /**
- * Request latency histograms: from proposal to apply on the proposing member, and the apply duration alone on every member. As in
- * etcd, each series is created on its first observation.
+ * Request latency histograms: from proposal to apply on the proposing member, and the apply duration alone on every
+ * member. As in etcd, each series is created on its first observation.
  */
 import type { Histogram, HistogramOptions, Metrics } from "../../ports/index.ts";
 import { v2Methods } from "../../state/v2/index.ts";
 
-/** Latency histograms by request type and success. Every applied request is observed, so `observe` does only one lookup and one update. */
+/**
+ * Latency histograms by request type and success. Every applied request is observed, so `observe` does only one lookup
+ * and one update.
+ */
 export class RequestTimes {
   readonly #create: (request: string, success: string) => Histogram;
   readonly #succeeded = new Map<string, Histogram>();

@@ -1,6 +1,6 @@
 /**
- * Raises this member's NOSPACE alarm when the quota rejects a request. Rejections are cheap, so clients can retry at a high rate
- * while the disk is nearly full. The alarm is therefore proposed once, not once per rejected request.
+ * Raises this member's NOSPACE alarm when the quota rejects a request. Rejections are cheap, so clients can retry at a
+ * high rate while the disk is nearly full. The alarm is therefore proposed once, not once per rejected request.
  */
 import { AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import type { Alarms } from "../../state/alarm/index.ts";

@@ -1,7 +1,8 @@
 /**
- * Decides whether v2 writes are allowed in a mixed-version cluster. etcd 3.6 and later store no v2 keys. Keys written in such a
- * cluster would be lost as soon as a member restores a snapshot from one of them, and a snapshot with v2 keys sent by etcd 3.5 or
- * earlier stops them permanently. Reads, TTL expiry and the cluster's own records are always allowed.
+ * Decides whether v2 writes are allowed in a mixed-version cluster. etcd 3.6 and later store no v2 keys. Keys written
+ * in such a cluster would be lost as soon as a member restores a snapshot from one of them, and a snapshot with v2 keys
+ * sent by etcd 3.5 or earlier stops them permanently. Reads, TTL expiry and the cluster's own records are always
+ * allowed.
  */
 import type { Request } from "@etcd-ts/proto";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -9,7 +10,10 @@ import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
 import { formatId, type Membership, type ReadonlyMember } from "../../state/membership/index.ts";
 import { namespaces, type V2Failure, type V2Store, v2Methods } from "../../state/v2/index.ts";
 
-/** The code of the v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of trying another member. */
+/**
+ * The code of the v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of trying
+ * another member.
+ */
 const readOnly = 107;
 const unheard =
   "has been unreachable since this member started, and may run an etcd without a v2 store: start it once, or remove it";

@@ -1,4 +1,7 @@
-/** Stores received snapshots as content files (`store-content.ts` format), for backends that cannot build a replacement store in advance. */
+/**
+ * Stores received snapshots as content files (`store-content.ts` format), for backends that cannot build a replacement
+ * store in advance.
+ */
 import { ended } from "../../lib/ended.ts";
 import type { Backend, BackendPair, Disk, DiskFile, InstallHooks, Replacements } from "../../ports/index.ts";
 import { decodeContent, encodePairs } from "./store-content.ts";
@@ -7,7 +10,10 @@ const readBytes = 1024 * 1024;
 /** File name suffix of a complete snapshot content file. The names of a transfer's temporary files also contain it. */
 export const contentSuffix = ".store";
 
-/** Manages the snapshot content files in a directory. Releases before storage format 2 stored every received snapshot in such a file. */
+/**
+ * Manages the snapshot content files in a directory. Releases before storage format 2 stored every received snapshot in
+ * such a file.
+ */
 export class ContentFiles implements Omit<Replacements, "install"> {
   readonly #disk: Disk;
   readonly #dir: string;

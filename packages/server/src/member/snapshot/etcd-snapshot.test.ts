@@ -19,7 +19,10 @@ const metadata = { index: 9, term: 3, confState };
 const revision = encodeRevisionKey({ main: 2, sub: 0, tombstone: false });
 const dir = "/data/member/snap";
 
-/** Returns a store with one v2 and one v3 key. Its learner and a removed member are only in the v2 tree, as 3.4 and 3.5 allow. */
+/**
+ * Returns a store with one v2 and one v3 key. Its learner and a removed member are only in the v2 tree, as 3.4 and 3.5
+ * allow.
+ */
 async function createSent(): Promise<Backend> {
   const backend = new MemoryBackend();
   const v2 = V2Store.open({ backend });

@@ -1,8 +1,8 @@
 /**
- * Encodes and decodes snapshots in Go etcd's wire format: the Raft message carries the v2 tree, which includes the members, and a
- * bbolt database follows. Releases before 3.6 read the members from the tree, and some did not maintain the database's member list
- * correctly, so the tree takes precedence here too. From 3.6 on etcd generates the tree, and 3.8 sends none; it is then built from
- * the database's members.
+ * Encodes and decodes snapshots in Go etcd's wire format: the Raft message carries the v2 tree, which includes the
+ * members, and a bbolt database follows. Releases before 3.6 read the members from the tree, and some did not maintain
+ * the database's member list correctly, so the tree takes precedence here too. From 3.6 on etcd generates the tree, and
+ * 3.8 sends none; it is then built from the database's members.
  *
  * Source: rafthttp/snapshot_sender.go and etcdserver/snapshot_merge.go of 3.4 to 3.8.
  */
@@ -50,8 +50,9 @@ export interface EtcdSnapshot {
 }
 
 /**
- * Prepares a snapshot for a Go etcd member. All slow work happens before the first byte is sent, because etcd closes a connection
- * that is idle for five seconds. Rejects if the v2 tree is too large for a message; the view then stays open.
+ * Prepares a snapshot for a Go etcd member. All slow work happens before the first byte is sent, because etcd closes a
+ * connection that is idle for five seconds. Rejects if the v2 tree is too large for a message; the view then stays
+ * open.
  */
 export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot> {
   const { view, clock, release, clusterVersion } = sent;
@@ -88,8 +89,8 @@ async function* closing(view: BackendView, pieces: AsyncGenerator<Uint8Array>): 
 }
 
 /**
- * Yields the backend's content for a Go etcd snapshot and its database file. Throws if either is corrupt, or if the database
- * is ahead of the snapshot.
+ * Yields the backend's content for a Go etcd snapshot and its database file. Throws if either is corrupt, or if the
+ * database is ahead of the snapshot.
  */
 export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: DiskFile): AsyncGenerator<BackendPair> {
   const database = await BoltFile.open(file);
@@ -113,8 +114,8 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
 }
 
 /**
- * Returns the sender's v2 tree if the sender has one. Otherwise returns a new tree with the members from the sender's database and
- * a v2 index marker.
+ * Returns the sender's v2 tree if the sender has one. Otherwise returns a new tree with the members from the sender's
+ * database and a v2 index marker.
  */
 async function treeOf(data: Uint8Array, database: BoltFile): Promise<SnapshotRecords> {
   const keepsTree = compareMinor((await clusterVersionIn(database)) ?? "", firstReleaseWithoutTree) < 0;

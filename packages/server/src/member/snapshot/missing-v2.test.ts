@@ -6,7 +6,10 @@ import { checkNoV2Missing } from "./missing-v2.ts";
 
 const ours = { version: "3.7.1", isOurs: true };
 
-/** Runs checkNoV2Missing() on member 1 for a snapshot from member 2. `isHolding` and `third` say if members 1 and 3 have v2 keys. */
+/**
+ * Runs checkNoV2Missing() on member 1 for a snapshot from member 2. `isHolding` and `third` say if members 1 and 3 have
+ * v2 keys.
+ */
 function check({
   sender,
   isHolding,

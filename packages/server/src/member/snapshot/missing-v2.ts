@@ -1,6 +1,6 @@
 /**
- * Protects v2 keys in clusters with etcd 3.6 or later, whose snapshots contain none. A member that installed such a snapshot
- * would lose its v2 keys, or lack those that a peer has, and would diverge once v2 writes are allowed again.
+ * Protects v2 keys in clusters with etcd 3.6 or later, whose snapshots contain none. A member that installed such a
+ * snapshot would lose its v2 keys, or lack those that a peer has, and would diverge once v2 writes are allowed again.
  */
 
 import type { PeerNetwork } from "../../ports/index.ts";
@@ -19,7 +19,10 @@ export interface MissingV2Parts {
   readonly v2: Pick<V2Store, "hasKeys">;
 }
 
-/** Throws if the sender's release is unknown, or if its snapshots omit v2 keys and this member or a peer has, or may have, such keys. */
+/**
+ * Throws if the sender's release is unknown, or if its snapshots omit v2 keys and this member or a peer has, or may
+ * have, such keys.
+ */
 export async function checkNoV2Missing(
   from: bigint,
   { memberId, membership, network, v2 }: MissingV2Parts,
@@ -40,7 +43,8 @@ export async function checkNoV2Missing(
     if (id === memberId || network.releaseOf(id)?.isOurs !== true) continue;
     const { body } = await network.request(id, { method: "GET", path: holdsV2Path, body: new Uint8Array(0) });
     const word = new TextDecoder().decode(body).trim();
-    // A response other than "true" or "false", such as the 404 of an earlier release, means that the peer may have v2 keys.
+    // A response other than "true" or "false", such as the 404 of an earlier release, means that the peer may have v2
+    // keys.
     if (word !== "false") refuse(word === "true" ? `${name} holds some` : `${name} may hold some`);
   }
 }

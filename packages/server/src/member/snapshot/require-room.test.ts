@@ -5,7 +5,9 @@ import { requireRoom } from "./require-room.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** Receives 100 MiB on a disk with the given free space. Returns the remaining space, and the error if there was one. */
+/**
+ * Receives 100 MiB on a disk with the given free space. Returns the remaining space, and the error if there was one.
+ */
 async function receive(freeMebibytes: number): Promise<{ left: number; error?: unknown }> {
   let left = freeMebibytes;
   const chunk = new Uint8Array(mebibyte);

@@ -1,6 +1,6 @@
 /**
- * Keeps an incoming snapshot from filling the disk. A failed transfer is harmless, but a full disk would stop the member: it fails
- * the next backend commit, or the install of a snapshot that Raft has already accepted.
+ * Keeps an incoming snapshot from filling the disk. A failed transfer is harmless, but a full disk would stop the
+ * member: it fails the next backend commit, or the install of a snapshot that Raft has already accepted.
  */
 import type { Disk } from "../../ports/index.ts";
 
@@ -9,12 +9,15 @@ const mebibyte = 1024 * 1024;
 const reserveBytes = 32 * mebibyte;
 /** Number of received bytes between two checks of the free disk space. */
 const checkBytes = 4 * mebibyte;
-/** Size of the installed store as a multiple of the snapshot's content. It is above 1 because pages are not completely filled. */
+/**
+ * Size of the installed store as a multiple of the snapshot's content. It is above 1 because pages are not completely
+ * filled.
+ */
 const installFactor = 1.25;
 
 /**
- * Passes snapshot content through; throws ENOSPC as soon as the disk lacks the space to install the data received. `isCopied` is false when
- * the content is written directly as a store, so that installing it needs no extra space.
+ * Passes snapshot content through; throws ENOSPC as soon as the disk lacks the space to install the data received.
+ * `isCopied` is false when the content is written directly as a store, so that installing it needs no extra space.
  */
 export async function* requireRoom(
   content: AsyncIterable<Uint8Array>,

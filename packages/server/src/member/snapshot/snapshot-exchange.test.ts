@@ -9,7 +9,10 @@ import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchang
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
 
-/** Returns a SnapshotExchange on fakes. `state.openViews` counts open backend views, and `contents` collects the snapshots sent. */
+/**
+ * Returns a SnapshotExchange on fakes. `state.openViews` counts open backend views, and `contents` collects the
+ * snapshots sent.
+ */
 function fixture(
   options: { scope?: Extension["scope"]; peerKinds?: readonly string[] | undefined; backend?: MemoryBackend } = {},
 ) {

@@ -1,10 +1,11 @@
 /**
- * Sends and receives snapshots. To send, it commits the store and streams a view of it while the member keeps running; the
- * message carries the view's own index and term. For receiving, see `SnapshotInbox`. After the store is replaced, all state is
- * reloaded from it.
+ * Sends and receives snapshots. To send, it commits the store and streams a view of it while the member keeps running;
+ * the message carries the view's own index and term. For receiving, see `SnapshotInbox`. After the store is replaced,
+ * all state is reloaded from it.
  *
- * An open view prevents the store from reusing space. The content stream closes the view when it finishes or is aborted. If the
- * stream is never read, because the peer cannot accept it, the view is closed when the transfer's end is reported.
+ * An open view prevents the store from reusing space. The content stream closes the view when it finishes or is
+ * aborted. If the stream is never read, because the peer cannot accept it, the view is closed when the transfer's end
+ * is reported.
  */
 
 import { type ConfState, type HardState, type Message, noBytes, type Snapshot } from "@etcd-ts/raft";
@@ -51,7 +52,9 @@ export interface SnapshotExchangeParts {
 interface Sending {
   readonly to: bigint;
   view: BackendView | undefined;
-  /** Whether reading of the content stream has started. If so, the stream is responsible for closing the backend view. */
+  /**
+   * Whether reading of the content stream has started. If so, the stream is responsible for closing the backend view.
+   */
   isBegun: boolean;
 }
 
@@ -114,7 +117,8 @@ export class SnapshotExchange {
       await checkNoV2Missing(message.from, { ...state, memberId, network });
     }
 
-    // Remove obsolete snapshots first. Each is as large as the store, and one that the Raft core ignored is never installed.
+    // Remove obsolete snapshots first. Each is as large as the store, and one that the Raft core ignored is never
+    // installed.
     await inbox.forgetUpTo(state.store.appliedIndex);
     await inbox.receive(snapshot, content, form);
     this.#receivedIndex = Math.max(this.#receivedIndex, snapshot.metadata.index);
@@ -123,7 +127,10 @@ export class SnapshotExchange {
     step({ ...message, snapshot: { ...snapshot, data: noBytes } });
   }
 
-  /** Removes received snapshots that were never installed because the log caught up first. Call it after each backend commit. */
+  /**
+   * Removes received snapshots that were never installed because the log caught up first. Call it after each backend
+   * commit.
+   */
   storeCommitted(): void {
     const { inbox, state, log } = this.#parts;
     const { appliedIndex } = state.store;
@@ -161,7 +168,10 @@ export class SnapshotExchange {
     }
   }
 
-  /** Reloads the state from an installed snapshot, and stages the old witnesses that it lacks. Returns whether there were any. */
+  /**
+   * Reloads the state from an installed snapshot, and stages the old witnesses that it lacks. Returns whether there
+   * were any.
+   */
   #reload({ metadata }: Snapshot): boolean {
     const { state, storage } = this.#parts;
     const { membership } = state;
@@ -214,7 +224,8 @@ export class SnapshotExchange {
     const startedMs = clock.nowMs();
     for await (const piece of encoded) {
       yield piece;
-      // Yield to the event loop explicitly, because a receiver that is faster than this member never causes backpressure.
+      // Yield to the event loop explicitly, because a receiver that is faster than this member never causes
+      // backpressure.
       await endOfTurn(clock);
     }
 
@@ -223,8 +234,8 @@ export class SnapshotExchange {
 }
 
 /**
- * Throws if the peer does not support an extension that is in use, either in the current state or in `view`, which may be a few
- * entries older.
+ * Throws if the peer does not support an extension that is in use, either in the current state or in `view`, which may
+ * be a few entries older.
  */
 function checkExtensions(
   extensions: Extensions,

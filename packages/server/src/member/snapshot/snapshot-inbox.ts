@@ -1,6 +1,6 @@
 /**
- * Stores and installs snapshots received from peers. The store's content arrives as a stream and is written as a second store, which
- * takes effect once the snapshot is recorded in the WAL. Each step is durable before the next:
+ * Stores and installs snapshots received from peers. The store's content arrives as a stream and is written as a second
+ * store, which takes effect once the snapshot is recorded in the WAL. Each step is durable before the next:
  *
  * 1. Write the received store, and pass the snapshot to the Raft core.
  * 2. Once the core accepts it, write the `.snap` file.
@@ -8,7 +8,8 @@
  * 4. Replace the store atomically.
  * 5. Remove older received stores.
  *
- * A crash before the HardState is written leaves the member unchanged. After a later crash, the next start completes the install.
+ * A crash before the HardState is written leaves the member unchanged. After a later crash, the next start completes
+ * the install.
  */
 import type { HardState, Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
@@ -71,8 +72,9 @@ export class SnapshotInbox {
   }
 
   /**
-   * Validates a snapshot's content and stores it durably. The content is a stream of key-value pairs, or a bbolt database if the
-   * snapshot has data or `isDatabase` is set. Rejects if it is incomplete or corrupt, and removes the partial file.
+   * Validates a snapshot's content and stores it durably. The content is a stream of key-value pairs, or a bbolt
+   * database if the snapshot has data or `isDatabase` is set. Rejects if it is incomplete or corrupt, and removes the
+   * partial file.
    */
   async receive(snapshot: Snapshot, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
     const { disk, dir, clock, replacements } = this.#parts;
@@ -92,8 +94,8 @@ export class SnapshotInbox {
   }
 
   /**
-   * Replaces the store's content with a snapshot that is recorded in the WAL, then removes older received snapshots. Newer ones are
-   * kept, because the Raft core may already have accepted them.
+   * Replaces the store's content with a snapshot that is recorded in the WAL, then removes older received snapshots.
+   * Newer ones are kept, because the Raft core may already have accepted them.
    */
   async install(snapshot: Snapshot, backend: Backend, hooks: InstallHooks = {}): Promise<void> {
     const { log, replacements } = this.#parts;
@@ -109,7 +111,10 @@ export class SnapshotInbox {
     await this.forgetUpTo(snapshot.metadata.index);
   }
 
-  /** Completes an install that a crash interrupted, which is the case when the log starts at a snapshot that is ahead of the store. */
+  /**
+   * Completes an install that a crash interrupted, which is the case when the log starts at a snapshot that is ahead of
+   * the store.
+   */
   async complete(snapshot: Snapshot | undefined, backend: Backend): Promise<void> {
     const { log, replacements } = this.#parts;
     const isBehind = snapshot !== undefined && readAppliedIndex(backend) < snapshot.metadata.index;
@@ -140,7 +145,10 @@ export class SnapshotInbox {
     }
   }
 
-  /** Yields the key-value pairs of a Go etcd snapshot. The database is spooled to a temporary file, because it cannot be read until complete. */
+  /**
+   * Yields the key-value pairs of a Go etcd snapshot. The database is spooled to a temporary file, because it cannot be
+   * read until complete.
+   */
   async *#converted(snapshot: Snapshot, content: AsyncIterable<Uint8Array>): AsyncGenerator<BackendPair> {
     const { disk, dir } = this.#parts;
     const database = `${dir}/${nameOf(snapshot)}${contentSuffix}.${this.#receiving++}.tmp.db`;

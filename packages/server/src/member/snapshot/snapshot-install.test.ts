@@ -7,7 +7,9 @@ import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
-/** The number of entries that a member misses while it is down. The leader retains fewer, so it must send a snapshot. */
+/**
+ * The number of entries that a member misses while it is down. The leader retains fewer, so it must send a snapshot.
+ */
 const lag = 14;
 
 /** A cluster of three in which one member repeatedly falls behind. */
@@ -61,7 +63,8 @@ async function cutEverywhere(cluster: BareCluster, survivals: readonly Survival[
     cluster.cutPower(host, survivals[operation % survivals.length]!);
     await cluster.run(host);
     await cluster.until(() => laggards.hasAll(host));
-    // The content file is removed once the store is replaced or, if the log has overtaken it, at the next backend commit.
+    // The content file is removed once the store is replaced or, if the log has overtaken it, at the next backend
+    // commit.
     for (let round = 0; round < 300 && (await laggards.leftovers(host)).length > 0; round++) await cluster.pass(10);
     assert.deepEqual(await laggards.leftovers(host), []);
     assert.deepEqual(host.ends, []);

@@ -1,4 +1,5 @@
-// Tests the throttle of state readers, the room that a snapshot needs, and what a member logs and keeps when it takes or installs one.
+// Tests the throttle of state readers, the room that a snapshot needs, and what a member logs and keeps when it takes
+// or installs one.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfState, noBytes } from "@etcd-ts/raft";

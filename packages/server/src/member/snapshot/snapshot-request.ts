@@ -1,6 +1,7 @@
 /**
- * The peer request that a member sends to get a snapshot for rebuilding its store. The snapshot is not in the response. It is
- * sent like any other snapshot, to the peer URL in the membership, so the request discloses no data to its sender.
+ * The peer request that a member sends to get a snapshot for rebuilding its store. The snapshot is not in the response.
+ * It is sent like any other snapshot, to the peer URL in the membership, so the request discloses no data to its
+ * sender.
  */
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";

@@ -10,7 +10,9 @@ const confState = () => ({ voters: [1n], learners: [], votersOutgoing: [], learn
 
 async function* noTree(): AsyncGenerator<Uint8Array> {}
 
-/** Returns a Snapshotter whose backend commits by calling `commit`. `seen` records the steps of each snapshot, in order. */
+/**
+ * Returns a Snapshotter whose backend commits by calling `commit`. `seen` records the steps of each snapshot, in order.
+ */
 function fixture(
   commit: () => Promise<void>,
   tree: (afterPause: () => void) => AsyncGenerator<Uint8Array> = noTree,

@@ -1,14 +1,14 @@
 /**
- * Takes a Raft snapshot after every `snapshotCount` applied entries or `snapshotBytes` of them, and compacts the log before it.
- * Snapshots are more frequent under a small memory limit, and less frequent if the v2 tree is large.
- * A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
- * and the v2 tree, which etcd 2 and 3 tools expect there.
+ * Takes a Raft snapshot after every `snapshotCount` applied entries or `snapshotBytes` of them, and compacts the log
+ * before it. Snapshots are more frequent under a small memory limit, and less frequent if the v2 tree is large.
+ * A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the
+ * membership and the v2 tree, which etcd 2 and 3 tools expect there.
  *
- * Order, each step durable before the next: backend commit, `.snap` file, snapshot record in the WAL, release of old segments.
- * The last `snapshotCatchupEntries` entries before the snapshot stay in memory for slow followers.
+ * Order, each step durable before the next: backend commit, `.snap` file, snapshot record in the WAL, release of old
+ * segments. The last `snapshotCatchupEntries` entries before the snapshot stay in memory for slow followers.
  *
- * If disk space, file descriptors or memory run out, the snapshot is postponed and the member continues: the WAL still has every
- * entry.
+ * If disk space, file descriptors or memory run out, the snapshot is postponed and the member continues: the WAL still
+ * has every entry.
  */
 import { type ConfState, type MemoryStorage, noBytes, type Snapshot } from "@etcd-ts/raft";
 import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
@@ -16,7 +16,9 @@ import type { Clock, Histogram, Logger } from "../../ports/index.ts";
 import type { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { StateReader, StateReading } from "./state-reader.ts";
 
-/** Dependencies of `Snapshotter`: the in-memory log, the WAL, the snapshot files and a reader of the committed state. */
+/**
+ * Dependencies of `Snapshotter`: the in-memory log, the WAL, the snapshot files and a reader of the committed state.
+ */
 export interface SnapshotterParts {
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<Wal, "saveSnapshot" | "release">;
@@ -25,11 +27,16 @@ export interface SnapshotterParts {
   readonly clock: Clock;
   readonly durationSeconds: Histogram;
   readonly log: Logger;
-  /** Maximum size of the entries that a restart reads into memory. A snapshot is due at half this size, and overdue at the full size. */
+  /**
+   * Maximum size of the entries that a restart reads into memory. A snapshot is due at half this size, and overdue at
+   * the full size.
+   */
   readonly replayBytesMax: number;
   /** Returns the store's applied index, which is ahead of the applier's while the log is replayed at startup. */
   storeIndex(): number;
-  /** Returns whether a peer is receiving a snapshot or catching up after one, and so needs the entries that follow it. */
+  /**
+   * Returns whether a peer is receiving a snapshot or catching up after one, and so needs the entries that follow it.
+   */
   isSending(): boolean;
   onFatal(error: Error): void;
 }
@@ -42,28 +49,35 @@ export interface SnapshotterOptions {
   readonly maxSnapshots: number;
 }
 
-/** Maximum size of the v2 tree in a snapshot file. A larger tree is omitted, because this server could not read it back. */
+/**
+ * Maximum size of the v2 tree in a snapshot file. A larger tree is omitted, because this server could not read it back.
+ */
 export const treeBytesMax: number = 512 * 1024 * 1024;
 
 /**
- * Total size of the entries applied since the last snapshot that triggers the next one, regardless of their count. The limit
- * exists because a restart reads all entries after the snapshot into memory.
+ * Total size of the entries applied since the last snapshot that triggers the next one, regardless of their count. The
+ * limit exists because a restart reads all entries after the snapshot into memory.
  */
 const snapshotBytes = 128 * 1024 * 1024;
-/** The delay until the next snapshot, as a multiple of the time spent serializing the v2 tree. It limits that work to 1% of the time. */
+/**
+ * The delay until the next snapshot, as a multiple of the time spent serializing the v2 tree. It limits that work to 1%
+ * of the time.
+ */
 const treeRest = 100;
 /**
- * Burst allowance in milliseconds for the rate limit on serializing the v2 tree. It keeps snapshots of small trees from being
- * delayed, even after a first run that is slow because V8 is still compiling.
+ * Burst allowance in milliseconds for the rate limit on serializing the v2 tree. It keeps snapshots of small trees from
+ * being delayed, even after a first run that is slow because V8 is still compiling.
  */
 const treeAheadMs = 5_000;
-/** After `snapshotCount` times this many entries, a snapshot is taken despite the rate limit on serializing the v2 tree. */
+/**
+ * After `snapshotCount` times this many entries, a snapshot is taken despite the rate limit on serializing the v2 tree.
+ */
 const waitFactorMax = 10;
 /** Backoff after a snapshot failed for lack of a resource. */
 const retryMs = 1_000;
 /**
- * Minimum interval between removals of old snapshot files, as in etcd. Removals are kept rare because copying the data directory
- * fails if a listed file vanishes.
+ * Minimum interval between removals of old snapshot files, as in etcd. Removals are kept rare because copying the data
+ * directory fails if a listed file vanishes.
  */
 const pruneIntervalMs = 30_000;
 
@@ -97,7 +111,10 @@ export class Snapshotter {
     this.#lastIndex = parts.raftLog.firstIndex() - 1;
   }
 
-  /** Whether a snapshot is in progress. It needs the entry at its index, so the in-memory log must not be trimmed meanwhile. */
+  /**
+   * Whether a snapshot is in progress. It needs the entry at its index, so the in-memory log must not be trimmed
+   * meanwhile.
+   */
   get isRunning(): boolean {
     return this.#running !== undefined;
   }
@@ -127,8 +144,8 @@ export class Snapshotter {
   }
 
   /**
-   * Rewrites the `.snap` file of a peer's snapshot to include the v2 tree. Call it after that snapshot has replaced the log and
-   * the store.
+   * Rewrites the `.snap` file of a peer's snapshot to include the v2 tree. Call it after that snapshot has replaced the
+   * log and the store.
    */
   installed(index: number, confState: ConfState): void {
     this.#lastIndex = index;
@@ -146,8 +163,8 @@ export class Snapshotter {
   }
 
   /**
-   * Aborts a snapshot that is still serializing the v2 tree, and waits for it to end. An aborted one writes no file and compacts
-   * nothing.
+   * Aborts a snapshot that is still serializing the v2 tree, and waits for it to end. An aborted one writes no file and
+   * compacts nothing.
    */
   async giveUp(): Promise<void> {
     this.#isGivenUp = true;
@@ -197,7 +214,10 @@ export class Snapshotter {
     if (await this.#optional(files.prune(maxSnapshots))) this.#pruneAtMs = clock.nowMs() + pruneIntervalMs;
   }
 
-  /** Awaits a step that a later snapshot can redo. Returns false if it failed from resource exhaustion, and rethrows other errors. */
+  /**
+   * Awaits a step that a later snapshot can redo. Returns false if it failed from resource exhaustion, and rethrows
+   * other errors.
+   */
   async #optional(step: Promise<unknown>): Promise<boolean> {
     try {
       await step;

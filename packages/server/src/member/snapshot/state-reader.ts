@@ -1,7 +1,7 @@
 /**
- * Reads a consistent view of the replicated state while the member keeps running: it commits the store and opens a view, which
- * records its own applied index. Reading is throttled to short time slices with equally long pauses, so a large v2 tree does not
- * block requests.
+ * Reads a consistent view of the replicated state while the member keeps running: it commits the store and opens a
+ * view, which records its own applied index. Reading is throttled to short time slices with equally long pauses, so a
+ * large v2 tree does not block requests.
  *
  * An open view prevents the store from reusing space, so the caller must close it.
  */
@@ -31,7 +31,10 @@ export interface StateReading {
   readonly term: number;
   /** The Raft ConfState; undefined in older stores that do not record it. */
   readonly confState: ConfState | undefined;
-  /** Streams the v2 tree in etcd's format. `afterPause` is called after each throttling pause, and may throw to abort the stream. */
+  /**
+   * Streams the v2 tree in etcd's format. `afterPause` is called after each throttling pause, and may throw to abort
+   * the stream.
+   */
   tree(afterPause: () => void): AsyncGenerator<Uint8Array>;
   /** Time spent reading the v2 tree so far, excluding pauses. */
   readonly workedMs: number;
@@ -40,7 +43,9 @@ export interface StateReading {
 
 /** Length of a time slice of throttled reading. One step of the throttled generator takes well under a millisecond. */
 const sliceMs = 3;
-/** Limits concurrent v2 key downloads. Each holds one of the backend's few read transactions until its client finishes. */
+/**
+ * Limits concurrent v2 key downloads. Each holds one of the backend's few read transactions until its client finishes.
+ */
 const downloadLimits = { runningMax: 8, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
 /** Opens the committed state for reading, for snapshots and backups, without stopping the member. */
@@ -82,7 +87,9 @@ export class StateReader {
     };
   }
 
-  /** Commits the backend and opens a view of all its content, to be sent as a snapshot. The caller must close it once. */
+  /**
+   * Commits the backend and opens a view of all its content, to be sent as a snapshot. The caller must close it once.
+   */
   async view(): Promise<BackendView> {
     const { backend, commitScheduler, clock, snapshotSeconds } = this.#parts;
     await commitScheduler.commit();
@@ -124,7 +131,9 @@ interface Throttle {
   onWorked(ms: number): void;
 }
 
-/** Runs a generator in time slices with pauses between them. Yields its non-empty chunks and returns its return value. */
+/**
+ * Runs a generator in time slices with pauses between them. Yields its non-empty chunks and returns its return value.
+ */
 export async function* throttled<Result>(
   pieces: Generator<Uint8Array | undefined, Result>,
   { clock, afterPause, onWorked }: Throttle,

@@ -1,12 +1,12 @@
 /**
- * Encodes the backend's content as a stream, for a member that is behind the compacted log. There is one record per key-value
- * pair, with big-endian integers, followed by a trailer that detects truncation and corruption:
+ * Encodes the backend's content as a stream, for a member that is behind the compacted log. There is one record per
+ * key-value pair, with big-endian integers, followed by a trailer that detects truncation and corruption:
  *
  *   | 1 byte length of the bucket's name | name | 4 bytes length | key | 4 bytes length | value |
  *   | 0 | 4 bytes CRC-32C of everything before this byte |
  *
- * Members running this implementation exchange snapshots only in this format. It includes the whole v2 tree and can be streamed
- * while the store is read. Snapshots from Go etcd have another format: see `etcd-snapshot.ts`.
+ * Members running this implementation exchange snapshots only in this format. It includes the whole v2 tree and can be
+ * streamed while the store is read. Snapshots from Go etcd have another format: see `etcd-snapshot.ts`.
  */
 import { joined } from "../../lib/bytes.ts";
 import {
@@ -32,7 +32,9 @@ export class StoreContentError extends Error {
   override readonly name = "StoreContentError";
 }
 
-/** Encodes all key-value pairs of a backend view as a stream. Closes the view when the stream finishes or is aborted. */
+/**
+ * Encodes all key-value pairs of a backend view as a stream. Closes the view when the stream finishes or is aborted.
+ */
 export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   try {
@@ -110,8 +112,8 @@ class ContentWriter {
 }
 
 /**
- * Decodes the pairs of a stream, in order; values are views of its chunks. Iteration throws `StoreContentError` if the stream is truncated
- * or corrupt.
+ * Decodes the pairs of a stream, in order; values are views of its chunks. Iteration throws `StoreContentError` if the
+ * stream is truncated or corrupt.
  */
 export function decodeContent(content: AsyncIterable<Uint8Array>): SlicedPairs {
   return new SlicedPairs(decodeSlices(content));
@@ -159,7 +161,10 @@ class ContentReader {
     const { buffer, byteOffset, length } = bytes;
     const view = new DataView(buffer, byteOffset, length);
     const slices: { bucket: Bucket; entries: BackendEntry[] }[] = [];
-    /** Returns the end offset of the field whose length prefix is at `at`, or the end of the prefix if that is incomplete. */
+    /**
+     * Returns the end offset of the field whose length prefix is at `at`, or the end of the prefix if that is
+     * incomplete.
+     */
     const endOfField = (at: number) => at + 4 + (at + 4 > length ? 0 : checkedLength(view.getUint32(at)));
     let at = 0;
 

@@ -8,8 +8,8 @@ import type { PeerSpace } from "./space-report.ts";
 const mebibyte = 1024 * 1024;
 
 /**
- * Returns `count` members, each with a 100 MiB backend file of which 10 MiB is in use. A defragmentation takes three seconds.
- * `others` are the reports of additional peers.
+ * Returns `count` members, each with a 100 MiB backend file of which 10 MiB is in use. A defragmentation takes three
+ * seconds. `others` are the reports of additional peers.
  */
 function fixture(count: number, others: PeerSpace["report"][] = []) {
   const world = { nowMs: 0, freeDiskBytes: 1024 * mebibyte, isRead: false, fails: false, mostRunning: 0, runs: 0 };

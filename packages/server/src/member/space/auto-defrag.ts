@@ -2,10 +2,10 @@
  * Defragments the store when enough of its file is free pages (`--auto-defrag`).
  *
  * Only one member defragments at a time, without a coordinator.
- * A member first marks itself as defragmenting, then queries its peers, and backs off if
- * any of them is marked too. Of two members that start together, at least one therefore sees the other. No state outlives a
- * process, and the leader may be a Go member. A peer that does not respond postpones the run, for `degradedWaitMs` at most
- * if a majority responds.
+ * A member first marks itself as defragmenting, then queries its peers, and backs off if any of them is marked too. Of
+ * two members that start together, at least one therefore sees the other. No state outlives a process, and the leader
+ * may be a Go member. A peer that does not respond postpones the run, for `degradedWaitMs` at most if a majority
+ * responds.
  */
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
@@ -16,11 +16,14 @@ const mebibyte = 1024 * kibibyte;
 /** Minimum ratio of free pages to pages in use at which defragmentation is worthwhile. */
 const freeShareMin = 0.5;
 /**
- * Minimum time for which free pages must exceed the threshold before a defragmentation starts. It lets a compaction finish, and
- * ignores pages that are only briefly free.
+ * Minimum time for which free pages must exceed the threshold before a defragmentation starts. It lets a compaction
+ * finish, and ignores pages that are only briefly free.
  */
 const settleMs = 5_000;
-/** The pause after a defragmentation, as a multiple of its duration. Up to `restMsMax`, it limits defragmentation to 2 % of the time. */
+/**
+ * The pause after a defragmentation, as a multiple of its duration. Up to `restMsMax`, it limits defragmentation to 2 %
+ * of the time.
+ */
 const restFactor = 50;
 const restMsMin = 10_000;
 const restMsMax = 3_600_000;
@@ -49,7 +52,10 @@ export interface AutoDefragParts {
 
 /** Decides when to defragment, and does it. */
 export class AutoDefrag {
-  /** Whether this member has marked itself as defragmenting. True from before the peers are queried until the run has ended. */
+  /**
+   * Whether this member has marked itself as defragmenting. True from before the peers are queried until the run has
+   * ended.
+   */
   isClaimed = false;
   /** The reason why the last defragmentation attempt was postponed; undefined if nothing is waiting. */
   obstacle: DefragObstacle | undefined;
@@ -77,7 +83,10 @@ export class AutoDefrag {
     );
   }
 
-  /** Starts a defragmentation if one is due and possible, and resolves when it has ended. Call it about once a second; it never rejects. */
+  /**
+   * Starts a defragmentation if one is due and possible, and resolves when it has ended. Call it about once a second;
+   * it never rejects.
+   */
   async check(): Promise<void> {
     const { clock, log, isStopped } = this.#parts;
     if (this.isClaimed || !this.#isDue()) return;
@@ -102,7 +111,8 @@ export class AutoDefrag {
     const { clock, sizes, quotaBytes = Number.POSITIVE_INFINITY } = this.#parts;
     const { sizeBytes, sizeInUseBytes } = sizes();
 
-    // Copy-on-write keeps some pages free in any store, so a small amount of free space is never worth a defragmentation.
+    // Copy-on-write keeps some pages free in any store, so a small amount of free space is never worth a
+    // defragmentation.
     const freeBytesMin = Math.min(4 * mebibyte, Math.max(256 * kibibyte, quotaBytes / 64));
     if (sizeBytes - sizeInUseBytes < Math.max(freeBytesMin, freeShareMin * sizeInUseBytes)) {
       this.#worthwhileSinceMs = undefined;
@@ -167,7 +177,10 @@ export class AutoDefrag {
   }
 }
 
-/** Returns the free disk space that a defragmentation needs: the copy, and a reserve for the WAL and for commits while it is made. */
+/**
+ * Returns the free disk space that a defragmentation needs: the copy, and a reserve for the WAL and for commits while
+ * it is made.
+ */
 function neededDiskBytes(inUseBytes: number): number {
   return Math.ceil(1.1 * inUseBytes) + Math.min(128 * mebibyte, 32 * mebibyte + inUseBytes);
 }

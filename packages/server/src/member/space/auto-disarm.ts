@@ -1,6 +1,7 @@
 /**
- * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). Runs on the leader. A member that cannot
- * be queried, because it is down or does not report its size, keeps the alarm active: it might be the one that is full.
+ * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). Runs on the leader. A
+ * member that cannot be queried, because it is down or does not report its size, keeps the alarm active: it might be
+ * the one that is full.
  */
 
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
@@ -31,7 +32,10 @@ export class AutoDisarm {
     });
   }
 
-  /** Disarms an active NOSPACE alarm if every member is well below its quota. Call it about once a second; it never rejects. */
+  /**
+   * Disarms an active NOSPACE alarm if every member is well below its quota. Call it about once a second; it never
+   * rejects.
+   */
   async check(own: SpaceReport): Promise<void> {
     const { alarms } = this.#core.state;
     const isLeader = this.#core.leader.isSelf;

@@ -1,7 +1,7 @@
 /**
  * Keeps an automatic defragmentation from raising the NOSPACE alarm. Compaction waits for a defragmentation, so history
- * accumulates meanwhile. While a compaction is delayed or catching up, the store's growth since the defragmentation began does not
- * count against the quota.
+ * accumulates meanwhile. While a compaction is delayed or catching up, the store's growth since the defragmentation
+ * began does not count against the quota.
  *
  * Bounds: the exempt growth is at most the size of the quota, and the exemption ends at most `catchUpMsMax` after the
  * defragmentation.

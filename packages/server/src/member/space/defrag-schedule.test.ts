@@ -11,7 +11,10 @@ const peers = (...reports: PeerSpace["report"][]) => ({
   requestPeers: async () => reports.map((report) => ({ id: "2", report })),
 });
 
-/** Returns the defragmentation of the second member. Its file has 10 MiB in use and 5 MiB free, and does not shrink by default. */
+/**
+ * Returns the defragmentation of the second member. Its file has 10 MiB in use and 5 MiB free, and does not shrink by
+ * default.
+ */
 function fixture(parts: Partial<AutoDefragParts> = {}) {
   const clock = new FakeClock();
   const log = new RecordedLog();

@@ -1,8 +1,14 @@
-/** Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays there. */
+/**
+ * Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays
+ * there.
+ */
 import type { LocalState } from "../local-state.ts";
 
 const warningShare = 0.8;
-/** The fraction of the quota below which the warning is cleared. It is below `warningShare`, so that the warning does not flap. */
+/**
+ * The fraction of the quota below which the warning is cleared. It is below `warningShare`, so that the warning does
+ * not flap.
+ */
 const clearedShare = 0.75;
 const repeatMs = 3_600_000;
 /** Minimum interval between warnings, each of which scans all keys. */
@@ -20,7 +26,9 @@ export interface PrefixSize {
 
 /** Warns before the quota is reached. */
 export class QuotaWarning {
-  /** Whether the store's size has reached `warningShare` of the quota, and has not fallen below `clearedShare` since. */
+  /**
+   * Whether the store's size has reached `warningShare` of the quota, and has not fallen below `clearedShare` since.
+   */
   isActive = false;
   /** The largest prefixes at the last warning, largest first; empty while there is no warning. */
   largest: readonly PrefixSize[] = [];
@@ -63,8 +71,8 @@ export class QuotaWarning {
   }
 
   /**
-   * Returns the largest key prefixes, two levels deep because one top directory often holds everything. If the scan finds no
-   * prefixes, returns the total of all keys.
+   * Returns the largest key prefixes, two levels deep because one top directory often holds everything. If the scan
+   * finds no prefixes, returns the total of all keys.
    */
   async #largestPrefixes(): Promise<PrefixSize[]> {
     const { total, rows } = await this.#local.prefixUsage.scan({

@@ -10,7 +10,10 @@ import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
 
 const checkMs = 1_000;
-/** The fraction of the quota below which NOSPACE is cleared. It is below 1 because a rejected write leaves the store just under quota. */
+/**
+ * The fraction of the quota below which NOSPACE is cleared. It is below 1 because a rejected write leaves the store
+ * just under quota.
+ */
 const roomShare = 0.95;
 /** The free disk space below which the free pages of a large store file also count against the quota. */
 const lowDiskBytes = 128 * 1024 * 1024;
@@ -120,7 +123,10 @@ export class SpaceManager {
     }
   }
 
-  /** Counts free pages against the quota when disk space is low: an open snapshot blocks their reuse, so the file could fill the disk. */
+  /**
+   * Counts free pages against the quota when disk space is low: an open snapshot blocks their reuse, so the file could
+   * fill the disk.
+   */
   async #checkDisk(): Promise<void> {
     const { usage } = this.#core.local.backendQuota;
     const { options } = this.#core.local;

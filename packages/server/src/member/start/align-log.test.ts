@@ -76,7 +76,10 @@ test("the only remaining member elects itself even if its WAL, written by an ear
   await member.stop();
 });
 
-/** Starts a stopped member on a log that ends before its store, or not. Returns the log's hard state before the member runs. */
+/**
+ * Starts a stopped member on a log that ends before its store, or not. Returns the log's hard state before the member
+ * runs.
+ */
 async function alignedState(changes: { isShort: boolean; isSameTerm?: boolean; options: Partial<MemberOptions> }) {
   const host = new BareHost();
   const first = await host.start();

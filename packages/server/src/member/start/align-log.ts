@@ -1,5 +1,6 @@
 /**
- * Reconciles the log with the backend at startup. The store holds only committed entries, so its index is known to be committed:
+ * Reconciles the log with the backend at startup. The store holds only committed entries, so its index is known to be
+ * committed:
  *
  * - The log's commit index is synced lazily and may be behind the store. It is raised.
  * - A log that ends before the store has lost entries, and perhaps votes. It continues from a snapshot at the store's
@@ -27,7 +28,8 @@ export interface OpenedMember {
 
 /**
  * Durably raises the log's commit index to the store's applied index, and its term to that of a resumption. If the log
- * ends before the store, throws `ShortWalError`, unless the options allow replacing the log with a snapshot of the store.
+ * ends before the store, throws `ShortWalError`, unless the options allow replacing the log with a snapshot of the
+ * store.
  */
 export async function alignLog(opened: OpenedMember): Promise<void> {
   const { options, storage, state } = opened;
@@ -53,8 +55,8 @@ export async function alignLog(opened: OpenedMember): Promise<void> {
 }
 
 /**
- * Replaces the log with a snapshot of the store. The change takes effect when its HardState is fsynced; until then a restart sees
- * the old log.
+ * Replaces the log with a snapshot of the store. The change takes effect when its HardState is fsynced; until then a
+ * restart sees the old log.
  */
 async function continueFromStore({ ports, storage, state }: OpenedMember): Promise<void> {
   const { raftLog, wal, snapshots: files, identity } = storage;

@@ -1,6 +1,6 @@
 /**
- * Restore, v2 backup, import and export are interrupted at every file operation: by a kill, by a power cut that loses unsynced
- * writes, and by an I/O error (a v2 backup only by a power cut).
+ * Restore, v2 backup, import and export are interrupted at every file operation: by a kill, by a power cut that loses
+ * unsynced writes, and by an I/O error (a v2 backup only by a power cut).
  * Afterwards the old state or the new one is intact, and running the operation again completes it.
  */
 
@@ -29,7 +29,10 @@ const versions = new StoreVersions();
 const { dataDir } = baseOptions;
 const store = `${dataDir}/member/store`;
 const snap = `${dataDir}/member/snap`;
-/** The options of every member in this file. The version is 3.4, because an export keeps v2 keys only for releases up to 3.5. */
+/**
+ * The options of every member in this file. The version is 3.4, because an export keeps v2 keys only for releases up to
+ * 3.5.
+ */
 const settings = {
   version: "3.4.23",
   snapshotCount: 5,
@@ -65,7 +68,9 @@ async function stateOf({ store: keys, lessor, v2 }: Member) {
   return { v3, v2: tree.map(({ key, value }) => [key, value]) };
 }
 
-/** Starts a member on a copy of the disk; returns its state and the disk, or the error message if the start is refused. */
+/**
+ * Starts a member on a copy of the disk; returns its state and the disk, or the error message if the start is refused.
+ */
 async function startedOn(disk: FakeDisk, options: Partial<MemberOptions> = {}) {
   const host = hostOn(copyOf(disk), `${options.dataDir ?? dataDir}/member/store`);
   try {
@@ -109,7 +114,10 @@ async function goMember() {
   return { disk: await withoutStore(host.disk), state };
 }
 
-/** The ways to interrupt an operation. A partial power cut keeps a random part of the unsynced writes; a plain power cut keeps none. */
+/**
+ * The ways to interrupt an operation. A partial power cut keeps a random part of the unsynced writes; a plain power cut
+ * keeps none.
+ */
 const interruptions = ["a kill", "a power cut", "a partial power cut", "an I/O error"] as const;
 
 interface Outcome {
@@ -118,7 +126,10 @@ interface Outcome {
   readonly end: "crashed" | "failed" | "done";
 }
 
-/** Calls `run` repeatedly, interrupted at its first file operation, then at its second, and so on. Yields each resulting disk. */
+/**
+ * Calls `run` repeatedly, interrupted at its first file operation, then at its second, and so on. Yields each resulting
+ * disk.
+ */
 async function* interrupted(
   before: FakeDisk,
   { by, run }: { by: (typeof interruptions)[number]; run(host: BareHost): Promise<unknown> },
@@ -143,7 +154,8 @@ async function* interrupted(
     const end = await Promise.race([running, disk.whenOff.then(() => "crashed" as const)]);
     isReached = disk.operationCount >= at;
     assert.ok(isReached || (end === "done" && at > 10));
-    // Skip a crash at an open, lock or close. These do not change the disk, so the crash at the next operation covers the same state.
+    // Skip a crash at an open, lock or close. These do not change the disk, so the crash at the next operation covers
+    // the same state.
     if (end === "crashed" && /^(open|lock|close) .*\n$/.test(disk.trace().split(/^/m).at(-1)!)) continue;
     const survival = ({ "a power cut": "none", "a partial power cut": "mixed" } as const)[by as never];
     yield { disk: disk.cutPower({ survival: survival ?? "all", fault: () => undefined }), end };

@@ -24,7 +24,10 @@ type SourceLog = Awaited<ReturnType<typeof readLog>>;
 
 const liveReadsMax = 10;
 
-/** Writes the backup atomically and returns its last index. Rejects if the target already contains a member. The source may be running. */
+/**
+ * Writes the backup atomically and returns its last index. Rejects if the target already contains a member. The source
+ * may be running.
+ */
 export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promise<number> {
   const { disk } = ports;
   const source = memberPaths(from);
@@ -46,9 +49,13 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
   }
 }
 
-/** Locks the data directory. Returns undefined if the member is running, or if it is Go etcd, which has no lock file to check. */
+/**
+ * Locks the data directory. Returns undefined if the member is running, or if it is Go etcd, which has no lock file to
+ * check.
+ */
 async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock | undefined> {
-  // Do not create a lock file: if root created one in Go etcd's directory, the directory's owner could no longer migrate it.
+  // Do not create a lock file: if root created one in Go etcd's directory, the directory's owner could no longer
+  // migrate it.
   if ((await disk.stat(memberPaths({ dataDir }).lock)) === undefined) return undefined;
 
   try {
@@ -59,7 +66,9 @@ async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock
   }
 }
 
-/** Reads the log of a running member. Retries if the member may have appended to a file or removed it during the read. */
+/**
+ * Reads the log of a running member. Retries if the member may have appended to a file or removed it during the read.
+ */
 async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): Promise<SourceLog> {
   for (let attempt = 1; ; attempt++) {
     try {

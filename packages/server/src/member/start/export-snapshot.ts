@@ -1,9 +1,9 @@
 /**
- * Saves a snapshot of a stopped member's data directory. After a crash the store lacks the last writes, which are only in the WAL.
- * They are applied to a temporary copy of the store, so the member can still be restarted.
+ * Saves a snapshot of a stopped member's data directory. After a crash the store lacks the last writes, which are only
+ * in the WAL. They are applied to a temporary copy of the store, so the member can still be restarted.
  *
- * All entries of the WAL are applied, because its commit index is not synced before a write is acknowledged. An entry that was
- * never committed is a write whose client got no response.
+ * All entries of the WAL are applied, because its commit index is not synced before a write is acknowledged. An entry
+ * that was never committed is a write whose client got no response.
  */
 
 import { type Entry, EntryType } from "@etcd-ts/raft";
@@ -29,7 +29,10 @@ export interface SnapshotExport extends Pick<MemberOptions, "dataDir" | "walDir"
 }
 
 const readBytes = 1024 * 1024;
-/** Member options for replaying the WAL. They affect the result only through the minimum TTL of leases granted in the WAL's tail. */
+/**
+ * Member options for replaying the WAL. They affect the result only through the minimum TTL of leases granted in the
+ * WAL's tail.
+ */
 const replayOptions = {
   heartbeatMs: 100,
   electionMs: 1000,
@@ -42,8 +45,8 @@ const replayOptions = {
 };
 
 /**
- * Writes a snapshot with its checksum, and returns the number of entries that came from the WAL. The caller must hold the directory
- * lock and close the backend. The snapshot's directory needs room for two copies of the store.
+ * Writes a snapshot with its checksum, and returns the number of entries that came from the WAL. The caller must hold
+ * the directory lock and close the backend. The snapshot's directory needs room for two copies of the store.
  */
 export async function exportSnapshot(
   ports: SnapshotPorts,

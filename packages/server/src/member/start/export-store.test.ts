@@ -32,7 +32,9 @@ async function putV2(host: BareHost, member: Member, key: string): Promise<void>
   await host.done((done) => member.proposeV2(request, done));
 }
 
-/** Returns the member's state for comparison: the v3 hash and revision, the membership, and the v2 tree with its index. */
+/**
+ * Returns the member's state for comparison: the v3 hash and revision, the membership, and the v2 tree with its index.
+ */
 async function stateOf({ store, membership, v2 }: Member): Promise<unknown> {
   const hashed = await store.hashKv(0);
   assert.ok(!isFailure(hashed));

@@ -1,6 +1,6 @@
 /**
- * Converts a stopped member's data directory so that Go etcd can start on it. The WAL and snapshot files already use etcd's
- * format; only the backend needs converting. Each step is durable before the next:
+ * Converts a stopped member's data directory so that Go etcd can start on it. The WAL and snapshot files already use
+ * etcd's format; only the backend needs converting. Each step is durable before the next:
  *
  * 1. Write a `.snap` file at the store's applied index.
  * 2. Rewrite the later entries in the form that the target release reads.
@@ -8,8 +8,8 @@
  * 4. Write the store as a bbolt database to a temporary file.
  * 5. Rename it over any older database.
  *
- * The snapshot record makes etcd reject the directory until the new database exists, so etcd never starts from an older one. No
- * step loses data, and this server can be restarted on the directory instead.
+ * The snapshot record makes etcd reject the directory until the new database exists, so etcd never starts from an older
+ * one. No step loses data, and this server can be restarted on the directory instead.
  */
 
 import { type Entry, EntryType } from "@etcd-ts/raft";
@@ -48,14 +48,14 @@ const firstWithoutV2 = "3.6.0";
 /** The target release if the cluster version has not been set yet. */
 const oldestRelease = "3.4.0";
 /**
- * Name of the temporary database file. At startup, etcd removes files that start with `tmp`, and this server removes those that contain
- * `.store`.
+ * Name of the temporary database file. At startup, etcd removes files that start with `tmp`, and this server removes
+ * those that contain `.store`.
  */
 const partialName = "tmp.db.store";
 
 /**
- * Exports the store for the etcd release that matches the cluster version. Throws if that release could not start or would lose
- * data. The caller must hold the directory lock and close the backend.
+ * Exports the store for the etcd release that matches the cluster version. Throws if that release could not start or
+ * would lose data. The caller must hold the directory lock and close the backend.
  */
 export async function exportStore(
   ports: StoragePorts & { readonly extensions: readonly Extension[] },
@@ -99,7 +99,9 @@ interface LogReader {
   readonly release: string;
   /** Whether to fail instead of dropping v2 data. */
   readonly guardsV2: boolean;
-  /** Whether the entries after the store's index may contain writes that an extension rejects but Go etcd would apply. */
+  /**
+   * Whether the entries after the store's index may contain writes that an extension rejects but Go etcd would apply.
+   */
   readonly rejectsWrites: boolean;
 }
 

@@ -11,7 +11,10 @@ import { fetchSnapshot } from "./fetch-snapshot.ts";
 
 async function* noContent(): AsyncGenerator<Uint8Array> {}
 
-/** Starts to fetch a snapshot for member 1 that reaches entry 10. Member 2 refuses, member 3 is down, and member 4 agrees. */
+/**
+ * Starts to fetch a snapshot for member 1 that reaches entry 10. Member 2 refuses, member 3 is down, and member 4
+ * agrees.
+ */
 function fixture(methods: object = {}, stored: Promise<void> = Promise.resolve()) {
   const clock = new FakeClock();
   const log = new RecordedLog();

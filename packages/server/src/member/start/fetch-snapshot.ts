@@ -1,7 +1,7 @@
 /**
- * Fetches a snapshot from another member before this member's Raft core starts. The membership was lost with the store, so the
- * first peer to send this member a message is queried for the member list. Any etcd-ts member can send the snapshot, with or without a
- * leader.
+ * Fetches a snapshot from another member before this member's Raft core starts. The membership was lost with the store,
+ * so the first peer to send this member a message is queried for the member list. Any etcd-ts member can send the
+ * snapshot, with or without a leader.
  */
 import type { Message, Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
@@ -30,8 +30,9 @@ const waiting =
   'member with "etcdctl member remove" and "etcdctl member add"';
 
 /**
- * Fetches a snapshot from a peer. Resolves when it is durable in the inbox, and rejects if this member turns out to have been
- * removed. The returned network wraps the one that was passed in, and can be started once more, for the running member.
+ * Fetches a snapshot from a peer. Resolves when it is durable in the inbox, and rejects if this member turns out to
+ * have been removed. The returned network wraps the one that was passed in, and can be started once more, for the
+ * running member.
  */
 export async function fetchSnapshot(parts: FetchParts): Promise<{ snapshot: Snapshot; network: PeerNetwork }> {
   const { clock, log } = parts;
@@ -61,7 +62,9 @@ class SnapshotFetcher implements PeerReceiver {
     this.#parts = parts;
   }
 
-  /** Requests a snapshot from the next peer, unless one is being received. Returns whether a transfer is in progress. */
+  /**
+   * Requests a snapshot from the next peer, unless one is being received. Returns whether a transfer is in progress.
+   */
   async ask(): Promise<boolean> {
     const { network, memberId } = this.#parts;
     if (this.#isReceiving) return true;

@@ -1,7 +1,7 @@
 /**
- * Identifies a joining member in the member lists that its peers returned. A lagging peer may still list a former member at the
- * same URL. Taking that member's ID with an empty log could make it vote twice in a term. So the matching member must never have
- * been started, and all peers that list such a member must agree on its ID.
+ * Identifies a joining member in the member lists that its peers returned. A lagging peer may still list a former
+ * member at the same URL. Taking that member's ID with an empty log could make it vote twice in a term. So the matching
+ * member must never have been started, and all peers that list such a member must agree on its ID.
  */
 import { findSelf, formatId, type OwnView, type Parsed, type ReadonlyMember } from "../../state/membership/index.ts";
 

@@ -21,8 +21,8 @@ import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
 /**
- * Returns a member that lost its quorum by adding a peer that never starts. The puts of `a` and `b` are committed, but the put of
- * `c` cannot commit.
+ * Returns a member that lost its quorum by adding a peer that never starts. The puts of `a` and `b` are committed, but
+ * the put of `c` cannot commit.
  */
 async function strand(host: BareHost): Promise<Member> {
   const member = await host.start();

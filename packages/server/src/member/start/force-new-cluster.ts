@@ -1,15 +1,16 @@
 /**
- * Implements `--force-new-cluster`, the disaster recovery from permanent quorum loss. It appends membership changes that remove
- * all other members and marks them committed; the Raft core, the store and the membership then apply them as usual. The data,
- * member ID and cluster ID are preserved; a witness is removed. A log that does not contain this member is a backup to which `etcdctl` gave a new
- * identity. The member is then added first, without peer URLs, because another member may still have those URLs.
+ * Implements `--force-new-cluster`, the disaster recovery from permanent quorum loss. It appends membership changes
+ * that remove all other members and marks them committed; the Raft core, the store and the membership then apply them
+ * as usual. The data, member ID and cluster ID are preserved; a witness is removed. A log that does not contain this
+ * member is a backup to which `etcdctl` gave a new identity. The member is then added first, without peer URLs, because
+ * another member may still have those URLs.
  *
- * The first change begins a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so entries beyond
- * that index are kept wherever commits may have depended on this member: with at most two voters, or with a witness. Otherwise they
- * are discarded, as in etcd, unless `RecoveryTerms.keepsWholeLog` is set.
+ * The first change begins a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so
+ * entries beyond that index are kept wherever commits may have depended on this member: with at most two voters, or
+ * with a witness. Otherwise they are discarded, as in etcd, unless `RecoveryTerms.keepsWholeLog` is set.
  *
- * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt starts over.
- * A complete write leaves a single-member cluster, and the next attempt has nothing to do.
+ * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt
+ * starts over. A complete write leaves a single-member cluster, and the next attempt has nothing to do.
  */
 import {
   type ConfChange,
@@ -161,16 +162,16 @@ function isInEveryMajority(standings: ReadonlyMap<bigint, Standing>, self: bigin
 }
 
 /**
- * Returns the change that removes the witness, if there is one. It must be removed because the removed members may still use it. The
- * request ID 0 marks the change as forced.
+ * Returns the change that removes the witness, if there is one. It must be removed because the removed members may
+ * still use it. The request ID 0 marks the change as forced.
  */
 function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
   return hasWitness ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
 }
 
 /**
- * Returns the membership changes that leave this member as the only one. It is made a voter first, because a Raft group must
- * always have a voter.
+ * Returns the membership changes that leave this member as the only one. It is made a voter first, because a Raft group
+ * must always have a voter.
  */
 function changesTo({ storage, members, peerUrls, terms }: ForcedStart, { standings }: CommittedGroup): ConfChange[] {
   const self = storage.identity.memberId;

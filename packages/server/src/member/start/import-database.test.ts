@@ -33,7 +33,10 @@ async function write(host: BareHost, member: Member, name: string): Promise<void
   }
 }
 
-/** Returns the state that clients can see: the hash of the v3 keys, the leases, the members, and the v2 tree with its index. */
+/**
+ * Returns the state that clients can see: the hash of the v3 keys, the leases, the members, and the v2 tree with its
+ * index.
+ */
 async function stateOf({ store, lessor, membership, v2 }: Member): Promise<unknown> {
   const hashed = await store.hashKv(0);
   assert.ok(!isFailure(hashed));

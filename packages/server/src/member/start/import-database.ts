@@ -1,13 +1,14 @@
 /**
- * Imports the data directory of an etcd 3.4 to 3.7 member. The WAL and snapshot files are used as they are; the database,
- * `member/snap/db`, is imported into the backend. The `.snap` file and the database are at different log indexes:
+ * Imports the data directory of an etcd 3.4 to 3.7 member. The WAL and snapshot files are used as they are; the
+ * database, `member/snap/db`, is imported into the backend. The `.snap` file and the database are at different log
+ * indexes:
  *
  * - The `.snap` file provides the v2 tree and the members.
  * - Entries between it and the database's index are replayed for the v2 tree and the members only.
  * - Entries after the database's index are applied normally.
  *
- * The database is never modified. The applied index is written last, so an interrupted import leaves an invalid store and starts
- * over. `stale-databases.ts` removes the database once the store has been opened.
+ * The database is never modified. The applied index is written last, so an interrupted import leaves an invalid store
+ * and starts over. `stale-databases.ts` removes the database once the store has been opened.
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
@@ -82,7 +83,8 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
       );
     }
 
-    // Discard the remains of an interrupted import. They are not valid without the applied index, which is written last.
+    // Discard the remains of an interrupted import. They are not valid without the applied index, which is written
+    // last.
     await backend.replace(nothing());
     await replayCluster({ storage, options, backend, appliedIndex });
     await takeClusterRecords(database, backend);
@@ -103,8 +105,8 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
 }
 
 /**
- * Throws if a directory without a WAL has a non-empty database. Bootstrapping a new member there would silently ignore that data.
- * Most likely the WAL is in another directory.
+ * Throws if a directory without a WAL has a non-empty database. Bootstrapping a new member there would silently ignore
+ * that data. Most likely the WAL is in another directory.
  */
 export async function refuseDatabaseWithoutLog(
   { disk }: Pick<MemberPorts, "disk">,
@@ -118,8 +120,8 @@ export async function refuseDatabaseWithoutLog(
 }
 
 /**
- * Finds the database that matches the log. If etcd crashed while installing a snapshot from its leader, `db` is older than the
- * newest snapshot, and the right database is the `.snap.db` file named after that snapshot's index.
+ * Finds the database that matches the log. If etcd crashed while installing a snapshot from its leader, `db` is older
+ * than the newest snapshot, and the right database is the `.snap.db` file named after that snapshot's index.
  */
 async function findDatabase(
   disk: MemberPorts["disk"],
@@ -131,7 +133,8 @@ async function findDatabase(
   const received = `${snapshotIndex.toString(16).padStart(16, "0")}.snap.db`;
   for (const name of ["db", received]) {
     const found = await openDatabase(disk, `${dir}/${name}`);
-    // Skip a database that is older than the snapshot. Also skip one with applied index 0, because the log then contains everything.
+    // Skip a database that is older than the snapshot. Also skip one with applied index 0, because the log then
+    // contains everything.
     if (found !== undefined && found.appliedIndex >= Math.max(snapshotIndex, 1)) return found;
     await found?.file.close();
   }
@@ -140,8 +143,8 @@ async function findDatabase(
 }
 
 /**
- * Returns an intact Go etcd database whose applied index is past the backend's and within the log, or else undefined. In that case log
- * replay updates the store.
+ * Returns an intact Go etcd database whose applied index is past the backend's and within the log, or else undefined.
+ * In that case log replay updates the store.
  */
 async function findNewerDatabase(
   { ports, options, storage }: Omit<DatabaseImport, "backend">,
@@ -164,7 +167,10 @@ async function findNewerDatabase(
   return undefined;
 }
 
-/** Opens a database if the file exists; the caller closes it. Throws if its meta pages or its consistent index cannot be read. */
+/**
+ * Opens a database if the file exists; the caller closes it. Throws if its meta pages or its consistent index cannot be
+ * read.
+ */
 export async function openDatabase(disk: MemberPorts["disk"], path: string): Promise<FoundDatabase | undefined> {
   if ((await disk.stat(path)) === undefined) return undefined;
   const file = await disk.open(path, "read");
@@ -189,7 +195,10 @@ async function appliedIndexOf(database: BoltFile): Promise<number> {
   return Number(new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0));
 }
 
-/** Throws if the storage version is newer than this server, which might not understand the data. Releases before 3.6 write no version. */
+/**
+ * Throws if the storage version is newer than this server, which might not understand the data. Releases before 3.6
+ * write no version.
+ */
 async function checkVersion({ path, database }: FoundDatabase, version: string): Promise<void> {
   const value = await (await database.bucket(buckets.meta))?.get(encodeText("storageVersion"));
   const stored = value && new TextDecoder().decode(value);
@@ -251,7 +260,10 @@ interface Replayed {
   readonly applied: { readonly index: number; readonly term: number };
 }
 
-/** Yields the full content of the new store: the replayed state, the rest of the database, and finally the applied index. */
+/**
+ * Yields the full content of the new store: the replayed state, the rest of the database, and finally the applied
+ * index.
+ */
 async function* contentOf(
   database: BoltFile,
   { backend, applied }: Replayed,
@@ -260,8 +272,9 @@ async function* contentOf(
   const { cluster, members, membersRemoved, meta, v2 } = buckets;
   for (const bucket of [cluster, members, membersRemoved, meta, v2]) yield* slicesIn(backend, bucket);
 
-  // Term 1 precedes every election, so it means a directory that was restored from a snapshot and never run. With a later term,
-  // Go etcd has run on the directory. It does not apply extensions, so their records are outdated and are left out.
+  // Term 1 precedes every election, so it means a directory that was restored from a snapshot and never run. With a
+  // later term, Go etcd has run on the directory. It does not apply extensions, so their records are outdated and are
+  // left out.
   const content = readDatabase(database, applied.term > 1 ? [] : snapshotPrefixesOf(extensions));
   for await (const slice of content.slices) if (slice.bucket !== cluster) yield slice;
   yield* sliced(appliedPairs(applied));
@@ -283,8 +296,8 @@ function encodeText(text: string): Uint8Array {
 }
 
 /**
- * Sets the v2 index marker (`state/v2/index-marker.ts`) and commits it. The store must already be committed. Does nothing if the
- * cluster has one member, if Go etcd maintained the v2 tree, or if the tree has keys.
+ * Sets the v2 index marker (`state/v2/index-marker.ts`) and commits it. The store must already be committed. Does
+ * nothing if the cluster has one member, if Go etcd maintained the v2 tree, or if the tree has keys.
  */
 async function markImportedTree(backend: Backend): Promise<void> {
   const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });

@@ -1,10 +1,10 @@
 /**
- * Starts from a WAL and a snapshot file without a backend, such as the output of `etcdctl backup`. The snapshot's data is the
- * v2 tree, which also contains the members and the cluster version; the log continues from there. The import is a single backend
- * commit, so an interrupted one starts over.
+ * Starts from a WAL and a snapshot file without a backend, such as the output of `etcdctl backup`. The snapshot's data
+ * is the v2 tree, which also contains the members and the cluster version; the log continues from there. The import is
+ * a single backend commit, so an interrupted one starts over.
  *
- * A database that matches the log has already been imported (`import-database.ts`). A database that does not match and has v3 data
- * is an error, because that data would be lost silently.
+ * A database that matches the log has already been imported (`import-database.ts`). A database that does not match and
+ * has v3 data is an error, because that data would be lost silently.
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
@@ -27,8 +27,8 @@ export interface Import {
 }
 
 /**
- * Fills an empty backend from the snapshot file, if it contains a v2 tree, and returns whether it did. After an import the
- * backend is closed, and the caller must reopen it.
+ * Fills an empty backend from the snapshot file, if it contains a v2 tree, and returns whether it did. After an import
+ * the backend is closed, and the caller must reopen it.
  */
 export async function importSnapshot({ ports, options, storage, backend }: Import): Promise<boolean> {
   const { snapshot, snapshots } = storage;
@@ -51,8 +51,8 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
 }
 
 /**
- * Throws if the import could lose v3 data. An etcd-ts data directory that lost its backend resembles a v2 backup. It is recognized
- * by having no bbolt file and a cluster version of 3.0 or later.
+ * Throws if the import could lose v3 data. An etcd-ts data directory that lost its backend resembles a v2 backup. It is
+ * recognized by having no bbolt file and a cluster version of 3.0 or later.
  */
 async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" | "options">): Promise<void> {
   const paths = memberPaths(options);
@@ -75,7 +75,10 @@ async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" |
 /** Buckets that every database has, without user data: the applied index, the membership and the auth revision. */
 const harmless: ReadonlySet<string> = new Set(["meta", "auth", "cluster", "members", "members_removed"]);
 
-/** Returns whether a bbolt file contains keys, leases, users, roles or alarms. A corrupt file is assumed to contain some. */
+/**
+ * Returns whether a bbolt file contains keys, leases, users, roles or alarms. A corrupt file is assumed to contain
+ * some.
+ */
 async function holdsV3State(file: DiskFile): Promise<boolean> {
   try {
     const { root } = await BoltFile.open(file);

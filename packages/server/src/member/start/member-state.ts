@@ -1,6 +1,6 @@
 /**
- * Opens the replicated state from the backend. Each component loads its own buckets, and then the components are linked: keys
- * to their leases, and writes to watchers.
+ * Opens the replicated state from the backend. Each component loads its own buckets, and then the components are
+ * linked: keys to their leases, and writes to watchers.
  */
 
 import { KeyValue } from "@etcd-ts/proto";
@@ -110,7 +110,9 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   return { ...core, extensions, machine: new StateMachine(core, extensions) };
 }
 
-/** Reloads all state after a snapshot has replaced the backend's content. Watchers resume from their current revisions. */
+/**
+ * Reloads all state after a snapshot has replaced the backend's content. Watchers resume from their current revisions.
+ */
 export function reloadState(state: MemberState): void {
   const { store, lessor, alarms, membership, v2, auth, extensions, watchHub } = state;
   assert(!store.isWriteSuspended, "the state is not reloaded in the middle of an entry");

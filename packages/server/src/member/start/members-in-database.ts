@@ -11,8 +11,8 @@ import {
 } from "../../state/v2/index.ts";
 
 /**
- * Returns the v2 requests that record the file's members, removed members and cluster version. Throws if the file lists no
- * members, or has a corrupt member record.
+ * Returns the v2 requests that record the file's members, removed members and cluster version. Throws if the file lists
+ * no members, or has a corrupt member record.
  */
 export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> {
   const requests: Request[] = [];

@@ -1,4 +1,7 @@
-/** Reads the members and the cluster version from the v2 tree, where etcd before 3.6 stores them and where snapshot files carry them. */
+/**
+ * Reads the members and the cluster version from the v2 tree, where etcd before 3.6 stores them and where snapshot
+ * files carry them.
+ */
 import { type Membership, parseId, type ReadonlyMember } from "../../state/membership/index.ts";
 import { nameOf, namespaces, type V2Store } from "../../state/v2/index.ts";
 

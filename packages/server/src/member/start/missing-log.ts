@@ -14,8 +14,8 @@ export function missingLog({ path, wal }: { readonly path: string; readonly wal:
 }
 
 /**
- * Throws if a directory without a WAL is a journal's cache or has a backend. A new member creates its WAL before its backend, so a
- * directory with only a backend has lost its WAL or keeps it elsewhere.
+ * Throws if a directory without a WAL is a journal's cache or has a backend. A new member creates its WAL before its
+ * backend, so a directory with only a backend has lost its WAL or keeps it elsewhere.
  */
 export async function refuseStoreWithoutLog(
   { disk, openBackend }: Pick<MemberPorts, "disk" | "openBackend">,

@@ -1,7 +1,8 @@
 /**
- * Builds a new data directory offline and atomically. The data directory and the WAL directory may be mount points on different file
- * systems, so a rename cannot make the build atomic. Instead, a marker file is made durable before any other write, and removed after
- * everything else is durable. No member starts on a directory with the marker, and the next build discards what an interrupted one left.
+ * Builds a new data directory offline and atomically. The data directory and the WAL directory may be mount points on
+ * different file systems, so a rename cannot make the build atomic. Instead, a marker file is made durable before any
+ * other write, and removed after everything else is durable. No member starts on a directory with the marker, and the
+ * next build discards what an interrupted one left.
  */
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -31,8 +32,8 @@ export async function refuseIncomplete(disk: Disk, dataDir: string): Promise<voi
 }
 
 /**
- * Locks an unused directory and calls `fill`, which writes the member's files durably. If the directory already holds data,
- * rejects without changing it. If `fill` rejects, the files that it wrote are removed.
+ * Locks an unused directory and calls `fill`, which writes the member's files durably. If the directory already holds
+ * data, rejects without changing it. If `fill` rejects, the files that it wrote are removed.
  */
 export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () => Promise<void>): Promise<void> {
   const { dataDir } = target;
@@ -55,8 +56,8 @@ export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () 
 }
 
 /**
- * Locks the marker file, so that only one process builds the directory. Throws if another process holds the lock, or has finished
- * and removed the file.
+ * Locks the marker file, so that only one process builds the directory. Throws if another process holds the lock, or
+ * has finished and removed the file.
  */
 async function own(disk: Disk, marker: DiskFile): Promise<void> {
   if (marker.tryLock() && (await disk.stat(marker.path)) !== undefined) return;
@@ -94,7 +95,8 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
     await fill();
     await syncUpward(disk, snapshots);
   } catch (error) {
-    // Remove the marker last, so that it stays if the cleanup fails. The marker also stays if a retry of an interrupted restore fails.
+    // Remove the marker last, so that it stays if the cleanup fails. The marker also stays if a retry of an interrupted
+    // restore fails.
     const undo = async () => {
       await discard(disk, target);
       if (isRetry) return;
@@ -110,7 +112,10 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
   await removeMarker().finally(() => lock.release());
 }
 
-/** Takes the data directory lock and checks again that the directory is unused: a member or another restore may have won the race. */
+/**
+ * Takes the data directory lock and checks again that the directory is unused: a member or another restore may have won
+ * the race.
+ */
 async function lockUnused(disk: Disk, build: Build): Promise<DirectoryLock> {
   const { target, isRetry } = build;
   const lock = await disk.lockDirectory(target.dataDir).catch((error) => {
@@ -140,7 +145,10 @@ async function refuseUsed(disk: Disk, { dataDir, walDir, allowsOtherFiles }: New
   if (walDir !== undefined && (await contentsOf(disk, walDir)).length > 0) throw walInUse(walDir);
 }
 
-/** Throws if, on a retry, the WAL directory is not empty and is not the one that the interrupted attempt recorded in the marker file. */
+/**
+ * Throws if, on a retry, the WAL directory is not empty and is not the one that the interrupted attempt recorded in the
+ * marker file.
+ */
 async function refuseForeignWal(disk: Disk, { target: { walDir }, marker }: Build): Promise<void> {
   if (walDir === undefined || (await contentsOf(disk, walDir)).length === 0) return;
   const note = new Uint8Array(Math.min(await marker.sizeBytes(), noteBytesMax));
@@ -185,8 +193,8 @@ async function missingPaths(disk: Disk, target: DirectoryPaths): Promise<string[
 }
 
 /**
- * Returns the paths in a directory, except those that the file system creates itself, such as `lost+found`. For a file, returns
- * its own path.
+ * Returns the paths in a directory, except those that the file system creates itself, such as `lost+found`. For a file,
+ * returns its own path.
  */
 async function contentsOf(disk: Disk, path: string): Promise<string[]> {
   const found = await disk.stat(path);

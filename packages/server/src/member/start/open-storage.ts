@@ -1,9 +1,9 @@
 /**
- * Opens a member's on-disk state and checks that it is consistent: the directory lock, the WAL, the newest Raft snapshot recorded
- * in the WAL, and the backend's applied index.
+ * Opens a member's on-disk state and checks that it is consistent: the directory lock, the WAL, the newest Raft
+ * snapshot recorded in the WAL, and the backend's applied index.
  *
- * Invariant: the backend is never ahead of the log, because entries are committed to it only after they are in the WAL. A
- * store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.
+ * Invariant: the backend is never ahead of the log, because entries are committed to it only after they are in the WAL.
+ * A store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.
  */
 import { etcdserverpb } from "@etcd-ts/proto";
 import { MemoryStorage, type Snapshot } from "@etcd-ts/raft";
@@ -41,7 +41,9 @@ export interface MemberStorage {
   readonly fresh: boolean;
 }
 
-/** Locks the data directory and opens its WAL. If there is none, creates one with the identity that `create` returns. */
+/**
+ * Locks the data directory and opens its WAL. If there is none, creates one with the identity that `create` returns.
+ */
 export async function openStorage(
   ports: StoragePorts,
   options: StorageOptions,
@@ -155,8 +157,8 @@ interface OpenedLog {
 }
 
 /**
- * Fast path: reads the WAL once, from the newest snapshot file. Returns `undefined` if the WAL and that file do not match, because of
- * corruption or a crash between writing the file and recording it in the WAL.
+ * Fast path: reads the WAL once, from the newest snapshot file. Returns `undefined` if the WAL and that file do not
+ * match, because of corruption or a crash between writing the file and recording it in the WAL.
  */
 async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined> {
   const snapshot = await reopening.snapshots.loadNewest();
@@ -171,7 +173,9 @@ async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined
   }
 }
 
-/** Scans the whole WAL for snapshot records, then opens it at the newest one whose file exists. Throws on corruption. */
+/**
+ * Scans the whole WAL for snapshot records, then opens it at the newest one whose file exists. Throws on corruption.
+ */
 async function openAtKnown(reopening: Reopening): Promise<OpenedLog> {
   const { ports, paths, snapshots } = reopening;
   const known = await Wal.validSnapshots(ports, { dir: paths.wal });
@@ -192,7 +196,10 @@ function pointOf(snapshot: Snapshot | undefined): { index: number; term: number 
   return { index, term };
 }
 
-/** Throws if the backend is ahead of the log, which means that WAL segments are missing, or if it ends before the log begins. */
+/**
+ * Throws if the backend is ahead of the log, which means that WAL segments are missing, or if it ends before the log
+ * begins.
+ */
 export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number, storePath: string): void {
   const lastIndex = raftLog.lastIndex();
   if (appliedIndex > lastIndex) {

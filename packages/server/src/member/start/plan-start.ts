@@ -1,7 +1,7 @@
 /**
  * Decides how a member with an empty data directory starts. It either bootstraps a new cluster with the members from
- * `--initial-cluster` or discovery, or joins a running cluster to which it has been added. All checks run before anything is
- * written.
+ * `--initial-cluster` or discovery, or joins a running cluster to which it has been added. All checks run before
+ * anything is written.
  */
 import { assert } from "../../lib/assert.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -42,8 +42,8 @@ export interface StartPlan {
 export type StartPorts = Pick<MemberPorts, "peerClient" | "clock" | "log" | "discovery" | "dns">;
 
 /**
- * Decides whether to bootstrap or join. Throws a one-line error if the configuration is invalid. `resuming` means that an
- * interrupted first start left a WAL that contains only this member's identity.
+ * Decides whether to bootstrap or join. Throws a one-line error if the configuration is invalid. `resuming` means that
+ * an interrupted first start left a WAL that contains only this member's identity.
  */
 export async function planStart(
   ports: StartPorts,
@@ -85,15 +85,15 @@ async function planBootstrap(ports: StartPorts, { options, cluster }: Planning):
 }
 
 /**
- * Throws if the first listed peer that responds reports that this member has served. Without its data it must not bootstrap with the same
- * ID, because it has forgotten its votes and acknowledged entries.
+ * Throws if the first listed peer that responds reports that this member has served. Without its data it must not
+ * bootstrap with the same ID, because it has forgotten its votes and acknowledged entries.
  */
 async function checkNotBootstrapped(
   { peerClient, clock }: StartPorts,
   { others, memberId }: { readonly others: readonly string[]; readonly memberId: bigint },
 ): Promise<void> {
-  // Use a short timeout: running members respond at once, and bootstrap must not wait for those that are unreachable or not
-  // started.
+  // Use a short timeout: running members respond at once, and bootstrap must not wait for those that are unreachable or
+  // not started.
   const impatient: PeerClient = { ask: (url, request) => inTime(clock, peerClient.ask(url, request)) };
   const [running] = await queryMembers(impatient, others);
   const known = running?.members.find((member) => member.id === memberId);
@@ -113,8 +113,8 @@ function inTime(clock: Clock, response: Promise<PeerResponse>): Promise<PeerResp
 }
 
 /**
- * Returns this member's name and peer URLs for comparison with `--initial-cluster`. If the URLs listed there resolve to the
- * advertised addresses, it returns the listed URLs, so that the comparison succeeds.
+ * Returns this member's name and peer URLs for comparison with `--initial-cluster`. If the URLs listed there resolve to
+ * the advertised addresses, it returns the listed URLs, so that the comparison succeeds.
  */
 async function comparedAddresses({ dns, clock }: StartPorts, { options, cluster }: Planning): Promise<LocalMember> {
   const { name, advertisePeerUrls } = options;
@@ -129,7 +129,10 @@ interface DiscoveryStart {
   readonly resuming: boolean;
 }
 
-/** Plans a bootstrap through a discovery service. Each member computes its ID from its own configuration before it learns of the others. */
+/**
+ * Plans a bootstrap through a discovery service. Each member computes its ID from its own configuration before it
+ * learns of the others.
+ */
 async function planDiscovery(ports: StartPorts, options: MemberOptions, start: DiscoveryStart): Promise<StartPlan> {
   if (options.initialClusterState === "existing") {
     throw new Error("discovery URL should not be set when joining existing initial cluster");
@@ -175,7 +178,10 @@ async function planJoin(ports: StartPorts, { options, cluster }: Planning): Prom
   };
 }
 
-/** Resolves the peer URLs, but only if those reported by peers differ from `--initial-cluster`: DNS lookups can be slow or fail. */
+/**
+ * Resolves the peer URLs, but only if those reported by peers differ from `--initial-cluster`: DNS lookups can be slow
+ * or fail.
+ */
 async function resolvedAddresses(
   { dns, clock }: StartPorts,
   { answers, cluster }: { readonly answers: readonly RunningCluster[]; readonly cluster: InitialCluster },
@@ -234,7 +240,9 @@ export function clusterVersionIn(body: Uint8Array): string | undefined {
   return versionsIn(body)?.cluster;
 }
 
-/** Parses the server and cluster versions from a `/version` response. Returns undefined if the response is malformed. */
+/**
+ * Parses the server and cluster versions from a `/version` response. Returns undefined if the response is malformed.
+ */
 export function versionsIn(body: Uint8Array): { server: string; cluster: string | undefined } | undefined {
   try {
     const { etcdserver: server, etcdcluster: cluster } = JSON.parse(new TextDecoder().decode(body)) as Record<

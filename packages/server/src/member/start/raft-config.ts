@@ -6,8 +6,9 @@ import type { MemberStorage } from "./open-storage.ts";
 /** Limit on uncommitted bytes in the leader's log, above which it drops proposals, as in etcd. */
 const uncommittedBytesMax = 1024 ** 3;
 /**
- * With pre-vote, the maximum jitter is the election timeout divided by this, so a follower campaigns within 1.5 timeouts. Less
- * jitter causes more split votes, but those are cheap because failed elections are retried quickly (`election-retry.ts`).
+ * With pre-vote, the maximum jitter is the election timeout divided by this, so a follower campaigns within 1.5
+ * timeouts. Less jitter causes more split votes, but those are cheap because failed elections are retried quickly
+ * (`election-retry.ts`).
  */
 const jitterDivisor = 2;
 const messageBytesMax = 512 * 1024;

@@ -1,9 +1,10 @@
 /**
- * Rebuilds a corrupt store. The WAL is kept, so the member keeps its id, its vote and every entry that it has acknowledged, and Raft's
- * guarantees hold throughout.
+ * Rebuilds a corrupt store. The WAL is kept, so the member keeps its id, its vote and every entry that it has
+ * acknowledged, and Raft's guarantees hold throughout.
  *
- * `etcdutl rebuild` moves the store aside. While that copy exists, a start rebuilds the store before Raft runs: by replaying the WAL if it
- * begins at the first entry, otherwise from a snapshot of another member. The copy is removed last, so an interrupted rebuild resumes.
+ * `etcdutl rebuild` moves the store aside. While that copy exists, a start rebuilds the store before Raft runs: by
+ * replaying the WAL if it begins at the first entry, otherwise from a snapshot of another member. The copy is removed
+ * last, so an interrupted rebuild resumes.
  */
 import { EntryType, type MemoryStorage, noNode, type Snapshot } from "@etcd-ts/raft";
 import type { Backend, Disk, PeerNetwork } from "../../ports/index.ts";
@@ -29,7 +30,9 @@ export function damagedStorePath(dataDir: string): string {
   return memberPaths({ dataDir }).damagedStore;
 }
 
-/** Moves the store of a stopped member aside, so that its next start rebuilds it. The caller has locked the directory. */
+/**
+ * Moves the store of a stopped member aside, so that its next start rebuilds it. The caller has locked the directory.
+ */
 export async function scheduleRebuild(disk: Disk, dataDir: string): Promise<void> {
   const { member, store } = memberPaths({ dataDir, walDir: undefined });
   const damaged = damagedStorePath(dataDir);
@@ -40,8 +43,8 @@ export async function scheduleRebuild(disk: Disk, dataDir: string): Promise<void
 }
 
 /**
- * Rebuilds the store if that was scheduled, waiting indefinitely for a peer if necessary. Returns the storage and network to
- * continue with.
+ * Rebuilds the store if that was scheduled, waiting indefinitely for a peer if necessary. Returns the storage and
+ * network to continue with.
  */
 export async function rebuildStore(starting: StartingMember): Promise<Pick<StartingMember, "storage" | "network">> {
   const { ports, options, storage, backend } = starting;
@@ -100,8 +103,8 @@ function isAlone(raftLog: MemoryStorage): boolean {
 }
 
 /**
- * Makes the log start at the snapshot. Later entries are kept if the log matches it, because the leader may have counted them
- * toward a quorum.
+ * Makes the log start at the snapshot. Later entries are kept if the log matches it, because the leader may have
+ * counted them toward a quorum.
  */
 function beginLogAt(raftLog: MemoryStorage, snapshot: Snapshot): void {
   const { index, term, confState } = snapshot.metadata;

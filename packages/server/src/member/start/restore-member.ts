@@ -1,7 +1,8 @@
 /**
- * Creates the data directory of a member of a new cluster from a snapshot. Every initial member must restore the same file with
- * the same `initialCluster`. The bootstrap entries are already applied to the store, and the log starts after them, at a Raft
- * snapshot. A member that joins later is therefore sent the store; the log alone would not give it the restored data.
+ * Creates the data directory of a member of a new cluster from a snapshot. Every initial member must restore the same
+ * file with the same `initialCluster`. The bootstrap entries are already applied to the store, and the log starts after
+ * them, at a Raft snapshot. A member that joins later is therefore sent the store; the log alone would not give it the
+ * restored data.
  *
  * The directory is built atomically: see `new-directory.ts`.
  */
@@ -52,8 +53,8 @@ export interface RestoreOptions
     "name" | "dataDir" | "walDir" | "initialCluster" | "initialClusterToken" | "advertisePeerUrls"
   > {
   /**
-   * The number to add to the latest revision; the sum is marked compacted. Clients that saw revisions newer than the snapshot get a
-   * "compacted" error instead of stale data. 0 leaves the revisions unchanged.
+   * The number to add to the latest revision; the sum is marked compacted. Clients that saw revisions newer than the
+   * snapshot get a "compacted" error instead of stale data. 0 leaves the revisions unchanged.
    */
   readonly revisionBump: number;
   /** Checks the snapshot. Runs while the store is written, after the directory is marked as incomplete. */
@@ -63,7 +64,10 @@ export interface RestoreOptions
 /** Fills an empty store, leaving it without members, and resolves with its latest revision. */
 export type FillStore = (backend: Backend) => Promise<number>;
 
-/** Fills an empty data directory and returns the new member and cluster IDs. If it rejects, no member can start on the partial data. */
+/**
+ * Fills an empty data directory and returns the new member and cluster IDs. If it rejects, no member can start on the
+ * partial data.
+ */
 export async function restoreMember(
   ports: RestorePorts,
   options: RestoreOptions,
@@ -134,7 +138,10 @@ async function fillStore(backend: Backend, { content, members, revisionBump }: S
   }
 }
 
-/** Stages the state that applying the bootstrap entries would produce, and returns the Raft snapshot that replaces those entries. */
+/**
+ * Stages the state that applying the bootstrap entries would produce, and returns the Raft snapshot that replaces those
+ * entries.
+ */
 function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot {
   const term = 1;
   const v2 = V2Store.open({ backend });
@@ -156,8 +163,8 @@ function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMem
 }
 
 /**
- * Bumps the latest revision and marks it compacted. It writes an empty record at that revision, as etcd's own tool does:
- * corruption checks hash that record, and another member may have been restored with that tool.
+ * Bumps the latest revision and marks it compacted. It writes an empty record at that revision, as etcd's own tool
+ * does: corruption checks hash that record, and another member may have been restored with that tool.
  */
 function bumpRevision(
   backend: Backend,
@@ -166,8 +173,8 @@ function bumpRevision(
   const finished = backend.get(buckets.meta, new TextEncoder().encode("finishedCompactRev"));
   const compacted = finished === undefined ? 0 : decodeRevisionKey(finished).main;
 
-  // Bump from the revision of the last record, as Go etcd's etcdutl does. If the result would not exceed the compacted revision, bump
-  // from the compacted revision instead.
+  // Bump from the revision of the last record, as Go etcd's etcdutl does. If the result would not exceed the compacted
+  // revision, bump from the compacted revision instead.
   const base = from + revisionBump > compacted ? from : compacted;
   checkBump(base, revisionBump);
   const revision = base + revisionBump;

@@ -1,6 +1,6 @@
 /**
- * Removes Go etcd's databases from `member/snap` once the backend has superseded them. They are never updated here, so a
- * job that backs up `member/snap/db` by copying it would keep saving old data and report success.
+ * Removes Go etcd's databases from `member/snap` once the backend has superseded them. They are never updated here, so
+ * a job that backs up `member/snap/db` by copying it would keep saving old data and report success.
  */
 import { DiskError } from "../../ports/index.ts";
 import { memberPaths } from "../member-paths.ts";
@@ -9,13 +9,17 @@ import { type DatabaseImport, openDatabase } from "./import-database.ts";
 /** Matches Go etcd's database, its temporary defragmentation and snapshot transfer files, and received snapshots. */
 const databaseName = /^(db|db\.tmp(\.\d+)?|tmp\d+|[0-9a-f]{16}\.snap\.db)$/;
 
-/** Removes Go etcd's stale databases. Call it only once the backend is checked against the log. A failed removal is only logged. */
+/**
+ * Removes Go etcd's stale databases. Call it only once the backend is checked against the log. A failed removal is only
+ * logged.
+ */
 export async function removeStaleDatabases(opened: DatabaseImport): Promise<void> {
   const { disk, log } = opened.ports;
   const dir = memberPaths(opened.options).snapshots;
   const names = (await disk.readdir(dir)).filter((name) => databaseName.test(name));
 
-  // Commit before deleting: the process that imported the store may have been killed before it synced the store's directory.
+  // Commit before deleting: the process that imported the store may have been killed before it synced the store's
+  // directory.
   if (names.length > 0) await opened.backend.commit();
   for (const name of names) {
     const path = `${dir}/${name}`;
@@ -37,7 +41,10 @@ export async function removeStaleDatabases(opened: DatabaseImport): Promise<void
   }
 }
 
-/** Returns whether the database is ahead of the log. Such a file was placed there manually and has data that the member lacks. */
+/**
+ * Returns whether the database is ahead of the log. Such a file was placed there manually and has data that the member
+ * lacks.
+ */
 async function isAheadOfLog(path: string, { ports, storage }: DatabaseImport): Promise<boolean> {
   const found = await openDatabase(ports.disk, path).catch(() => undefined);
   await found?.file.close();

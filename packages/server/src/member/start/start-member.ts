@@ -1,6 +1,6 @@
 /**
- * Starts a member: opens its storage, bootstraps or joins a cluster if the storage is empty, loads the replicated state, checks
- * consistency, and starts the Raft core. On failure it closes what it opened.
+ * Starts a member: opens its storage, bootstraps or joins a cluster if the storage is empty, loads the replicated
+ * state, checks consistency, and starts the Raft core. On failure it closes what it opened.
  */
 
 import type { Backend, PeerNetwork } from "../../ports/index.ts";
@@ -192,7 +192,9 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
   return member;
 }
 
-/** Runs the initial corruption check if it is enabled. It is skipped on a first start and with `--force-new-cluster`. */
+/**
+ * Runs the initial corruption check if it is enabled. It is skipped on a first start and with `--force-new-cluster`.
+ */
 async function compareData({
   ports: { log },
   options,

@@ -1,6 +1,7 @@
 /**
- * A cluster of members on fakes, in one process. Each host has a disk and a backend that outlive its member; all
- * share one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test waits.
+ * A cluster of members on fakes, in one process. Each host has a disk and a backend that outlive its member; all share
+ * one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test
+ * waits.
  */
 import assert from "node:assert/strict";
 import { type Logger, SimulatedNetwork, silentLogger } from "../../ports/index.ts";
@@ -136,7 +137,10 @@ export abstract class ClusterFixture<Started extends Member = Member> {
     host.member = undefined;
   }
 
-  /** Simulates a power loss, or recovers the disk after an injected power loss. `survival` selects which unsynced writes survive. */
+  /**
+   * Simulates a power loss, or recovers the disk after an injected power loss. `survival` selects which unsynced writes
+   * survive.
+   */
   cutPower(host: HostOf<Started>, survival: Survival): void {
     host.clock.end();
     host.disk = host.disk.cutPower({ survival });
@@ -162,8 +166,8 @@ export abstract class ClusterFixture<Started extends Member = Member> {
   }
 
   /**
-   * Advances time until the promise settles or `isAbandoned` returns true. Waiting any longer would speed up the shared clock for
-   * other waiters.
+   * Advances time until the promise settles or `isAbandoned` returns true. Waiting any longer would speed up the shared
+   * clock for other waiters.
    */
   async finish<T>(promise: Promise<T>, isAbandoned = () => false): Promise<T> {
     let isSettled = false;

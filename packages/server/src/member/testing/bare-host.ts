@@ -1,6 +1,6 @@
 /**
- * A fake host for single-member tests. Its disk and the committed content of its backend outlive the member. Time advances
- * only while a test waits.
+ * A fake host for single-member tests. Its disk and the committed content of its backend outlive the member. Time
+ * advances only while a test waits.
  */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";

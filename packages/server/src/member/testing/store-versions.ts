@@ -1,7 +1,7 @@
 /**
- * A backend whose durability depends on a fake disk, so that a crash at any file operation also affects the store. The content
- * stays in memory. A file identifies the current version, and is replaced the same way that the real store replaces its
- * directory.
+ * A backend whose durability depends on a fake disk, so that a crash at any file operation also affects the store. The
+ * content stays in memory. A file identifies the current version, and is replaced the same way that the real store
+ * replaces its directory.
  */
 import { type BackendPair, DiskError } from "../../ports/index.ts";
 import type { FakeDisk } from "../../ports/testing/index.ts";

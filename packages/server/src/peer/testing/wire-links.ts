@@ -1,7 +1,7 @@
 /**
- * Simulates the links from one member to its peers. Every message goes through the same stateful codecs as on the two real
- * streams, and is decoded in chunks, as if it came from a socket. As a result, members share no memory, and any field that the
- * codecs drop is missing in simulations too.
+ * Simulates the links from one member to its peers. Every message goes through the same stateful codecs as on the two
+ * real streams, and is decoded in chunks, as if it came from a socket. As a result, members share no memory, and any
+ * field that the codecs drop is missing in simulations too.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -20,7 +20,10 @@ export class WireLinks {
     this.#from = from;
   }
 
-  /** Returns the message as its target decodes it. `run` identifies one run of the target's process; a new run gets new streams. */
+  /**
+   * Returns the message as its target decodes it. `run` identifies one run of the target's process; a new run gets new
+   * streams.
+   */
   carry(message: Message, run: object): Message {
     let link = this.#links.get(run);
     if (link === undefined) {

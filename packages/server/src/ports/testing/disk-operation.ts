@@ -10,7 +10,9 @@ export interface DiskOperation {
 }
 type ContentsKind = "write" | "truncate" | "preallocate" | "datasync" | "sync";
 
-/** A fault injected into one disk operation: an error code, or "skip" for a sync that reports success without syncing. */
+/**
+ * A fault injected into one disk operation: an error code, or "skip" for a sync that reports success without syncing.
+ */
 export type DiskFault = DiskErrorCode | "skip";
 
 /** Thrown by the synchronous operations of a fake disk whose power is off. */

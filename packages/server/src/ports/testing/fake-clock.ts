@@ -1,8 +1,8 @@
 /**
- * A fake clock for tests and simulations, in which time passes only in `advance`. Timers run in order of their due time, and
- * timers with equal times in the order in which they were set. While a timer runs, `nowMs()` returns its due time. A turn ends
- * after every timer and when `runTurn` is called. Only then do `endOfTurn` callbacks run, so that batching behaves as on the real
- * event loop. The order of execution is deterministic.
+ * A fake clock for tests and simulations, in which time passes only in `advance`. Timers run in order of their due
+ * time, and timers with equal times in the order in which they were set. While a timer runs, `nowMs()` returns its due
+ * time. A turn ends after every timer and when `runTurn` is called. Only then do `endOfTurn` callbacks run, so that
+ * batching behaves as on the real event loop. The order of execution is deterministic.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Clock, Timer } from "../index.ts";
@@ -19,7 +19,10 @@ interface PendingTimer {
 const startOf2020Ms = 1_577_836_800_000;
 /** Maximum number of consecutive event loop turns. Work that schedules more turns is treated as an infinite loop. */
 const turnsMax = 10_000;
-/** Maximum number of timers that one `advance` call runs. Exceeding it indicates a timer that re-arms itself with no delay. */
+/**
+ * Maximum number of timers that one `advance` call runs. Exceeding it indicates a timer that re-arms itself with no
+ * delay.
+ */
 const timersMax = 10_000_000;
 
 /** A `Clock` that advances only when the test advances it. */
@@ -81,7 +84,10 @@ export class FakeClock implements Clock {
     }
   }
 
-  /** Advances the clock by `byMs` and runs the timers that become due. Calls `runTurn` first, and again after each timer. */
+  /**
+   * Advances the clock by `byMs` and runs the timers that become due. Calls `runTurn` first, and again after each
+   * timer.
+   */
   advance(byMs: number): void {
     assert(byMs >= 0, "time does not go back");
     const untilMs = this.#nowMs + byMs;

@@ -1,7 +1,8 @@
 /**
- * One directory of the fake disk: its visible names, the names that are certain to survive a power cut, and the
- * changes between them in order. A rename is one change. After a power cut, a directory has the names that it had at some moment
- * between its last sync and the cut: journaling file systems keep changes in order within a directory, but not across directories.
+ * One directory of the fake disk: its visible names, the names that are certain to survive a power cut, and the changes
+ * between them in order. A rename is one change. After a power cut, a directory has the names that it had at some
+ * moment between its last sync and the cut: journaling file systems keep changes in order within a directory, but not
+ * across directories.
  */
 import type { Random } from "../index.ts";
 import { type FakeFile, keptCount, type Survival } from "./fake-file.ts";
@@ -9,7 +10,9 @@ import { type FakeFile, keptCount, type Survival } from "./fake-file.ts";
 /** The file or directory that a directory entry refers to. */
 export type FakeNode = FakeFile | FakeDirectory;
 
-/** One atomic change of a directory: a list of names, each of which is set to a node or, if that is undefined, removed. */
+/**
+ * One atomic change of a directory: a list of names, each of which is set to a node or, if that is undefined, removed.
+ */
 type NameChange = readonly (readonly [name: string, node: FakeNode | undefined])[];
 
 /** A directory that remembers which changes of its names were not synced. */

@@ -1,6 +1,6 @@
 /**
- * An in-memory disk that loses unsynced data in a power cut. Every operation but a read has a number and a line in the trace, so a
- * test can compare the order of writes and syncs with a golden file, and cut the power before any of them.
+ * An in-memory disk that loses unsynced data in a power cut. Every operation but a read has a number and a line in the
+ * trace, so a test can compare the order of writes and syncs with a golden file, and cut the power before any of them.
  *
  * After `cutPower` or `cutPowerAt` this disk is off: asynchronous operations never complete, and synchronous ones throw
  * `PowerCutError`. The surviving state is a new disk, chosen with the seeded random numbers. `killProcess` is a milder
@@ -33,14 +33,20 @@ export interface FakeDiskOptions {
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
   /** Maximum total size of all files in bytes. Growing a file beyond this total fails with ENOSPC. */
   readonly capacityBytes?: number;
-  /** Whether a failing write stores whole sectors only, as one to Linux's page cache does. By default it ends at any byte. */
+  /**
+   * Whether a failing write stores whole sectors only, as one to Linux's page cache does. By default it ends at any
+   * byte.
+   */
   readonly tearsAtSectors?: boolean;
   /** Whether to record operations in the trace, which long simulations do not need. Default true. */
   readonly traced?: boolean;
 }
 
 const traceLinesMax = 1_000_000;
-/** Returns a new promise that never settles. A single shared promise would keep every simulated process that awaits it in memory. */
+/**
+ * Returns a new promise that never settles. A single shared promise would keep every simulated process that awaits it
+ * in memory.
+ */
 const stopped = () => new Promise<never>(() => {});
 
 /** The disk of one simulated machine. */
@@ -82,7 +88,10 @@ export class FakeDisk implements Disk {
     this.#cutAt = number;
   }
 
-  /** Turns the power off, and returns a new disk with the surviving state. `options` override this disk's options for the new one. */
+  /**
+   * Turns the power off, and returns a new disk with the surviving state. `options` override this disk's options for
+   * the new one.
+   */
   cutPower(options: Partial<FakeDiskOptions> & { survival?: Survival } = {}): FakeDisk {
     this.#turnOff();
     const { random } = this.#options;
@@ -197,7 +206,10 @@ export class FakeDisk implements Disk {
     );
   }
 
-  /** Runs an asynchronous operation, with the tracing, faults and delay that the options specify. Public for `FakeOpenFile`. */
+  /**
+   * Runs an asynchronous operation, with the tracing, faults and delay that the options specify. Public for
+   * `FakeOpenFile`.
+   */
   run<T>(operation: DiskOperation, act: (fault: DiskFault | undefined) => T): Promise<T> {
     if (this.#isOff) return stopped();
     return new Promise((resolve, reject) => {
@@ -213,7 +225,10 @@ export class FakeDisk implements Disk {
     });
   }
 
-  /** Counts and traces an operation, then calls `end` with its injected fault after its delay, unless the power is off by then. */
+  /**
+   * Counts and traces an operation, then calls `end` with its injected fault after its delay, unless the power is off
+   * by then.
+   */
   start(operation: DiskOperation, end: (fault: DiskFault | undefined) => void): void {
     const fault = this.begin(operation);
     if (this.#isOff) return;

@@ -12,8 +12,8 @@ import type { Random } from "../index.ts";
 export const sectorBytes = 512;
 
 /**
- * The options for which unsynced changes survive a power cut: none, all, only the earliest ones (`prefix`), or a random mix of
- * sectors (`mixed`).
+ * The options for which unsynced changes survive a power cut: none, all, only the earliest ones (`prefix`), or a random
+ * mix of sectors (`mixed`).
  */
 export const survivals = ["none", "all", "prefix", "mixed"] as const;
 export type Survival = (typeof survivals)[number];
@@ -77,7 +77,10 @@ export class FakeFile {
     for (const change of this.#unsynced.splice(0, count)) apply(change, this.#durable);
   }
 
-  /** Simulates a failed sync as on Linux: the unsynced changes are marked clean without being written, and stay visible to reads. */
+  /**
+   * Simulates a failed sync as on Linux: the unsynced changes are marked clean without being written, and stay visible
+   * to reads.
+   */
   forgetUnsynced(): void {
     this.#unsynced = [];
   }

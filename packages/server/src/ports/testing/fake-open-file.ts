@@ -1,7 +1,7 @@
 /**
- * An open file of the fake disk. Writes are visible at once, and durable after a sync. A background sync covers the writes that
- * were made before it started. An injected write error stores a random prefix of the data. As on Linux, a failed sync
- * permanently loses the unsynced data, so tests can detect code that relies on retrying a sync.
+ * An open file of the fake disk. Writes are visible at once, and durable after a sync. A background sync covers the
+ * writes that were made before it started. An injected write error stores a random prefix of the data. As on Linux, a
+ * failed sync permanently loses the unsynced data, so tests can detect code that relies on retrying a sync.
  */
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";
@@ -143,7 +143,10 @@ export class FakeOpenFile implements DiskFile {
     return { kind: "write", path: this.path, range: { position, sizeBytes: bytes.byteLength } };
   }
 
-  /** Throws `PowerCutError` if the power was cut as a synchronous operation began, and otherwise throws the operation's `error`, if any. */
+  /**
+   * Throws `PowerCutError` if the power was cut as a synchronous operation began, and otherwise throws the operation's
+   * `error`, if any.
+   */
   #raise(error: DiskError | undefined): void {
     if (this.#disk.isOff) throw new PowerCutError(this.path);
     if (error !== undefined) throw error;

@@ -13,7 +13,10 @@ export interface WitnessOperation {
   readonly name: string;
 }
 
-/** A `WitnessStore` backed by a map, which several instances can share. As in S3, an object's version depends only on its content. */
+/**
+ * A `WitnessStore` backed by a map, which several instances can share. As in S3, an object's version depends only on
+ * its content.
+ */
 export class MemoryWitnessStore implements WitnessStore {
   readonly url = "memory://witness";
   readonly objects: Map<string, Uint8Array>;

@@ -1,4 +1,6 @@
-/** A metrics implementation whose values a test can read by name. A histogram's value is the number of its observations. */
+/**
+ * A metrics implementation whose values a test can read by name. A histogram's value is the number of its observations.
+ */
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../index.ts";
 
 /** An in-memory `Metrics` for tests. Series of the same name are distinguished by their labels. */

@@ -1,7 +1,7 @@
 /**
- * Stores the cluster-wide alarms: NOSPACE (a member has exceeded its quota, so writes are rejected) and CORRUPT (members' data
- * differs). Only committed entries raise and clear alarms, and both operations are idempotent. As in etcd, an alarm is a record in
- * the `alarm` bucket whose key is the encoded `AlarmMember` and whose value is empty.
+ * Stores the cluster-wide alarms: NOSPACE (a member has exceeded its quota, so writes are rejected) and CORRUPT
+ * (members' data differs). Only committed entries raise and clear alarms, and both operations are idempotent. As in
+ * etcd, an alarm is a record in the `alarm` bucket whose key is the encoded `AlarmMember` and whose value is empty.
  */
 import { AlarmMember, AlarmType } from "@etcd-ts/proto";
 import { type Backend, buckets, type Metrics } from "../../ports/index.ts";
@@ -21,7 +21,10 @@ type AlarmBackend = Pick<Backend, "put" | "delete" | "slice">;
 export class Alarms {
   readonly #backend: AlarmBackend;
   readonly #metrics: Metrics;
-  /** The active alarms, sorted by kind and then by when they were raised (by member ID after `reload`). Never modified in place. */
+  /**
+   * The active alarms, sorted by kind and then by when they were raised (by member ID after `reload`). Never modified
+   * in place.
+   */
   #active: readonly Readonly<AlarmMember>[] = [];
 
   /** Loads the alarms from the backend. Throws a `DecodeError` if a stored alarm cannot be decoded. */

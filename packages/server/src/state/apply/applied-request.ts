@@ -1,6 +1,6 @@
 /**
- * The response type of each applied request, keyed by InternalRaftRequest field name. Headers contain only the revision. The
- * responding member fills in the rest, because the state machine does not depend on a member's identity.
+ * The response type of each applied request, keyed by InternalRaftRequest field name. Headers contain only the
+ * revision. The responding member fills in the rest, because the state machine does not depend on a member's identity.
  */
 import type {
   AlarmResponse,

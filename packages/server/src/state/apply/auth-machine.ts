@@ -186,10 +186,11 @@ function change<Request>(
 }
 
 /**
- * Issues and returns a simple token for a user whose password was verified before the proposal. The token consists of the entry's
- * random part and the index of the previous entry. If the cluster uses signed tokens, the entry has no random part, and this
- * returns an empty string, because a token without a random part would be guessable. If `password` holds a digest of the random
- * part, the digest is used in its place. Older releases assign no token for such an entry.
+ * Issues and returns a simple token for a user whose password was verified before the proposal. The token consists of
+ * the entry's random part and the index of the previous entry. If the cluster uses signed tokens, the entry has no
+ * random part, and this returns an empty string, because a token without a random part would be guessable. If
+ * `password` holds a digest of the random part, the digest is used in its place. Older releases assign no token for
+ * such an entry.
  */
 function authenticate(
   { store, tokens }: Auth,

@@ -1,6 +1,6 @@
 /**
- * Parses the v2 requests that set member attributes and the cluster version. etcd before 3.6 stores both in the v2 tree, together
- * with client keys. `recordAttributes` and `recordClusterVersion` in `state/v2/` create these requests.
+ * Parses the v2 requests that set member attributes and the cluster version. etcd before 3.6 stores both in the v2
+ * tree, together with client keys. `recordAttributes` and `recordClusterVersion` in `state/v2/` create these requests.
  */
 import type { Request } from "@etcd-ts/proto";
 import { type MemberAttributes, parseId } from "../membership/index.ts";
@@ -14,7 +14,10 @@ export type ClusterRecord =
   | { readonly type: "attributes"; readonly id: bigint; readonly attributes: MemberAttributes }
   | { readonly type: "version"; readonly version: string };
 
-/** Returns the cluster metadata that a v2 request sets, or undefined for any other request. Throws if the attributes are malformed. */
+/**
+ * Returns the cluster metadata that a v2 request sets, or undefined for any other request. Throws if the attributes are
+ * malformed.
+ */
 export function clusterRecordOf(request: Request): ClusterRecord | undefined {
   if (!isPlainSet(request)) return undefined;
   if (request.path === versionPath) return { type: "version", version: request.val };

@@ -1,6 +1,7 @@
 /**
- * Replays entries only for their effect on the v2 tree and the membership, because the store already has all other state. This is
- * needed to import an etcd database, whose keys, leases and users are at a later index than the v2 tree in its snapshot file.
+ * Replays entries only for their effect on the v2 tree and the membership, because the store already has all other
+ * state. This is needed to import an etcd database, whose keys, leases and users are at a later index than the v2 tree
+ * in its snapshot file.
  */
 import { EtcdError, membershippb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";

@@ -1,6 +1,6 @@
 /**
- * Formats requests as etcd's logs do: protobuf text format, with keys but only the sizes of values. Only slow requests are
- * formatted, so this is not a hot path.
+ * Formats requests as etcd's logs do: protobuf text format, with keys but only the sizes of values. Only slow requests
+ * are formatted, so this is not a hot path.
  *
  * Bound: descriptions are truncated to `descriptionMax` characters.
  */
@@ -45,7 +45,10 @@ const describers: Readonly<Record<string, (raw: Uint8Array) => string>> = {
   lease_revoke: (raw) => fields([["ID", LeaseRevokeRequest.decode(raw).id]]),
 };
 
-/** Formats a request, given its protobuf field name (`put`, `delete_range`). Returns `""` for a type that is not in `describers`. */
+/**
+ * Formats a request, given its protobuf field name (`put`, `delete_range`). Returns `""` for a type that is not in
+ * `describers`.
+ */
 export function describeRequest(name: string, raw: Uint8Array): string {
   const describe = Object.hasOwn(describers, name) ? describers[name] : undefined;
   return cut(describe?.(raw) ?? "");

@@ -1,6 +1,6 @@
 /**
- * Converts log entries to the form that the receiving release understands. Go etcd exits on a request type that it does not know,
- * and again at every restart. These requests differ between releases:
+ * Converts log entries to the form that the receiving release understands. Go etcd exits on a request type that it does
+ * not know, and again at every restart. These requests differ between releases:
  *
  *   | request                        | 3.4                            | 3.5                    | from 3.6 on                 |
  *   | a member's name, client URLs   | a write to the v2 tree         | a write to the v2 tree | `cluster_member_attr_set`   |
@@ -9,13 +9,14 @@
  *   | `auth_status`                  | carried                        | `auth_status`          | `auth_status`               |
  *   | a new password                 | an unguessable one             | its hash               | its hash                    |
  *
- * "Carried" means wrapped in a `range` request, which is a no-op. This implementation applies all forms identically, so it does not
- * matter which member replicated an entry: one that etcd 3.7 passes on still contains the v2 request.
+ * "Carried" means wrapped in a `range` request, which is a no-op. This implementation applies all forms identically, so
+ * it does not matter which member replicated an entry: one that etcd 3.7 passes on still contains the v2 request.
  *
- * The exception is this server's first release (commit 0d187ec). It skips carried, auth and downgrade requests, and would
- * diverge. So it receives carried requests unwrapped, and never receives auth or downgrade requests.
+ * The exception is this server's first release (commit 0d187ec). It skips carried, auth and downgrade requests, and
+ * would diverge. So it receives carried requests unwrapped, and never receives auth or downgrade requests.
  *
- * An extension request (`extension.ts`) has no form for a member that does not advertise its kind, so replication to it pauses there.
+ * An extension request (`extension.ts`) has no form for a member that does not advertise its kind, so replication to it
+ * pauses there.
  */
 import {
   AuthUserAddRequest,
@@ -32,8 +33,8 @@ import { clusterRecordOf } from "./cluster-record.ts";
 import { carriedData, carry, type LogRequest, tryReadLogRequest } from "./log-request.ts";
 
 /**
- * The first and the last protobuf tag of the fields from `put` to `lease_checkpoint`. Nearly every entry starts with a tag in this
- * range, and needs no conversion.
+ * The first and the last protobuf tag of the fields from `put` to `lease_checkpoint`. Nearly every entry starts with a
+ * tag in this range, and needs no conversion.
  */
 const putTag = 0x22;
 const leaseCheckpointTag = 0x5a;
@@ -60,13 +61,16 @@ const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogReques
   "authRoleRevokePermission",
   "downgradeInfoSet",
 ]);
-/** Maximum number of characters of a password hash that `withPassword` uses as the password. Every release accepts this length. */
+/**
+ * Maximum number of characters of a password hash that `withPassword` uses as the password. Every release accepts this
+ * length.
+ */
 const passwordCharsMax = 60;
 
 /**
- * Converts entries to the form that the given etcd release reads. Returns `undefined` if the form depends on the release and the
- * release is unknown. Returns the same array if nothing changes. Otherwise every entry is copied, because encoders identify a run
- * of entries by its first object.
+ * Converts entries to the form that the given etcd release reads. Returns `undefined` if the form depends on the
+ * release and the release is unknown. Returns the same array if nothing changes. Otherwise every entry is copied,
+ * because encoders identify a run of entries by its first object.
  */
 export function entriesForRelease(entries: Entry[], release: string | undefined): Entry[] | undefined {
   return rewriteEntries(entries, (request, data) => {
@@ -78,7 +82,10 @@ export function entriesForRelease(entries: Entry[], release: string | undefined)
   });
 }
 
-/** Like `entriesForRelease`, but converts for the first etcd-ts release. Returns undefined if that release would skip an entry. */
+/**
+ * Like `entriesForRelease`, but converts for the first etcd-ts release. Returns undefined if that release would skip an
+ * entry.
+ */
 export function entriesForFirstRelease(entries: Entry[]): Entry[] | undefined {
   return rewriteEntries(entries, ({ field, isCarried }, data) => {
     if (isSkippedByFirstRelease(field)) return undefined;
@@ -91,7 +98,10 @@ export function isSkippedByFirstRelease(field: LogRequest["field"]): boolean {
   return skippedByFirstRelease.has(field);
 }
 
-/** Returns the kind of the first extension request among the entries that is not in `supported`; undefined if there is none. */
+/**
+ * Returns the kind of the first extension request among the entries that is not in `supported`; undefined if there is
+ * none.
+ */
 export function unsupportedExtensionIn(entries: Entry[], supported: readonly string[]): string | undefined {
   let unsupported: string | undefined;
   rewriteEntries(entries, (request, data) => {
@@ -104,7 +114,10 @@ export function unsupportedExtensionIn(entries: Entry[], supported: readonly str
   return unsupported;
 }
 
-/** Applies `rewrite` to the data of each entry that may need conversion. Returns undefined if `rewrite` returns undefined for any entry. */
+/**
+ * Applies `rewrite` to the data of each entry that may need conversion. Returns undefined if `rewrite` returns
+ * undefined for any entry.
+ */
 function rewriteEntries(
   entries: Entry[],
   rewrite: (request: LogRequest, data: Uint8Array) => Uint8Array | undefined,
@@ -152,8 +165,8 @@ function inOldForm(
 }
 
 /**
- * Returns the request with a plaintext password that is derived from `hashedPassword`, or undefined if it needs none. etcd 3.4
- * ignores `hashedPassword`, and would otherwise store an empty password that anyone could use.
+ * Returns the request with a plaintext password that is derived from `hashedPassword`, or undefined if it needs none.
+ * etcd 3.4 ignores `hashedPassword`, and would otherwise store an empty password that anyone could use.
  */
 function withPassword({ id: headerId, username, authRevision, field, raw }: RequestOfV3): Uint8Array | undefined {
   const codec = field === "authUserAdd" ? AuthUserAddRequest : AuthUserChangePasswordRequest;

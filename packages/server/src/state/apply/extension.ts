@@ -1,9 +1,10 @@
 /**
- * Extensions: replicated state that only etcd-ts has. The log entries of all extensions share one field of InternalRaftRequest,
- * and each entry names its kind. On every peer connection, a member advertises the kinds that it can apply, and it is never sent
- * an entry of another kind (`entry-forms.ts`).
+ * Extensions: replicated state that only etcd-ts has. The log entries of all extensions share one field of
+ * InternalRaftRequest, and each entry names its kind. On every peer connection, a member advertises the kinds that it
+ * can apply, and it is never sent an entry of another kind (`entry-forms.ts`).
  *
- * An `Extension` declares everything that the core must know about such state. `features/extensions.ts` lists all extensions.
+ * An `Extension` declares everything that the core must know about such state. `features/extensions.ts` lists all
+ * extensions.
  */
 
 import { type EtcdError, ExtensionRequest } from "@etcd-ts/proto";
@@ -41,15 +42,18 @@ export interface CoreState {
 /** The state that an extension holds on one member, as returned by the extension's `open`. */
 export interface ExtensionState {
   /**
-   * Applies an entry's payload deterministically, and returns the response for the proposer. Throws an `EtcdError` to reject the
-   * entry on every member.
+   * Applies an entry's payload deterministically, and returns the response for the proposer. Throws an `EtcdError` to
+   * reject the entry on every member.
    */
   apply(payload: Uint8Array, from: EntryOrigin): unknown;
   /** Reads the state again, after a snapshot has replaced the backend's content. */
   reload(): void;
   /** The error for requests that change data, while this state makes the cluster read-only. */
   readonly readOnlyRefusal?: EtcdError | undefined;
-  /** Whether the next entry must wait for work that only a running member can do, such as a replica's installation of a checkpoint. */
+  /**
+   * Whether the next entry must wait for work that only a running member can do, such as a replica's installation of a
+   * checkpoint.
+   */
   readonly blocksEntries?: boolean;
 }
 
@@ -77,21 +81,30 @@ export interface ExtensionExport {
 
 /** The descriptor of a replicated extension. */
 export interface Extension<State extends ExtensionState = ExtensionState> {
-  /** The kinds of the extension's log entries, oldest first. A payload change that an earlier release would misread needs a new kind. */
+  /**
+   * The kinds of the extension's log entries, oldest first. A payload change that an earlier release would misread
+   * needs a new kind.
+   */
   readonly kinds: readonly [string, ...string[]];
   /** The key prefix of the extension's records in bucket "meta", such as `quota/`. */
   readonly keyPrefix: string;
   /**
-   * Whether the state belongs to the data or to the cluster. Like the keys, `data` state is copied to snapshot files, restored
-   * clusters and replicas, and the CORRUPT alarm blocks changes to it.
+   * Whether the state belongs to the data or to the cluster. Like the keys, `data` state is copied to snapshot files,
+   * restored clusters and replicas, and the CORRUPT alarm blocks changes to it.
    * Like the member list, `cluster` state stays with this cluster, and can also be changed on a read-only replica.
    */
   readonly scope: "data" | "cluster";
-  /** True if a cluster that is restored from a continuous backup keeps the extension's records, although its `scope` is `cluster`. */
+  /**
+   * True if a cluster that is restored from a continuous backup keeps the extension's records, although its `scope` is
+   * `cluster`.
+   */
   readonly survivesRestore?: boolean;
   /** True if `apply` does its own authorization of the extension's entries. Otherwise, they require the root role. */
   readonly authorizesItself?: boolean;
-  /** The rule for ignoring members that lack this extension. Absent if the state never changes the result of other entries. */
+  /**
+   * The rule for ignoring members that lack this extension. Absent if the state never changes the result of other
+   * entries.
+   */
   readonly fence?: Fence<State>;
   /** Loads the state from the backend. */
   open(core: CoreState, extensions: Extensions): State;
@@ -148,8 +161,8 @@ export class Extensions {
   }
 
   /**
-   * Returns the fence of an extension that is in use and that a peer lacks, or undefined if there is none. A peer lacks an
-   * extension if its `kinds` do not include the extension's first kind.
+   * Returns the fence of an extension that is in use and that a peer lacks, or undefined if there is none. A peer lacks
+   * an extension if its `kinds` do not include the extension's first kind.
    */
   fenceAgainst(kinds: readonly string[] | undefined): Fence<ExtensionState> | undefined {
     for (const [extension, state] of this.#states) {

@@ -1,7 +1,7 @@
 /**
- * Decodes the request in a normal log entry. As in etcd, there are two forms: v3 requests wrapped in an InternalRaftRequest, and
- * bare v2 requests, which fail to decode as that type. Either may be carried inside a `range` request if it passed through the
- * log of a member that does not support it: see entry-forms.ts.
+ * Decodes the request in a normal log entry. As in etcd, there are two forms: v3 requests wrapped in an
+ * InternalRaftRequest, and bare v2 requests, which fail to decode as that type. Either may be carried inside a `range`
+ * request if it passed through the log of a member that does not support it: see entry-forms.ts.
  */
 import {
   DecodeError,
@@ -21,23 +21,23 @@ export type LogRequest = (
 ) & { readonly isCarried?: true };
 
 /**
- * The `range_end` that marks a Range request as a wrapper, whose key is another entry's data. No confusion is possible, because
- * clients' Range requests never go through the log.
+ * The `range_end` that marks a Range request as a wrapper, whose key is another entry's data. No confusion is possible,
+ * because clients' Range requests never go through the log.
  */
 const carrierEnd = new TextEncoder().encode("etcd-ts/entry");
 
 /** A cache of v2 requests proposed by this member, whose entries need no decoding. */
 export interface KnownRequests {
   /**
-   * Returns the cached request with this ID, provided that `data` is the very array into which the request was encoded. Otherwise
-   * returns undefined.
+   * Returns the cached request with this ID, provided that `data` is the very array into which the request was encoded.
+   * Otherwise returns undefined.
    */
   requestOf(id: bigint, data: Uint8Array): Request | undefined;
 }
 
 /**
- * Decodes the request in an entry's data, or takes it from the `known` cache. Throws `DecodeError` if the data is neither a v2 nor
- * a v3 request.
+ * Decodes the request in an entry's data, or takes it from the `known` cache. Throws `DecodeError` if the data is
+ * neither a v2 nor a v3 request.
  */
 export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequest {
   // Check for a v2 request first, only for speed: a failed attempt to decode it as v3 would cost a stack trace.
@@ -49,7 +49,10 @@ export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequ
   return view.field === "range" ? (carriedIn(view.raw) ?? view) : view;
 }
 
-/** Like `readLogRequest`, but returns undefined if the data cannot be decoded. The member that applies the entry reports that. */
+/**
+ * Like `readLogRequest`, but returns undefined if the data cannot be decoded. The member that applies the entry reports
+ * that.
+ */
 export function tryReadLogRequest(data: Uint8Array): LogRequest | undefined {
   try {
     return readLogRequest(data);
@@ -65,7 +68,10 @@ export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
   return wrapInternalRequest({ headerId, field: "range", raw });
 }
 
-/** Unwraps the data that `carry` wrapped in a Range request. Call it only for an entry for which `readLogRequest` sets `isCarried`. */
+/**
+ * Unwraps the data that `carry` wrapped in a Range request. Call it only for an entry for which `readLogRequest` sets
+ * `isCarried`.
+ */
 export function carriedData(data: Uint8Array): Uint8Array {
   return RangeRequest.decode(peekInternalRequest(data).raw).key;
 }

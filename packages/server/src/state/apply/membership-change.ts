@@ -1,6 +1,6 @@
 /**
- * Decodes a membership change from a committed Raft entry. The node ID and change type are Raft fields. The member's details
- * (name, URLs, learner flag) are in the entry's context, in etcd's format.
+ * Decodes a membership change from a committed Raft entry. The node ID and change type are Raft fields. The member's
+ * details (name, URLs, learner flag) are in the entry's context, in etcd's format.
  */
 import {
   asConfChangeV2,
@@ -35,7 +35,10 @@ export interface CommittedChange {
   /** The proposer's request ID; 0n if the entry has none. */
   readonly id: bigint;
   readonly change: MembershipChange | undefined;
-  /** A change of the witness, the index of its entry, and whether a forced recovery appended it. Only such an entry has no request ID. */
+  /**
+   * A change of the witness, the index of its entry, and whether a forced recovery appended it. Only such an entry has
+   * no request ID.
+   */
   readonly witness?: { readonly change: WitnessChange; readonly index: number; readonly isForced: boolean };
   /** The new cluster generation, if the entry begins one. */
   readonly generation?: Generation | undefined;

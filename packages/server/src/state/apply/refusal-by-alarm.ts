@@ -1,7 +1,8 @@
 /**
- * Rejects requests while an alarm is active, identically on every member. NOSPACE rejects requests that grow the store: puts,
- * lease grants, and transactions with a put in any branch at any depth. Reads, deletes, compactions and revocations are still
- * allowed, because they are needed to free space. CORRUPT also rejects deletes, compactions, revocations and all transactions.
+ * Rejects requests while an alarm is active, identically on every member. NOSPACE rejects requests that grow the store:
+ * puts, lease grants, and transactions with a put in any branch at any depth. Reads, deletes, compactions and
+ * revocations are still allowed, because they are needed to free space. CORRUPT also rejects deletes, compactions,
+ * revocations and all transactions.
  */
 import { AlarmType, type EtcdError, etcdError, type TxnRequest } from "@etcd-ts/proto";
 import type { Alarms } from "../alarm/index.ts";

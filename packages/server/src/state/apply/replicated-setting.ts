@@ -1,18 +1,24 @@
 /**
- * Defines a replicated setting, which is the simplest kind of extension: a single value that all members agree on, and that each
- * of its log entries replaces.
+ * Defines a replicated setting, which is the simplest kind of extension: a single value that all members agree on, and
+ * that each of its log entries replaces.
  */
 import { buckets } from "../../ports/index.ts";
 import type { CoreState, Extension, ExtensionState } from "./extension.ts";
 
-/** Encodes and decodes a setting's value, both for the store and for log entries. A generated protobuf message type is such a codec. */
+/**
+ * Encodes and decodes a setting's value, both for the store and for log entries. A generated protobuf message type is
+ * such a codec.
+ */
 export interface SettingCodec<Value> {
   encode(value: Value): Uint8Array;
   /** Decodes a value. It may throw only `DecodeError` or `EtcdError`, either of which rejects the log entry. */
   decode(bytes: Uint8Array): Value;
 }
 
-/** The declaration of a replicated setting. `kind` identifies its log entries and its backend record, and so must never change. */
+/**
+ * The declaration of a replicated setting. `kind` identifies its log entries and its backend record, and so must never
+ * change.
+ */
 export interface SettingOptions<Value> extends Omit<Extension<Setting<Value>>, "kinds" | "keyPrefix" | "open"> {
   readonly kind: string;
   readonly codec: SettingCodec<Value>;

@@ -19,7 +19,8 @@ function fixture() {
 test("apply() throws UnknownRequestError for a malformed entry, and for an unknown request type, whose field number it reports", () => {
   const { machine } = fixture();
   for (const [digits, kind] of [
-    // Two unknown fields: 1303 is the next number that etcd may assign to a cluster request, and 12 has a single-byte tag.
+    // Two unknown fields: 1303 is the next number that etcd may assign to a cluster request, and 12 has a single-byte
+    // tag.
     ["a2060b0881da9584f7d0e8b9a001ba51020801", "request 1303 of InternalRaftRequest"],
     ["62020801a2060b0881da9584f7d0e8b9a001", "request 12 of InternalRaftRequest"],
     ["a2060b0881da9584f7d0e8b9a001", "no request"],

@@ -1,8 +1,8 @@
 /**
  * The replicated state machine: applies the request in one committed log entry to the state.
  *
- * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and member
- * identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
+ * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and
+ * member identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
  */
 
 import {
@@ -62,10 +62,16 @@ type Appliers = {
   ) => AppliedResponses[Field];
 };
 
-/** An applied entry: its request ID, its outcome, its request type (the v3 field or v2 method), and the decoded entry of a v3 request. */
+/**
+ * An applied entry: its request ID, its outcome, its request type (the v3 field or v2 method), and the decoded entry of
+ * a v3 request.
+ */
 export type AppliedRequest = [id: bigint, outcome: Outcome, request: string, view?: InternalRequestView];
 
-/** The requests that can delete any number of keys, and are therefore applied in slices, yielding to the event loop in between. */
+/**
+ * The requests that can delete any number of keys, and are therefore applied in slices, yielding to the event loop in
+ * between.
+ */
 type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
 type KeyField = "put" | "compaction" | "leaseGrant" | "leaseCheckpoint";
 type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
@@ -77,8 +83,8 @@ const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>
 };
 
 /**
- * The request types that a read-only cluster still applies. They either only read, or change only that cluster's own alarms,
- * members and tokens.
+ * The request types that a read-only cluster still applies. They either only read, or change only that cluster's own
+ * alarms, members and tokens.
  */
 const allowedWhenReadOnly: ReadonlySet<InternalRequestField> = new Set<InternalRequestField>([
   "alarm",
@@ -101,7 +107,10 @@ export class StateMachine {
   readonly #extensions: Extensions;
   readonly #isForeign: boolean;
 
-  /** Set `isForeign` to apply another cluster's entries, even if the state is read-only. Extensions of scope `cluster` are skipped. */
+  /**
+   * Set `isForeign` to apply another cluster's entries, even if the state is read-only. Extensions of scope `cluster`
+   * are skipped.
+   */
   constructor(state: CoreState, extensions: Extensions, { isForeign = false } = {}) {
     this.#state = state;
     this.#extensions = extensions;
@@ -126,8 +135,9 @@ export class StateMachine {
   }
 
   /**
-   * Applies a normal entry, or the first slice of a large one. The caller must run the remaining slices before the next entry. Throws
-   * `UnknownRequestError`, without changing anything, if the request has no apply function and is not in `withoutEffect`.
+   * Applies a normal entry, or the first slice of a large one. The caller must run the remaining slices before the next
+   * entry. Throws `UnknownRequestError`, without changing anything, if the request has no apply function and is not in
+   * `withoutEffect`.
    */
   begin(
     { data, index }: Pick<Entry, "data" | "index">,
@@ -210,8 +220,8 @@ export class StateMachine {
     if (keys === undefined) throw etcdError("leaseNotFound");
 
     const changes = yield* store.writeInSlices(lessor, function* (txn) {
-      // Sort the lease's keys in slices. Sorting a key costs much less than deleting it, so these slices can be larger than those of
-      // the deletion.
+      // Sort the lease's keys in slices. Sorting a key costs much less than deleting it, so these slices can be larger
+      // than those of the deletion.
       const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : 1), { keysMax: 8 * store.sliceKeys });
       for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), EMPTY_BYTES));
     });
@@ -234,9 +244,9 @@ export class StateMachine {
   }
 
   /**
-   * Returns whether a request from the cluster's own log is applied while the cluster is read-only. Returns true for an unknown
-   * extension kind, so that applying the request stops the member. Rejecting the request could make this member diverge from a
-   * newer release that has applied it.
+   * Returns whether a request from the cluster's own log is applied while the cluster is read-only. Returns true for an
+   * unknown extension kind, so that applying the request stops the member. Rejecting the request could make this member
+   * diverge from a newer release that has applied it.
    */
   #isAllowedWhenReadOnly(field: InternalRequestField, raw: Uint8Array): boolean {
     if (field !== "extension") return allowedWhenReadOnly.has(field);
@@ -251,14 +261,17 @@ export class StateMachine {
     }
   }
 
-  /** Stages the changes to the v2 tree. Call it after every batch of entries, before the backend can commit their applied index. */
+  /**
+   * Stages the changes to the v2 tree. Call it after every batch of entries, before the backend can commit their
+   * applied index.
+   */
   stage(): void {
     this.#state.v2.stage();
   }
 
   /**
-   * Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. It is empty if
-   * `change` is undefined.
+   * Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. It is
+   * empty if `change` is undefined.
    */
   applyChange({ change, witness, generation, oldWitness, legacy }: CommittedChange): Outcome {
     if (generation !== undefined) this.#state.membership.applyGeneration(generation);
@@ -287,7 +300,8 @@ export class StateMachine {
       put: (raw, by) => {
         const request = PutRequest.decode(raw);
 
-        // These checks depend on replicated state, so they run here, in log order, with the same result on every member.
+        // These checks depend on replicated state, so they run here, in log order, with the same result on every
+        // member.
         this.#mustBeAllowed("grows", authorizer.refusalOfPut(by, request));
         if (quotas.prefixes.size > 0) reject(quotas.prefixes.refusalOfPut(request, this.#mayRead(by)));
 
@@ -368,7 +382,10 @@ export class StateMachine {
   }
 }
 
-/** Runs the remaining slices of a request that has begun to apply. The request can no longer be rejected, so every error is fatal. */
+/**
+ * Runs the remaining slices of a request that has begun to apply. The request can no longer be rejected, so every error
+ * is fatal.
+ */
 function* rest(slices: Slices<unknown>, view: InternalRequestView, field: SlicedField): Slices<AppliedRequest> {
   return [view.id, { error: undefined, response: yield* slices }, field, view];
 }
@@ -386,7 +403,10 @@ function readOrRefuse(data: Uint8Array, known: KnownRequests | undefined): LogRe
   }
 }
 
-/** Converts a protocol error into an outcome. Rethrows anything else: it is a bug, and continuing could make this member diverge. */
+/**
+ * Converts a protocol error into an outcome. Rethrows anything else: it is a bug, and continuing could make this member
+ * diverge.
+ */
 function refused(error: unknown): Outcome {
   if (error instanceof EtcdError || error instanceof DecodeError) return { error, response: undefined };
   throw error;

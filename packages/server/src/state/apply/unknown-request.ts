@@ -1,10 +1,13 @@
 /**
- * The error for an entry that this release cannot apply because a newer release proposed it. Other members apply it, so a member
- * that skipped it would diverge.
+ * The error for an entry that this release cannot apply because a newer release proposed it. Other members apply it, so
+ * a member that skipped it would diverge.
  */
 import { DecodeError, InternalRaftRequest } from "@etcd-ts/proto";
 
-/** Thrown for a log entry whose request this release does not know, before any part of the entry is applied. It stops the member. */
+/**
+ * Thrown for a log entry whose request this release does not know, before any part of the entry is applied. It stops
+ * the member.
+ */
 export class UnknownRequestError extends Error {
   override readonly name = "UnknownRequestError";
 

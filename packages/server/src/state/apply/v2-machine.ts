@@ -1,6 +1,6 @@
 /**
- * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster version.
- * etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
+ * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster
+ * version. etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
  */
 
 import { type EtcdError, etcdError, Request } from "@etcd-ts/proto";
@@ -25,8 +25,8 @@ import { clusterRecordOf } from "./cluster-record.ts";
 
 const membersPath = `${namespaces.members}/members`;
 /**
- * Maximum number of v2 changes that one log entry causes (a write and its expiry, or the removal of a member). Renumbering sets
- * the v2 index to the entry's index times this number, so it never lowers the v2 index.
+ * Maximum number of v2 changes that one log entry causes (a write and its expiry, or the removal of a member).
+ * Renumbering sets the v2 index to the entry's index times this number, so it never lowers the v2 index.
  */
 const changesPerEntryMax = 2;
 /** The code of the v2 error `Root is read only`. */
@@ -37,8 +37,8 @@ export interface V2MachineParts {
   readonly v2: V2Store;
   readonly membership: Membership;
   /**
-   * Returns an error while the cluster is a read-only replica. A replica's v2 tree is a copy of the primary's, and holds no
-   * records about the replica cluster itself.
+   * Returns an error while the cluster is a read-only replica. A replica's v2 tree is a copy of the primary's, and
+   * holds no records about the replica cluster itself.
    */
   readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
@@ -79,8 +79,9 @@ export class V2Machine {
   }
 
   /**
-   * Records a membership change in the v2 tree. A cluster that was bootstrapped as before etcd 2.0 stores no members in the tree,
-   * so that its v2 indexes are the ones that its clients expect. `legacy` marks the bootstrap entry of such a cluster.
+   * Records a membership change in the v2 tree. A cluster that was bootstrapped as before etcd 2.0 stores no members in
+   * the tree, so that its v2 indexes are the ones that its clients expect. `legacy` marks the bootstrap entry of such a
+   * cluster.
    */
   recordChange(change: MembershipChange, { legacy }: { readonly legacy: boolean }): void {
     const isFirst = this.#v2.index === 0;
@@ -101,13 +102,14 @@ export class V2Machine {
   }
 
   /**
-   * If the index marker exists (see `v2/index-marker.ts`), sets the v2 index to the same value on all members before the first
-   * client write.
+   * If the index marker exists (see `v2/index-marker.ts`), sets the v2 index to the same value on all members before
+   * the first client write.
    */
   #renumberIfMarked({ method, path }: Request, entryIndex: number): void {
     const isClientWrite = method !== v2Methods.sync && method !== v2Methods.quorumGet && path !== indexMarkerPath;
     if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
-    // Do not renumber after a downgrade: Go etcd members that keep a v2 tree would not do the same, and their v2 index would diverge.
+    // Do not renumber after a downgrade: Go etcd members that keep a v2 tree would not do the same, and their v2 index
+    // would diverge.
     if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
     this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
     this.#v2.renumber(changesPerEntryMax * entryIndex);

@@ -1,12 +1,14 @@
 /**
- * Users, roles, and whether authentication is enabled. This is replicated state: only committed entries change it, and it uses no time
- * or randomness. It is stored as in etcd: the buckets `authUsers` and `authRoles` hold `authpb` messages by name, and bucket `auth`
- * holds `authEnabled` (one byte) and `authRevision` (eight bytes, big endian).
+ * Users, roles, and whether authentication is enabled. This is replicated state: only committed entries change it, and
+ * it uses no time or randomness. It is stored as in etcd: the buckets `authUsers` and `authRoles` hold `authpb`
+ * messages by name, and bucket `auth` holds `authEnabled` (one byte) and `authRevision` (eight bytes, big endian).
  *
- * Invariants: every change of a user or role, and disabling authentication, increments the auth revision; a rejected request changes
- * nothing. While authentication is enabled, there is a user `root` with the role `root`. Source: etcd's server/auth.
+ * Invariants: every change of a user or role, and disabling authentication, increments the auth revision; a rejected
+ * request changes nothing. While authentication is enabled, there is a user `root` with the role `root`. Source: etcd's
+ * server/auth.
  *
- * The exception is `settlePassword`, which stores a hash that this member computed, after the entry and without a new revision.
+ * The exception is `settlePassword`, which stores a hash that this member computed, after the entry and without a new
+ * revision.
  */
 import { authpb, EMPTY_BYTES, type EtcdErrorCode } from "@etcd-ts/proto";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
@@ -14,7 +16,10 @@ import { type Backend, buckets } from "../../ports/index.ts";
 import { NamedRecords, nameBytesMax } from "./named-records.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
-/** The name of both the root user, which must exist while authentication is enabled, and the role that has all permissions. */
+/**
+ * The name of both the root user, which must exist while authentication is enabled, and the role that has all
+ * permissions.
+ */
 export const rootName = "root";
 
 const enabledKey = (): Uint8Array => bytesOf("authEnabled");
@@ -36,7 +41,9 @@ export class AuthStore {
   #isEnabled = false;
   #revision = 0;
 
-  /** Loads the users, roles and auth settings from the backend. Throws a `DecodeError` if a record cannot be decoded. */
+  /**
+   * Loads the users, roles and auth settings from the backend. Throws a `DecodeError` if a record cannot be decoded.
+   */
   constructor({ backend }: { readonly backend: Backend }) {
     this.#backend = backend;
     this.#users = new NamedRecords(backend, { bucket: buckets.authUsers, codec: authpb.User });
@@ -52,13 +59,16 @@ export class AuthStore {
     const wasEnabled = this.#isEnabled;
     this.#isEnabled = this.#backend.get(buckets.auth, enabledKey())?.[0] === 1;
     const revision = this.#backend.get(buckets.auth, revisionKey());
-    // A fresh store is at auth revision 1, as in etcd. Members that started from different values would disagree forever.
+    // A fresh store is at auth revision 1, as in etcd. Members that started from different values would disagree
+    // forever.
     if (revision === undefined) this.#setRevision(1);
     else this.#revision = Number(new DataView(revision.buffer, revision.byteOffset).getBigUint64(0));
     if (this.#isEnabled && !wasEnabled) this.#notifyEnabled();
   }
 
-  /** Calls `run` whenever authentication becomes enabled, by an entry or a snapshot, before any later entry is applied. */
+  /**
+   * Calls `run` whenever authentication becomes enabled, by an entry or a snapshot, before any later entry is applied.
+   */
   onEnabled(run: () => void): void {
     this.#onEnabled.push(run);
   }
@@ -146,7 +156,10 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Replaces the placeholder `place` with a password's hash, unless the password has changed since. The auth revision stays the same. */
+  /**
+   * Replaces the placeholder `place` with a password's hash, unless the password has changed since. The auth revision
+   * stays the same.
+   */
   settlePassword(name: string, place: Uint8Array, password: Uint8Array): void {
     const user = this.#users.get(name);
     if (user?.password === place) this.#users.put({ ...user, password });
@@ -191,8 +204,8 @@ export class AuthStore {
   }
 
   /**
-   * Grants a permission to the role `name`. An existing permission for the same range is replaced, but only if it is the role's
-   * first permission with that start key.
+   * Grants a permission to the role `name`. An existing permission for the same range is replaced, but only if it is
+   * the role's first permission with that start key.
    */
   grantPermission(name: string, permission: authpb.Permission | undefined): AuthRefusal {
     if (permission === undefined) return "permissionNotGiven";
@@ -256,7 +269,9 @@ function isFor(one: authpb.Permission, { key, rangeEnd }: Pick<authpb.Permission
   return equalBytes(one.key, key) && equalBytes(one.rangeEnd, rangeEnd);
 }
 
-/** Returns whether a permission is valid: a single key, a range whose end is after its start, or an open-ended range. */
+/**
+ * Returns whether a permission is valid: a single key, a range whose end is after its start, or an open-ended range.
+ */
 function isGrantable({ key, rangeEnd }: authpb.Permission): boolean {
   if (key.length === 0) return false;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;

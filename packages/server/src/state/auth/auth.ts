@@ -22,8 +22,8 @@ export interface AuthParts {
   readonly clock: Clock;
   readonly log: Logger;
   /**
-   * Hashes the passwords that members before 3.5 replicate in plaintext. If it is absent, users added through those members cannot
-   * log in on this member.
+   * Hashes the passwords that members before 3.5 replicate in plaintext. If it is absent, users added through those
+   * members cannot log in on this member.
    */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
   /** The token TTL; 0 selects etcd's default of five minutes. */

@@ -30,8 +30,8 @@ export interface NamedKeys {
 }
 
 /**
- * Looks up the keys attached to a lease. `held` returns the keys as `keyString`s, with a lower and an upper bound, or undefined if
- * the lease has no keys.
+ * Looks up the keys attached to a lease. `held` returns the keys as `keyString`s, with a lower and an upper bound, or
+ * undefined if the lease has no keys.
  */
 export interface LeasedKeys {
   held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
@@ -79,8 +79,8 @@ export class Authorizer {
   }
 
   /**
-   * Checks permission for all compares of a transaction and for the operations of both branches. An empty transaction is always
-   * allowed.
+   * Checks permission for all compares of a transaction and for the operations of both branches. An empty transaction
+   * is always allowed.
    */
   refusalOfTxn(by: Requester, { compare, success, failure }: TxnRequest): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
@@ -95,7 +95,10 @@ export class Authorizer {
     return undefined;
   }
 
-  /** Checks permission to revoke or renew a lease, or to attach a key to it. That requires write permission on every attached key. */
+  /**
+   * Checks permission to revoke or renew a lease, or to attach a key to it. That requires write permission on every
+   * attached key.
+   */
   refusalOfLeaseUse(by: Requester, id: bigint): AuthRefusal {
     return this.#leased("write", by, id);
   }
@@ -132,8 +135,8 @@ export class Authorizer {
     if (this.refusalUnlessRoot(by) === undefined) return undefined;
     const held = this.#leases.held(id);
     if (held === undefined) return undefined;
-    // First check the range that encloses all attached keys, because one permission usually covers them all. Speed matters here: this
-    // runs for every renewal and for every put with the lease.
+    // First check the range that encloses all attached keys, because one permission usually covers them all. Speed
+    // matters here: this runs for every renewal and for every put with the lease.
     const span = { key: keyBytes(held.first), rangeEnd: successor(keyBytes(held.last)) };
     if (this.#access(access, by, span) === undefined) return undefined;
     for (const key of held.keys) {

@@ -1,7 +1,7 @@
 /**
- * Hashes the plaintext passwords that members before 3.5 write to the log, which each member must hash itself. Hashing is too slow
- * for the apply path, so the user is added first, and the hash is stored shortly afterwards. The backend does not commit between
- * the two steps, so a member that crashes between them applies the entry again.
+ * Hashes the plaintext passwords that members before 3.5 write to the log, which each member must hash itself. Hashing
+ * is too slow for the apply path, so the user is added first, and the hash is stored shortly afterwards. The backend
+ * does not commit between the two steps, so a member that crashes between them applies the entry again.
  */
 import type { Backend, Logger } from "../../ports/index.ts";
 import type { AuthStore } from "./auth-store.ts";
@@ -21,11 +21,15 @@ export class ClearPasswords {
 
   constructor(parts: ClearPasswordsParts) {
     this.#parts = parts;
-    // Delay backend commits until all hashes are stored. Return a promise, because returning false would make the commit poll.
+    // Delay backend commits until all hashes are stored. Return a promise, because returning false would make the
+    // commit poll.
     parts.backend.beforeCommit(() => this.settled()?.then(() => {}) ?? true);
   }
 
-  /** Starts hashing a user's password. Returns a placeholder to store until the hash is ready. The placeholder matches no password. */
+  /**
+   * Starts hashing a user's password. Returns a placeholder to store until the hash is ready. The placeholder matches
+   * no password.
+   */
   take(name: string, password: string): Uint8Array {
     const place = new Uint8Array(0);
     const hashing = this.#hash(name, { password, place }).finally(() => this.#pending.delete(hashing));

@@ -1,9 +1,10 @@
 /**
- * Stores the user or role records of one bucket, keyed by the name in each record. All records are kept in memory, because every
- * request is authorized against them. Changes are staged in the backend.
+ * Stores the user or role records of one bucket, keyed by the name in each record. All records are kept in memory,
+ * because every request is authorized against them. Changes are staged in the backend.
  *
- * As in etcd, a record's key is its name. etcd allows longer keys than this backend does, so a record with a very long name is
- * stored under a prefix of the name plus a number. Readers of the bucket must therefore use the name inside the record.
+ * As in etcd, a record's key is its name. etcd allows longer keys than this backend does, so a record with a very long
+ * name is stored under a prefix of the name plus a number. Readers of the bucket must therefore use the name inside the
+ * record.
  */
 import type { MessageType } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";
@@ -63,9 +64,9 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
   }
 
   /**
-   * Adds a record, or replaces the one with the same name. `record` is not copied, because a password that is still being hashed
-   * is recognized by the identity of its placeholder array. The caller must therefore copy any field that is a view of a log
-   * entry.
+   * Adds a record, or replaces the one with the same name. `record` is not copied, because a password that is still
+   * being hashed is recognized by the identity of its placeholder array. The caller must therefore copy any field that
+   * is a view of a log entry.
    */
   put(record: T): void {
     const name = nameOf(record);

@@ -1,10 +1,10 @@
 /**
- * Tokens of the kind "simple": opaque strings that every member knows because they come from the log. Each member expires a token
- * by its own clock, one TTL after the token was last used on that member. As in etcd, no token survives a restart, and clients log
- * in again.
+ * Tokens of the kind "simple": opaque strings that every member knows because they come from the log. Each member
+ * expires a token by its own clock, one TTL after the token was last used on that member. As in etcd, no token survives
+ * a restart, and clients log in again.
  *
- * Bounds: at most `countMax` tokens are kept, beyond which the oldest are evicted. Expired tokens are dropped when new ones are
- * added.
+ * Bounds: at most `countMax` tokens are kept, beyond which the oldest are evicted. Expired tokens are dropped when new
+ * ones are added.
  */
 import type { Clock } from "../../ports/index.ts";
 
@@ -17,7 +17,10 @@ export interface SimpleTokensOptions {
 /** The prefix of the digest that is stored in place of a token's random part. A client's token never starts with it. */
 export const digestPrefix = "sha256:";
 
-/** Computes the digests that replace the random part of tokens in log entries, so that a reader of the log cannot use the tokens. */
+/**
+ * Computes the digests that replace the random part of tokens in log entries, so that a reader of the log cannot use
+ * the tokens.
+ */
 export interface TokenDigests {
   /** Returns whether new logins are recorded with a digest of their token, instead of the token itself. */
   isInUse(): boolean;
@@ -27,8 +30,8 @@ export interface TokenDigests {
 
 const countMaxDefault = 1_000_000;
 /**
- * Maximum number of expired tokens that are dropped each time a token is assigned. It is large enough to keep up with expiries,
- * and small enough not to block the event loop.
+ * Maximum number of expired tokens that are dropped each time a token is assigned. It is large enough to keep up with
+ * expiries, and small enough not to block the event loop.
  */
 const dropsMax = 100;
 
@@ -78,7 +81,10 @@ export class SimpleTokens {
     this.#tokens.set(token, { holder, usedMs: this.#issuedMs ?? nowMs, placedMs: nowMs });
   }
 
-  /** Runs `apply`, and makes the TTL of every token that it assigns start at `issuedMs`. Use it for logins that are applied late. */
+  /**
+   * Runs `apply`, and makes the TTL of every token that it assigns start at `issuedMs`. Use it for logins that are
+   * applied late.
+   */
   backdate(issuedMs: number, apply: () => void): void {
     this.#issuedMs = issuedMs;
     try {
@@ -88,7 +94,10 @@ export class SimpleTokens {
     }
   }
 
-  /** Returns the token's user and restarts the token's TTL. Returns undefined for an unknown, invalidated or expired token. */
+  /**
+   * Returns the token's user and restarts the token's TTL. Returns undefined for an unknown, invalidated or expired
+   * token.
+   */
   use(token: string): string | undefined {
     const found = this.#tokens.get(token);
     if (found === undefined || found.holder.isGone) return undefined;
@@ -113,8 +122,9 @@ export class SimpleTokens {
   }
 
   /**
-   * Drops expired tokens from the front of the eviction order, and stops at the first token that was queued less than a TTL ago. A
-   * token that is still in use moves to the end instead. A full table also evicts tokens that have not expired.
+   * Drops expired tokens from the front of the eviction order, and stops at the first token that was queued less than a
+   * TTL ago. A token that is still in use moves to the end instead. A full table also evicts tokens that have not
+   * expired.
    */
   #dropExpired(nowMs: number): void {
     let drops = 0;

@@ -2,8 +2,8 @@
 import { EMPTY_BYTES } from "@etcd-ts/proto";
 
 /**
- * Decodes the base64 password hash of a request into the bytes to store. Returns undefined if it is not valid base64. An empty
- * hash matches no password.
+ * Decodes the base64 password hash of a request into the bytes to store. Returns undefined if it is not valid base64.
+ * An empty hash matches no password.
  */
 export function storedPassword(hashedPassword: string): Uint8Array | undefined {
   if (hashedPassword === "") return EMPTY_BYTES;

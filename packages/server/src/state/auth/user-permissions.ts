@@ -1,6 +1,6 @@
 /**
- * The keys that one user may read and write: the permissions of all their roles, merged. Adjacent intervals become one, so that a
- * range over both is allowed, as in etcd.
+ * The keys that one user may read and write: the permissions of all their roles, merged. Adjacent intervals become one,
+ * so that a range over both is allowed, as in etcd.
  */
 import { authpb } from "@etcd-ts/proto";
 import { IntervalSet, intervalOf } from "../mvcc/index.ts";

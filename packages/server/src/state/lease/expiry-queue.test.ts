@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { createLease } from "./lease.ts";
 
-/** Returns a queue that checkpoints every ten seconds, and the leases 1, 2, … with the given TTLs, which start at time 0. */
+/**
+ * Returns a queue that checkpoints every ten seconds, and the leases 1, 2, … with the given TTLs, which start at
+ * time 0.
+ */
 function fixture(...ttls: number[]) {
   const queue = new ExpiryQueue(10_000);
   const leases = ttls.map((ttl, at) => ({

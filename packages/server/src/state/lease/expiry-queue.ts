@@ -17,7 +17,9 @@ export interface DueCheckpoint {
 
 /** The delay after which an expired lease is reported again, if its revocation has still not been applied. */
 const offerAgainMs = 3000;
-/** Maximum number of leases examined in one call. It limits the call's duration, not how many are eventually revoked. */
+/**
+ * Maximum number of leases examined in one call. It limits the call's duration, not how many are eventually revoked.
+ */
 const visitsMax = 20_000;
 
 /** Expiry and checkpoint queues of one leader. */
@@ -55,7 +57,10 @@ export class ExpiryQueue {
     if (lease.remainingTtl > 0) this.#withdrawals.add(lease.id);
   }
 
-  /** Returns the IDs of expired leases, earliest first. A lease that is not revoked is returned again after `offerAgainMs`. */
+  /**
+   * Returns the IDs of expired leases, earliest first. A lease that is not revoked is returned again after
+   * `offerAgainMs`.
+   */
   expired(nowMs: number, limit: number): bigint[] {
     const ids: bigint[] = [];
     for (let visits = 0; ids.length < limit && visits < visitsMax; visits++) {
@@ -75,8 +80,8 @@ export class ExpiryQueue {
   }
 
   /**
-   * Returns the checkpoints to write to the log: first those that clear the checkpoint of a renewed lease, then those of
-   * leases whose remaining TTL has dropped since their last checkpoint.
+   * Returns the checkpoints to write to the log: first those that clear the checkpoint of a renewed lease, then those
+   * of leases whose remaining TTL has dropped since their last checkpoint.
    */
   dueCheckpoints(nowMs: number, limit: number): DueCheckpoint[] {
     const due: DueCheckpoint[] = [];

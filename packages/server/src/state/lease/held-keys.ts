@@ -3,7 +3,10 @@
  * Replicated: every member holds the same pairs after the same log entry. Keys are `keyString`s.
  */
 
-/** The keys of one lease. `first` and `last` are a lower and an upper bound for them, and may themselves no longer be attached. */
+/**
+ * The keys of one lease. `first` and `last` are a lower and an upper bound for them, and may themselves no longer be
+ * attached.
+ */
 export interface KeysOfLease {
   readonly keys: ReadonlySet<string>;
   readonly first: string;

@@ -1,10 +1,10 @@
 /**
- * The clock against which lease TTLs are measured: monotonic time, minus the time in which this member could not have renewed a
- * lease. Such an interruption is a pause of the process (garbage collection, SIGSTOP, a blocking system call), or a wait for the
- * disk, the quorum or the journal.
+ * The clock against which lease TTLs are measured: monotonic time, minus the time in which this member could not have
+ * renewed a lease. Such an interruption is a pause of the process (garbage collection, SIGSTOP, a blocking system
+ * call), or a wait for the disk, the quorum or the journal.
  *
- * Invariants: the clock never goes back, and never runs faster than real time. It advances during the first `graceMs` of each
- * interruption and then stops, so leases still expire on a member that is merely slow.
+ * Invariants: the clock never goes back, and never runs faster than real time. It advances during the first `graceMs`
+ * of each interruption and then stops, so leases still expire on a member that is merely slow.
  */
 import type { Clock } from "../../ports/index.ts";
 
@@ -21,8 +21,8 @@ export class LeaseClock {
   #tickedMs = never;
   #waitCount = 0;
   /**
-   * The time since which the operations passed to `during` have been pending without any of them finishing; `Infinity` if none is
-   * pending.
+   * The time since which the operations passed to `during` have been pending without any of them finishing; `Infinity`
+   * if none is pending.
    */
   #waitingSinceMs = never;
 
@@ -41,15 +41,18 @@ export class LeaseClock {
     return realMs + leaptMs - this.#excludedMs;
   }
 
-  /** Records that the process is running. After the first call, a gap of more than `graceMs` between calls counts as a pause. */
+  /**
+   * Records that the process is running. After the first call, a gap of more than `graceMs` between calls counts as a
+   * pause.
+   */
   tick(): void {
     this.nowMs();
     this.#tickedMs = this.#readMs;
   }
 
   /**
-   * Awaits an operation that lease renewals depend on, and returns its result. The lease clock stops if such operations are
-   * pending and none of them has completed for `graceMs`.
+   * Awaits an operation that lease renewals depend on, and returns its result. The lease clock stops if such operations
+   * are pending and none of them has completed for `graceMs`.
    */
   async during<Result>(operation: Promise<Result>): Promise<Result> {
     this.nowMs();

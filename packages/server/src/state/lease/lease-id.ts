@@ -1,6 +1,6 @@
 /**
- * Chooses a lease ID for a LeaseGrant request that specifies none. The member that receives the request chooses the ID before it
- * proposes the grant, so that every member applies the same ID.
+ * Chooses a lease ID for a LeaseGrant request that specifies none. The member that receives the request chooses the ID
+ * before it proposes the grant, so that every member applies the same ID.
  */
 import type { Random } from "../../ports/index.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The stored form of a lease, which is the same as etcd's. The key is the ID as 8 big-endian bytes, and the value is a leasepb.Lease.
- * Source: etcd's lease/leasepb/lease.proto and the bucket `lease`.
+ * The stored form of a lease, which is the same as etcd's. The key is the ID as 8 big-endian bytes, and the value is a
+ * leasepb.Lease. Source: etcd's lease/leasepb/lease.proto and the bucket `lease`.
  */
 import { leasepb } from "@etcd-ts/proto";
 

@@ -11,8 +11,8 @@ export interface DueItem extends HeapItem {
 }
 
 /**
- * The state of a lease. Leases are queued by the time of their next expiry check, which for a live lease is never later than
- * `expiryMs`.
+ * The state of a lease. Leases are queued by the time of their next expiry check, which for a live lease is never later
+ * than `expiryMs`.
  */
 export interface Lease extends DueItem {
   readonly id: bigint;
@@ -20,7 +20,9 @@ export interface Lease extends DueItem {
   readonly ttl: number;
   /** The remaining TTL in seconds at the last lease checkpoint, or 0 if there is no checkpoint. */
   remainingTtl: number;
-  /** The time at which the lease expires, in milliseconds on the leader's lease clock; `Infinity` on every other member. */
+  /**
+   * The time at which the lease expires, in milliseconds on the leader's lease clock; `Infinity` on every other member.
+   */
   expiryMs: number;
   /** Whether the lease was reported as expired, for revocation. It must not be renewed after that. */
   offered: boolean;
@@ -48,8 +50,8 @@ export function createLease(id: bigint, { ttl, remainingTtl }: { ttl: number; re
 }
 
 /**
- * Returns the time in milliseconds from which a lease's countdown starts: the remaining TTL of its last checkpoint, or else its
- * full TTL.
+ * Returns the time in milliseconds from which a lease's countdown starts: the remaining TTL of its last checkpoint, or
+ * else its full TTL.
  */
 export function fullMs(lease: Lease): number {
   return (lease.remainingTtl > 0 ? lease.remainingTtl : lease.ttl) * 1000;

@@ -1,12 +1,13 @@
 /**
  * The leases of one member.
  *
- * Grant, revoke, attach, detach and checkpoint are applied from log entries and do not depend on time. Their changes are staged in
- * the store together with everything else that the entry changes. Expiry times are volatile, and only the leader tracks them. The
- * lessor only reports expired leases, and their revocation goes through the log.
+ * Grant, revoke, attach, detach and checkpoint are applied from log entries and do not depend on time. Their changes
+ * are staged in the store together with everything else that the entry changes. Expiry times are volatile, and only the
+ * leader tracks them. The lessor only reports expired leases, and their revocation goes through the log.
  *
- * Invariants: a lease never expires before its TTL is over, even across restarts and leader changes; an expired lease is never
- * renewed (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
+ * Invariants: a lease never expires before its TTL is over, even across restarts and leader changes; an expired lease
+ * is never renewed (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in
+ * progress.
  */
 import { assert } from "../../lib/assert.ts";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
@@ -33,9 +34,9 @@ export type GrantOutcome =
   | { readonly outcome: "leaseExists" | "leaseTtlTooLarge" | "leaseNotFound" };
 
 /**
- * The outcome of a lease renewal. If `withdrawCheckpoint` is true, a checkpoint with a shorter remaining TTL is applied or may still
- * commit. The caller must then respond to the client only after a checkpoint of 0 has been applied, or the lease could expire early
- * after a leader change.
+ * The outcome of a lease renewal. If `withdrawCheckpoint` is true, a checkpoint with a shorter remaining TTL is applied
+ * or may still commit. The caller must then respond to the client only after a checkpoint of 0 has been applied, or the
+ * lease could expire early after a leader change.
  */
 export type KeepAliveOutcome =
   | { readonly outcome: "renewed"; readonly ttl: number; readonly withdrawCheckpoint: boolean }
@@ -85,7 +86,9 @@ export class Lessor {
   readonly #leases = new Map<bigint, Lease>();
   /** The IDs of the leases whose remaining TTL is recorded in a checkpoint. */
   readonly #checkpointed = new Set<bigint>();
-  /** The last checkpoint that this member proposed for each lease, until a later checkpoint of 0 is known to be applied. */
+  /**
+   * The last checkpoint that this member proposed for each lease, until a later checkpoint of 0 is known to be applied.
+   */
   readonly #proposed = new Map<bigint, DueCheckpoint>();
   #held = new HeldKeys();
   /** The expiry and checkpoint queues. Empty unless this member is the leader. */
@@ -101,8 +104,8 @@ export class Lessor {
   }
 
   /**
-   * Loads the leases from the backend. The attachments of keys to leases are not stored, so the caller must then call `attach` for
-   * every live key with a lease. Throws `LeaseCorruptError` for a record that cannot be read.
+   * Loads the leases from the backend. The attachments of keys to leases are not stored, so the caller must then call
+   * `attach` for every live key with a lease. Throws `LeaseCorruptError` for a record that cannot be read.
    */
   static open(parts: LessorParts): Lessor {
     const lessor = new Lessor(parts);
@@ -111,7 +114,10 @@ export class Lessor {
     return lessor;
   }
 
-  /** Reloads all leases after a snapshot has replaced the store. The caller must then `attach` the leased keys again, as after `open`. */
+  /**
+   * Reloads all leases after a snapshot has replaced the store. The caller must then `attach` the leased keys again, as
+   * after `open`.
+   */
   reload(): void {
     this.demote();
     this.#leases.clear();
@@ -161,8 +167,8 @@ export class Lessor {
   }
 
   /**
-   * Ends a lease and returns the keys that were attached to it, sorted; `undefined` when there is no such lease. The caller
-   * deletes the keys, all in one revision.
+   * Ends a lease and returns the keys that were attached to it, sorted; `undefined` when there is no such lease. The
+   * caller deletes the keys, all in one revision.
    */
   revoke(id: bigint): Uint8Array[] | undefined {
     const keys = this.end(id)?.sort();
@@ -170,7 +176,10 @@ export class Lessor {
     return keys?.map(keyBytes);
   }
 
-  /** Like `revoke`, but returns the keys as unsorted `keyString`s and leaves them attached. Deleting each key detaches it. */
+  /**
+   * Like `revoke`, but returns the keys as unsorted `keyString`s and leaves them attached. Deleting each key detaches
+   * it.
+   */
   end(id: bigint): string[] | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
@@ -202,7 +211,9 @@ export class Lessor {
     return this.#held.leaseOf(keyString(key));
   }
 
-  /** Returns every attached key with its lease, as `keyString`s and in no order. Do not change leases while iterating. */
+  /**
+   * Returns every attached key with its lease, as `keyString`s and in no order. Do not change leases while iterating.
+   */
   attached(): Iterable<readonly [key: string, id: bigint]> {
     return this.#held.pairs();
   }
@@ -224,7 +235,9 @@ export class Lessor {
     return all.map((lease) => lease.id);
   }
 
-  /** Records a lease's remaining TTL for the next leader; 0 restores the full TTL. Returns false for an unknown lease. */
+  /**
+   * Records a lease's remaining TTL for the next leader; 0 restores the full TTL. Returns false for an unknown lease.
+   */
   checkpoint(id: bigint, remainingTtl: number): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;
@@ -245,9 +258,9 @@ export class Lessor {
   }
 
   /**
-   * Starts every lease's countdown, when this member becomes leader. A lease gets its last checkpointed TTL or else its full TTL,
-   * plus `extendMs` for the time in which it could not be renewed. A repeated call restarts the countdowns. Every entry of an earlier
-   * term must be applied first, because it may withdraw a checkpoint.
+   * Starts every lease's countdown, when this member becomes leader. A lease gets its last checkpointed TTL or else its
+   * full TTL, plus `extendMs` for the time in which it could not be renewed. A repeated call restarts the countdowns.
+   * Every entry of an earlier term must be applied first, because it may withdraw a checkpoint.
    */
   promote(extendMs: number): void {
     const nowMs = this.clock.nowMs();
@@ -270,8 +283,8 @@ export class Lessor {
   }
 
   /**
-   * On the leader, returns whether a lease exists and is never checkpointed. The renewal of such a lease cannot be affected by
-   * a checkpoint that is not applied yet.
+   * On the leader, returns whether a lease exists and is never checkpointed. The renewal of such a lease cannot be
+   * affected by a checkpoint that is not applied yet.
    */
   isShort(id: bigint): boolean {
     const lease = this.#leases.get(id);
@@ -295,8 +308,8 @@ export class Lessor {
   }
 
   /**
-   * Returns the function to call when a checkpoint of 0 that is proposed now has been applied. It withdraws only the checkpoints
-   * that were proposed before it.
+   * Returns the function to call when a checkpoint of 0 that is proposed now has been applied. It withdraws only the
+   * checkpoints that were proposed before it.
    */
   beginWithdrawal(id: bigint): () => void {
     const last = this.#proposed.get(id);
@@ -306,21 +319,24 @@ export class Lessor {
   }
 
   /**
-   * Returns the IDs of leases that the leader must revoke through the log. A lease that is not revoked is returned again after a
-   * delay.
+   * Returns the IDs of leases that the leader must revoke through the log. A lease that is not revoked is returned
+   * again after a delay.
    */
   expired(nowMs: number, limit: number = revokesPerCall): bigint[] {
     return this.#leading ? this.#queue.expired(nowMs, limit) : [];
   }
 
-  /** Returns the lease checkpoints that are due, which the leader must propose. Returns an empty array on any other member. */
+  /**
+   * Returns the lease checkpoints that are due, which the leader must propose. Returns an empty array on any other
+   * member.
+   */
   dueCheckpoints(nowMs: number, limit: number = checkpointsPerCall): DueCheckpoint[] {
     return this.#leading ? this.#queue.dueCheckpoints(nowMs, limit) : [];
   }
 
   /**
-   * Returns up to `limit` checkpoints with a remaining TTL of 0, one for each lease that has a checkpoint. Applying them clears
-   * those leases' checkpoints.
+   * Returns up to `limit` checkpoints with a remaining TTL of 0, one for each lease that has a checkpoint. Applying
+   * them clears those leases' checkpoints.
    */
   withdrawals(limit: number): DueCheckpoint[] {
     const due: DueCheckpoint[] = [];
@@ -362,9 +378,9 @@ function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
 }
 
 /**
- * Postpones expiries so that at most `perSecond` leases expire in each whole second. A leader change restarts every countdown, so leases
- * with the same TTL would expire together, and their revocations would crowd out other requests. Postponing is safe, because a TTL
- * is only a minimum lifetime.
+ * Postpones expiries so that at most `perSecond` leases expire in each whole second. A leader change restarts every
+ * countdown, so leases with the same TTL would expire together, and their revocations would crowd out other requests.
+ * Postponing is safe, because a TTL is only a minimum lifetime.
  */
 function spreadExpiries(leases: Iterable<Lease>, perSecond: number): void {
   const bySecond = groupBySecond(leases);

@@ -1,10 +1,10 @@
 /**
- * Tracks the generations of a cluster (ADR 0033). A new cluster has none, and each forced quorum recovery appends one to the
- * cluster's lineage (its list of generations).
+ * Tracks the generations of a cluster (ADR 0033). A new cluster has none, and each forced quorum recovery appends one
+ * to the cluster's lineage (its list of generations).
  *
- * The log entry for a generation is an update of member 0, which Go etcd and earlier releases reject without effect. A generation
- * is stored under its ID in the `members_removed` bucket, so those releases treat it as a removed member, and every restore
- * discards it.
+ * The log entry for a generation is an update of member 0, which Go etcd and earlier releases reject without effect. A
+ * generation is stored under its ID in the `members_removed` bucket, so those releases treat it as a removed member,
+ * and every restore discards it.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { computeMemberId, formatId, parseId } from "./ids.ts";
@@ -12,9 +12,9 @@ import { decodeJson, encodeJson } from "./json-fields.ts";
 import { type OldWitnessChange, oldWitnessContext } from "./old-witness.ts";
 
 /**
- * Whether a forced recovery may have lost committed writes. `none`: it cannot have, because the surviving member was part of every
- * commit quorum. `accepted`: it may have, and the operator has accepted the loss. `unknown`: it may have, and the operator has not
- * accepted the loss.
+ * Whether a forced recovery may have lost committed writes. `none`: it cannot have, because the surviving member was
+ * part of every commit quorum. `accepted`: it may have, and the operator has accepted the loss. `unknown`: it may have,
+ * and the operator has not accepted the loss.
  */
 export type GenerationLoss = "none" | "unknown" | "accepted";
 
@@ -30,8 +30,8 @@ export interface Generation {
   /** The ID of the member whose data the quorum recovery started from. */
   readonly survivorId: bigint;
   /**
-   * The `addressHash` of the peer URLs of the member on which the recovery ran. In a recovery drill on a copy of the data, these
-   * differ from the original member's URLs.
+   * The `addressHash` of the peer URLs of the member on which the recovery ran. In a recovery drill on a copy of the
+   * data, these differ from the original member's URLs.
    */
   readonly survivorAddress: bigint;
 }
@@ -40,7 +40,10 @@ const pattern =
   /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)\.([0-9a-f]{1,16})\.([0-9a-f]{1,16})$/;
 /** The text that stands for the empty list of generations, in a cluster that never had a forced recovery. */
 const initial = "initial";
-/** Maximum number of generations that a member reports to its peers. Only the newest are sent, so that the header stays small. */
+/**
+ * Maximum number of generations that a member reports to its peers. Only the newest are sent, so that the header stays
+ * small.
+ */
 const exchangedMax = 32;
 
 /** Returns the text of a generation, as it is stored and sent. */
@@ -69,8 +72,8 @@ export function formatLineage(generations: readonly Generation[]): string {
 }
 
 /**
- * Parses the header value that `formatLineage` produces into a peer's generations, oldest first. Returns undefined if the peer
- * sent none, or if this release cannot parse them.
+ * Parses the header value that `formatLineage` produces into a peer's generations, oldest first. Returns undefined if
+ * the peer sent none, or if this release cannot parse them.
  */
 export function parseLineage(text: string | undefined): readonly Generation[] | undefined {
   if (text === initial) return [];
@@ -86,8 +89,8 @@ export function generationName(generations: readonly Generation[]): string {
 }
 
 /**
- * Returns how a peer's generation relates to this member's: the same one, an ancestor (`earlier`), a descendant (`later`), or
- * neither (`rival`).
+ * Returns how a peer's generation relates to this member's: the same one, an ancestor (`earlier`), a descendant
+ * (`later`), or neither (`rival`).
  */
 export function compareLineage(
   peer: readonly Generation[],
@@ -109,7 +112,10 @@ function descendsFrom(lineage: readonly Generation[], ancestor: readonly Generat
   return last === undefined || lineage.some(({ id }) => id === last.id);
 }
 
-/** Returns the membership change that begins a generation. The entry also has `oldWitness`, so that no crash can separate the two. */
+/**
+ * Returns the membership change that begins a generation. The entry also has `oldWitness`, so that no crash can
+ * separate the two.
+ */
 export function generationConfChange(generation: Generation, oldWitness?: OldWitnessChange): ConfChange {
   const context = encodeJson({
     generation: formatGeneration(generation),

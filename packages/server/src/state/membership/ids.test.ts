@@ -6,7 +6,10 @@ import { computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
 import { bootstrapCluster, parseInitialCluster } from "./initial-cluster.ts";
 import { sha1Prefix64 } from "./sha1.ts";
 
-/** Values of --initial-cluster and its token, with the member IDs and the cluster ID that Go etcd 3.4.23 logged for them. */
+/**
+ * Values of --initial-cluster and its token, with the member IDs and the cluster ID that Go etcd 3.4.23 logged for
+ * them.
+ */
 const observed = [
   {
     initialCluster: "default=http://localhost:2380",

@@ -1,7 +1,7 @@
 /**
- * Computes member and cluster IDs as etcd does, so that the same `--initial-cluster` gives the same IDs in both implementations. A
- * member ID is the hash of the member's sorted peer URLs and the cluster token (and, for a member added at run time, the time of
- * the addition in seconds). The cluster ID is the hash of the initial members' IDs.
+ * Computes member and cluster IDs as etcd does, so that the same `--initial-cluster` gives the same IDs in both
+ * implementations. A member ID is the hash of the member's sorted peer URLs and the cluster token (and, for a member
+ * added at run time, the time of the addition in seconds). The cluster ID is the hash of the initial members' IDs.
  */
 import { sha1Prefix64 } from "./sha1.ts";
 import { compareText } from "./urls.ts";

@@ -17,8 +17,8 @@ export interface BootstrappedCluster {
 }
 
 /**
- * Parses a value of `--initial-cluster`, such as `a=http://1.1.1.1:2380,b=…`. A name may appear more than once. Empty items are
- * skipped.
+ * Parses a value of `--initial-cluster`, such as `a=http://1.1.1.1:2380,b=…`. A name may appear more than once. Empty
+ * items are skipped.
  */
 export function parseInitialCluster(text: string): Parsed<InitialCluster> {
   const byName = new Map<string, string[]>();
@@ -38,7 +38,10 @@ export function parseInitialCluster(text: string): Parsed<InitialCluster> {
   return { ok: true, value: cluster };
 }
 
-/** Parses the initial cluster of the member `name`. If that fails and `name` contains `,` or `=`, the error points that out. */
+/**
+ * Parses the initial cluster of the member `name`. If that fails and `name` contains `,` or `=`, the error points that
+ * out.
+ */
 export function parseOwnCluster(text: string, name: string): Parsed<InitialCluster> {
   const cluster = parseInitialCluster(text);
   return cluster.ok || !/[,=]/.test(name) ? cluster : { ok: false, error: `${cluster.error}${nameAdvice(name)}` };
@@ -55,8 +58,8 @@ export interface LocalMember {
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
   /**
-   * A description of how the advertised peer URLs differ from those in the initial cluster, if the two were compared after DNS
-   * resolution.
+   * A description of how the advertised peer URLs differ from those in the initial cluster, if the two were compared
+   * after DNS resolution.
    */
   readonly mismatch?: string | undefined;
 }
@@ -67,8 +70,8 @@ export function checkBootstrap(cluster: InitialCluster, local: LocalMember): str
 }
 
 /**
- * Returns the reason why this member cannot join an existing cluster, or undefined if it can. Its peer URLs are not checked here,
- * but later, against the cluster's member list.
+ * Returns the reason why this member cannot join an existing cluster, or undefined if it can. Its peer URLs are not
+ * checked here, but later, against the cluster's member list.
  */
 export function checkJoin(cluster: InitialCluster, local: LocalMember): string | undefined {
   return checkLocalName(cluster, local) ?? checkDuplicates(cluster);
@@ -101,8 +104,8 @@ function checkLocalName(cluster: InitialCluster, { name }: LocalMember): string 
 }
 
 /**
- * Returns advice to append to an error about the initial cluster, if the member's name may be the cause. Otherwise returns an
- * empty string.
+ * Returns advice to append to an error about the initial cluster, if the member's name may be the cause. Otherwise
+ * returns an empty string.
  */
 function nameAdvice(name: string): string {
   const separator = /[,=]/.exec(name)?.[0];

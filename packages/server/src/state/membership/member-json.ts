@@ -33,7 +33,10 @@ export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChan
   return new TextEncoder().encode(`{${memberFields(member)},"isPromote":${isPromote}}`);
 }
 
-/** Encodes the context of the log entry that adds an initial member at bootstrap. See `ConfigChangeContext` for `legacy`. */
+/**
+ * Encodes the context of the log entry that adds an initial member at bootstrap. See `ConfigChangeContext` for
+ * `legacy`.
+ */
 export function encodeBootstrapMember(
   member: ReadonlyMember,
   { legacy }: Pick<ConfigChangeContext, "legacy">,
@@ -47,7 +50,9 @@ export function decodeMember(bytes: Uint8Array, id: bigint): Parsed<ReadonlyMemb
   return context.ok ? { ok: true, value: context.value.member } : context;
 }
 
-/** Decodes the context of a change. `id` is the change's node ID. A different, nonzero ID in the context is an error. */
+/**
+ * Decodes the context of a change. `id` is the change's node ID. A different, nonzero ID in the context is an error.
+ */
 export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed<ConfigChangeContext> {
   const text = new TextDecoder().decode(bytes);
   const fields = parseObject(text);

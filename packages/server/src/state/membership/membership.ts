@@ -1,8 +1,9 @@
 /**
- * The members of the cluster: a replicated, deterministic state machine that only committed entries change. As in etcd, it is stored in the buckets
- * `members` (ID in hexadecimal → JSON), `members_removed` (ID → who removed it) and `cluster` (version, downgrade). A removed ID is never reused. The
- * witness is part of the membership (`witness-setting.ts`). Before a change is applied, `validate` checks that it is still valid; if not, every
- * member skips it.
+ * The members of the cluster: a replicated, deterministic state machine that only committed entries change. As in etcd,
+ * it is stored in the buckets `members` (ID in hexadecimal → JSON), `members_removed` (ID → who removed it) and
+ * `cluster` (version, downgrade). A removed ID is never reused. The witness is part of the membership
+ * (`witness-setting.ts`). Before a change is applied, `validate` checks that it is still valid; if not, every member
+ * skips it.
  */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
 import { assert, required } from "../../lib/assert.ts";
@@ -44,7 +45,10 @@ export type MembershipRefusal =
   | "membershipNotLearner"
   | "membershipTooManyLearners";
 
-/** A map from each reason for rejecting a membership change to the error that clients get. Between members, the original error is used. */
+/**
+ * A map from each reason for rejecting a membership change to the error that clients get. Between members, the original
+ * error is used.
+ */
 export const refusalForClients = {
   membershipIdRemoved: "memberNotFound",
   membershipIdExists: "memberExist",
@@ -137,7 +141,10 @@ export class Membership {
     this.#downgrade = this.#readDowngrade();
   }
 
-  /** All members, sorted by id. The returned array and its members are immutable: a membership change creates a new array. */
+  /**
+   * All members, sorted by id. The returned array and its members are immutable: a membership change creates a new
+   * array.
+   */
   get members(): readonly ReadonlyMember[] {
     return this.#members;
   }
@@ -196,7 +203,10 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
   }
 
-  /** The witnesses that quorum recoveries have fenced or may fence, in no particular order. A change replaces the object of its witness. */
+  /**
+   * The witnesses that quorum recoveries have fenced or may fence, in no particular order. A change replaces the object
+   * of its witness.
+   */
   get oldWitnesses(): readonly OldWitness[] {
     return this.#oldWitnesses;
   }
@@ -212,8 +222,9 @@ export class Membership {
   }
 
   /**
-   * Adds the old witnesses that a snapshot at `index` has lost, given the state `before` it. Release 1.1 stores neither their records nor
-   * the marks of their end, so a witness for which the snapshot has either is left as it is. Returns whether anything was added.
+   * Adds the old witnesses that a snapshot at `index` has lost, given the state `before` it. Release 1.1 stores neither
+   * their records nor the marks of their end, so a witness for which the snapshot has either is left as it is. Returns
+   * whether anything was added.
    */
   keepOldWitnesses(before: Pick<Membership, "witness" | "oldWitnesses">, index: number): boolean {
     const known = this.#oldWitnesses;
@@ -270,8 +281,9 @@ export class Membership {
   }
 
   /**
-   * Applies the witness change in the log entry at `index`. A repeated or obsolete change does nothing. The former witness becomes an old
-   * one, unless the change `isForced`: a quorum recovery records its own, and a drill must leave it to the original cluster.
+   * Applies the witness change in the log entry at `index`. A repeated or obsolete change does nothing. The former
+   * witness becomes an old one, unless the change `isForced`: a quorum recovery records its own, and a drill must leave
+   * it to the original cluster.
    */
   applyWitness(change: WitnessChange, index: number, { isForced = false } = {}): void {
     const current = this.#witness;
@@ -331,7 +343,10 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeText(removedWitnessMark));
   }
 
-  /** Records `former` as an old witness if it is no longer in use and has had no record, as after a change through release 1.1. */
+  /**
+   * Records `former` as an old witness if it is no longer in use and has had no record, as after a change through
+   * release 1.1.
+   */
   #retire(former: WitnessSetting | undefined, index: number): void {
     if (former === undefined || former.id === this.#witness?.id || this.#wasRecorded(former)) return;
 

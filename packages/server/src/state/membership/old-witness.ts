@@ -1,16 +1,20 @@
 /**
- * The witnesses that quorum recoveries have fenced, or may fence (ADR 0033). Such a witness records which history was chosen. It is
- * replicated state on both sides, so that every member can defend its cluster's history there, and stops if another was chosen.
+ * The witnesses that quorum recoveries have fenced, or may fence (ADR 0033). Such a witness records which history was
+ * chosen. It is replicated state on both sides, so that every member can defend its cluster's history there, and stops
+ * if another was chosen.
  *
- * A change is JSON in an update of member 0, which Go etcd and earlier releases reject without effect. Each old witness is stored in
- * bucket `members_removed`, so those releases treat it as a removed member, and every restore discards it.
+ * A change is JSON in an update of member 0, which Go etcd and earlier releases reject without effect. Each old witness
+ * is stored in bucket `members_removed`, so those releases treat it as a removed member, and every restore discards it.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
 import { decodeJson, encodeJson, fieldsOf } from "./json-fields.ts";
 import { settingOf, type WitnessSetting } from "./witness-setting.ts";
 
-/** How many witnesses that were changed with all voters present are kept. Only a recovery on an older disk image can fence one. */
+/**
+ * How many witnesses that were changed with all voters present are kept. Only a recovery on an older disk image can
+ * fence one.
+ */
 const orderlyMax = 4;
 
 /** The values that identify the fences of one recovered cluster, whichever of its members writes them. */
@@ -22,7 +26,10 @@ export interface FenceOwner {
 
 /** The terms of a claim that the cluster has yet to write to the witness. */
 export interface PendingClaim {
-  /** Whether the recovery was `--force-new-cluster` at a new address, which is a drill if the original member turns out to run. */
+  /**
+   * Whether the recovery was `--force-new-cluster` at a new address, which is a drill if the original member turns out
+   * to run.
+   */
   readonly mayBeDrill: boolean;
   /** Whether the claim replaces the first fence that the cluster finds, whichever recovery wrote it. */
   readonly acceptsLoss: boolean;
@@ -48,9 +55,14 @@ export interface Takeover {
   readonly isDone: boolean;
 }
 
-/** A witness that a quorum recovery has fenced, or may have. A cluster claims it with its own fence, or by overruling the one that it has. */
+/**
+ * A witness that a quorum recovery has fenced, or may have. A cluster claims it with its own fence, or by overruling
+ * the one that it has.
+ */
 export interface OldWitness extends WitnessSetting {
-  /** The owner of this cluster's fences. Undefined in the cluster of the old members, which overrules fences instead. */
+  /**
+   * The owner of this cluster's fences. Undefined in the cluster of the old members, which overrules fences instead.
+   */
   readonly owner: FenceOwner | undefined;
   /** Undefined once the claim is known to be written. */
   readonly pending: PendingClaim | undefined;
@@ -61,8 +73,8 @@ export interface OldWitness extends WitnessSetting {
 }
 
 /**
- * A change of the old witnesses. `add` also replaces, `claimed` records that the cluster has the claim to a fenced witness,
- * `takeover` begins or ends one, and `clear` forgets all of them in a drill.
+ * A change of the old witnesses. `add` also replaces, `claimed` records that the cluster has the claim to a fenced
+ * witness, `takeover` begins or ends one, and `clear` forgets all of them in a drill.
  */
 export type OldWitnessChange =
   | { readonly type: "add"; readonly witnesses: readonly OldWitness[] }
@@ -70,7 +82,10 @@ export type OldWitnessChange =
   | { readonly type: "takeover"; readonly id: bigint; readonly takeover: Takeover }
   | { readonly type: "clear" };
 
-/** Returns the ID under which an old witness is stored. It is the complement of the witness ID, which has the mark of its removal. */
+/**
+ * Returns the ID under which an old witness is stored. It is the complement of the witness ID, which has the mark of
+ * its removal.
+ */
 export function storageIdOf({ id }: WitnessSetting): bigint {
   return BigInt.asUintN(64, ~id);
 }
@@ -105,7 +120,10 @@ function withWitness(witnesses: readonly OldWitness[], added: OldWitness): reado
   return witnesses.map((one) => (one === former ? next : one));
 }
 
-/** Begins a takeover unless it has begun before, or ends it if it is the current one. Several members may propose either. */
+/**
+ * Begins a takeover unless it has begun before, or ends it if it is the current one. Several members may propose
+ * either.
+ */
 function withTakeover(witness: OldWitness, takeover: Takeover): OldWitness {
   const isCurrent = witness.takeover?.fence === takeover.fence;
   const hasEffect = takeover.isDone ? isCurrent && !witness.takeover.isDone : !isCurrent;

@@ -1,10 +1,14 @@
 /**
- * The checks of `--strict-reconfig-check`, which reject a change that would leave too few started members for a quorum. A member
- * counts as started when it has published its name. A member checks before it proposes a change, not when it applies one.
+ * The checks of `--strict-reconfig-check`, which reject a change that would leave too few started members for a quorum.
+ * A member counts as started when it has published its name. A member checks before it proposes a change, not when it
+ * applies one.
  */
 import type { ReadonlyMember } from "./member-json.ts";
 
-/** Returns whether a voter may be added. A single member may always grow to two, which is how a restored cluster is rebuilt. */
+/**
+ * Returns whether a voter may be added. A single member may always grow to two, which is how a restored cluster is
+ * rebuilt.
+ */
 export function canAddVoter(members: readonly ReadonlyMember[]): boolean {
   const voters = votersOf(members);
   const started = startedOf(voters);
@@ -19,8 +23,8 @@ export function canRemoveVoter(members: readonly ReadonlyMember[], id: bigint): 
 }
 
 /**
- * Returns whether promoting a learner leaves enough started voters for a quorum. The learner counts as started. Whether it is in
- * sync is checked elsewhere.
+ * Returns whether promoting a learner leaves enough started voters for a quorum. The learner counts as started. Whether
+ * it is in sync is checked elsewhere.
  */
 export function canPromote(members: readonly ReadonlyMember[]): boolean {
   const voters = votersOf(members);

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the member list that members send to each other (`/members` on the peer port), and finds a joining member in
- * that list. The member is found by its peer URLs, because it does not know its ID yet.
+ * Encodes and decodes the member list that members send to each other (`/members` on the peer port), and finds a
+ * joining member in that list. The member is found by its peer URLs, because it does not know its ID yet.
  */
 import { formatId, parseId } from "./ids.ts";
 import type { InitialCluster } from "./initial-cluster.ts";
@@ -30,7 +30,9 @@ export function decodeMembers(text: string): Parsed<ReadonlyMember[]> {
   return { ok: true, value: members };
 }
 
-/** The cluster that this member's own configuration describes, which `findSelf` compares with the actual member list. */
+/**
+ * The cluster that this member's own configuration describes, which `findSelf` compares with the actual member list.
+ */
 export interface OwnView {
   /** The cluster that `--initial-cluster` describes. */
   readonly cluster: InitialCluster;
@@ -40,8 +42,8 @@ export interface OwnView {
 }
 
 /**
- * Finds this member in the member list of a running cluster, by the peer URLs that `--initial-cluster` gives for it. That flag and
- * the list must have the same members; otherwise one of them is wrong, and an error is returned.
+ * Finds this member in the member list of a running cluster, by the peer URLs that `--initial-cluster` gives for it.
+ * That flag and the list must have the same members; otherwise one of them is wrong, and an error is returned.
  */
 export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Parsed<ReadonlyMember> {
   const problem = (text: string) => ({ ok: false, error: `error validating peerURLs: ${text}` }) as const;

@@ -1,6 +1,6 @@
 /**
- * Records who removed a member. The cause is a short text (the mark), stored both as the log entry's context and as the value in
- * the `members_removed` bucket. Go etcd and earlier releases read neither.
+ * Records who removed a member. The cause is a short text (the mark), stored both as the log entry's context and as the
+ * value in the `members_removed` bucket. Go etcd and earlier releases read neither.
  */
 
 const marks = {

@@ -1,7 +1,7 @@
 /**
- * Checks whether two URL lists refer to the same sockets, either literally or after their hosts are resolved. etcd uses this check
- * to compare a member's advertised URLs with `--initial-cluster`, and to compare that flag with the members of a running cluster.
- * `localhost` and Unix socket paths are not resolved, and IPv6 addresses are normalized.
+ * Checks whether two URL lists refer to the same sockets, either literally or after their hosts are resolved. etcd uses
+ * this check to compare a member's advertised URLs with `--initial-cluster`, and to compare that flag with the members
+ * of a running cluster. `localhost` and Unix socket paths are not resolved, and IPv6 addresses are normalized.
  *
  * All hosts are looked up concurrently, and each is retried every second until it resolves or `timeoutMs` has passed.
  */

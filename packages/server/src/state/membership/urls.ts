@@ -1,8 +1,10 @@
 /**
- * Parses member URLs and listen URLs by etcd's rules: the scheme is http, https, unix or unixs, and an HTTP URL has the form
- * `host:port` with no path. Error messages match etcd's. The URL's text is kept as written, because IDs are computed from it.
+ * Parses member URLs and listen URLs by etcd's rules: the scheme is http, https, unix or unixs, and an HTTP URL has the
+ * form `host:port` with no path. Error messages match etcd's. The URL's text is kept as written, because IDs are
+ * computed from it.
  *
- * Source: the behaviour of the flags of etcd 3.4.23 and 3.7, and Go's `net/url` for the few error messages that come from it.
+ * Source: the behaviour of the flags of etcd 3.4.23 and 3.7, and Go's `net/url` for the few error messages that come
+ * from it.
  */
 export type UrlScheme = "http" | "https" | "unix" | "unixs";
 
@@ -63,7 +65,9 @@ export function parseUrl(text: string): Parsed<MemberUrl> {
   return { ok: true, value: { scheme, text: written, address, host, port, path: unix ? address + path : "", query } };
 }
 
-/** Returns an error message if a listen URL has a host name, because only IP addresses and `localhost` can be bound to. */
+/**
+ * Returns an error message if a listen URL has a host name, because only IP addresses and `localhost` can be bound to.
+ */
 export function checkBindUrls(urls: readonly MemberUrl[]): string | undefined {
   const bad = urls.find((url) => !isUnix(url) && url.host !== "localhost" && !isIp(url.host));
   return bad && `expected IP in URL for binding (${bad.text})`;
@@ -87,7 +91,10 @@ export function isSecure(url: MemberUrl): boolean {
 
 const portMax = 65_535;
 
-/** Returns false if the URL's port is not a number up to 65535. Go's URL parser accepts such a port, and only connecting fails. */
+/**
+ * Returns false if the URL's port is not a number up to 65535. Go's URL parser accepts such a port, and only connecting
+ * fails.
+ */
 export function canConnectTo(url: MemberUrl): boolean {
   return isUnix(url) || Number(url.port) <= portMax;
 }

@@ -1,24 +1,27 @@
 /**
- * The witness setting of a cluster, which is replicated state, and the log entries that change it (ADR 0030). Both are JSON. An
- * entry is an update of member 0, which Go etcd and earlier releases reject without effect.
+ * The witness setting of a cluster, which is replicated state, and the log entries that change it (ADR 0030). Both are
+ * JSON. An entry is an update of member 0, which Go etcd and earlier releases reject without effect.
  *
- * The setting is stored in bucket `members_removed`, for two reasons. First, every restore discards that bucket, so a restored
- * cluster has no witness. Second, the setting's key is not a valid member ID, so an earlier release refuses to open the store
- * instead of ignoring the witness.
+ * The setting is stored in bucket `members_removed`, for two reasons. First, every restore discards that bucket, so a
+ * restored cluster has no witness. Second, the setting's key is not a valid member ID, so an earlier release refuses to
+ * open the store instead of ignoring the witness.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
 import { decodeJson, encodeJson } from "./json-fields.ts";
 
-/** The ID and URL of a witness. Each ID has its own witness record, and is never used again after the witness is removed. */
+/**
+ * The ID and URL of a witness. Each ID has its own witness record, and is never used again after the witness is
+ * removed.
+ */
 export interface WitnessSetting {
   readonly id: bigint;
   readonly url: string;
 }
 
 /**
- * A witness setting as it is stored. `epoch` is the log index from which the witness counts toward the quorum, or 0 while it does
- * not count.
+ * A witness setting as it is stored. `epoch` is the log index from which the witness counts toward the quorum, or 0
+ * while it does not count.
  */
 export interface StoredWitness extends WitnessSetting {
   readonly epoch: number;
@@ -29,7 +32,10 @@ export type WitnessChange =
   | ({ readonly type: "set"; readonly onlyFirst: boolean } & WitnessSetting)
   | { readonly type: "resume" | "remove" };
 
-/** The backend key of the witness setting. It is worded as a message, because earlier releases print it when they refuse the store. */
+/**
+ * The backend key of the witness setting. It is worded as a message, because earlier releases print it when they refuse
+ * the store.
+ */
 export const witnessKey = "witness: needs release 1.1.0 or later";
 
 /** Returns the ConfChange that proposes a witness change, without its request ID. */
@@ -38,7 +44,10 @@ export function witnessConfChange(change: WitnessChange): Omit<ConfChange, "id">
   return { type: ConfChangeType.updateNode, nodeId: 0n, context: encodeJson({ witness }) };
 }
 
-/** Decodes the context of an update of member 0. Returns undefined if it holds no witness change, as in a client's request. */
+/**
+ * Decodes the context of an update of member 0. Returns undefined if it holds no witness change, as in a client's
+ * request.
+ */
 export function decodeWitnessChange(context: Uint8Array): WitnessChange | undefined {
   const fields = decodeJson(context)["witness"] as Record<string, unknown> | undefined;
   if (fields === undefined) return undefined;

@@ -19,15 +19,21 @@ export interface HistoryRange {
   readonly limit: number;
 }
 
-/** Limit on the total size of the values in one backend read, in bytes. It applies in addition to the limit on the number of events. */
+/**
+ * Limit on the total size of the values in one backend read, in bytes. It applies in addition to the limit on the
+ * number of events.
+ */
 const sliceBytesMax = 256 * 1024;
-/** The number of events, and the size in bytes, at which `readHistory` stops reading a revision and returns it without its events. */
+/**
+ * The number of events, and the size in bytes, at which `readHistory` stops reading a revision and returns it without
+ * its events.
+ */
 const revisionMax = { events: 2048, bytes: 1024 * 1024 } as const;
 
 /**
- * Returns the events of consecutive whole revisions, oldest first: about `limit` events, or fewer if they are large, but at least
- * one revision if the range has any. A very large revision is returned alone and without its events. The caller may keep the
- * arrays.
+ * Returns the events of consecutive whole revisions, oldest first: about `limit` events, or fewer if they are large,
+ * but at least one revision if the range has any. A very large revision is returned alone and without its events. The
+ * caller may keep the arrays.
  */
 export function readHistory({ backend, records }: HistorySource, range: HistoryRange): RevisionEvents[] {
   const end = encodeRevisionKey({ main: range.toRevision + 1, sub: 0, tombstone: false });

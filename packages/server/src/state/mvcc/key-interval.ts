@@ -1,10 +1,13 @@
 /**
- * Intervals of keys. A request names one by `key` and `range_end`. An empty `range_end` selects only `key`, a single zero byte
- * selects all keys from `key` on, and any other value selects the keys from `key` up to but excluding `range_end`.
+ * Intervals of keys. A request names one by `key` and `range_end`. An empty `range_end` selects only `key`, a single
+ * zero byte selects all keys from `key` on, and any other value selects the keys from `key` up to but excluding
+ * `range_end`.
  */
 import { successor } from "../../lib/bytes.ts";
 
-/** The keys with `start <= key < end`. Without `end` there is no upper bound. The interval is empty if `end <= start`. */
+/**
+ * The keys with `start <= key < end`. Without `end` there is no upper bound. The interval is empty if `end <= start`.
+ */
 export interface KeyInterval {
   readonly start: Uint8Array;
   readonly end?: Uint8Array | undefined;

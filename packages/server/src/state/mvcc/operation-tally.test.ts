@@ -20,7 +20,9 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const key = bytes("key");
 const prefix = { key: bytes("k"), rangeEnd: bytes("l") };
 
-/** Runs `call` on a new store, and returns how much it adds to the range, put, delete, transaction and put size metrics. */
+/**
+ * Runs `call` on a new store, and returns how much it adds to the range, put, delete, transaction and put size metrics.
+ */
 function counted(call: (store: MvccStore) => unknown): number[] {
   const metrics = new RecordedMetrics();
   const backend = new MemoryBackend({ disk: new MemoryDisk() });

@@ -1,10 +1,10 @@
 /**
- * Rebuilds the key index from the backend's records, after a restart or a snapshot. Records arrive in revision order, so each one
- * is the newest of its key so far. The create revision and version are taken from the record, because the key's earlier records
- * may have been compacted.
+ * Rebuilds the key index from the backend's records, after a restart or a snapshot. Records arrive in revision order,
+ * so each one is the newest of its key so far. The create revision and version are taken from the record, because the
+ * key's earlier records may have been compacted.
  *
- * The records are inserted in batches sorted by key, because in revision order each insertion would touch a different part of the
- * tree.
+ * The records are inserted in batches sorted by key, because in revision order each insertion would touch a different
+ * part of the tree.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { endOfTurn } from "../../lib/wait.ts";
@@ -13,7 +13,10 @@ import { KeyIndex, tombstoneAt } from "./key-index/key-index.ts";
 import { RestoreBatch } from "./key-index/restore-batch.ts";
 import { decodeRevisionKey } from "./records/revision-key.ts";
 
-/** Limits on the records that `restoreIndexInSlices` reads before it yields to the event loop. One slice takes about 20 ms. */
+/**
+ * Limits on the records that `restoreIndexInSlices` reads before it yields to the event loop. One slice takes about
+ * 20 ms.
+ */
 const slice = { limit: 8192, bytesMax: 8 * 1024 * 1024, omitsValues: true } as const;
 
 /** The index of a store's records. */

@@ -1,6 +1,6 @@
 /**
- * Reads the events of one revision back from its records, so that a transaction with millions of changes need not keep its events
- * in memory.
+ * Reads the events of one revision back from its records, so that a transaction with millions of changes need not keep
+ * its events in memory.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
@@ -8,10 +8,16 @@ import type { HistorySource } from "./history.ts";
 import { decodeRevisionKey, encodeRevisionKey } from "./records/revision-key.ts";
 import { eventTypes, type PlacedEvent } from "./stored-event.ts";
 
-/** Limits on the records per backend read. Reads start small and grow, so that little is wasted if the iteration stops early. */
+/**
+ * Limits on the records per backend read. Reads start small and grow, so that little is wasted if the iteration stops
+ * early.
+ */
 const slices = { limitMin: 8, limitMax: 512, bytesMax: 256 * 1024 } as const;
 
-/** Returns the events of a revision, starting at sub revision `fromSub`. They are read lazily from the backend during iteration. */
+/**
+ * Returns the events of a revision, starting at sub revision `fromSub`. They are read lazily from the backend during
+ * iteration.
+ */
 export function eventsOfRevision(
   { backend, records }: HistorySource,
   modRevision: number,

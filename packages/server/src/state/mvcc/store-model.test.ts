@@ -120,8 +120,8 @@ class Pair {
         type: kv === undefined ? eventTypes.delete : eventTypes.put,
         kv: kv ?? KeyValue.create({ key, modRevision: main }),
       }));
-    // Compare only events after the compacted revision. At that revision itself, a change may be gone if a later change in the same
-    // revision superseded it.
+    // Compare only events after the compacted revision. At that revision itself, a change may be gone if a later change
+    // in the same revision superseded it.
     const above = <T extends { main: number }>(events: T[]) => events.filter(({ main }) => main > model.compacted);
     assert.deepEqual(above(told), above(expected));
   }
@@ -234,8 +234,8 @@ const rangeCommand = arbitraryRange.map(
 );
 
 /**
- * Generates a command that opens a range cursor, runs other commands, and then reads the cursor to its end, sometimes after
- * measuring or rewinding it.
+ * Generates a command that opens a range cursor, runs other commands, and then reads the cursor to its end, sometimes
+ * after measuring or rewinding it.
  */
 const cursorCommand = fc
   .tuple(

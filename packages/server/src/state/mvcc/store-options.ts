@@ -19,21 +19,23 @@ export interface StoreOptions {
   /** The number of records that a compaction deletes between two pauses. Default 1000. */
   readonly compactionBatchMax?: number;
   /**
-   * If true, a compaction is recorded, but does not run until `runDeferredCompaction` is called or the store is next opened. Use
-   * it for stores that serve no requests.
+   * If true, a compaction is recorded, but does not run until `runDeferredCompaction` is called or the store is next
+   * opened. Use it for stores that serve no requests.
    */
   readonly defersCompaction?: boolean;
-  /** Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. Default 2048. */
+  /**
+   * Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. Default 2048.
+   */
   readonly sliceKeys?: number | undefined;
   /**
-   * The key index for the backend's records, if the caller has already built it. By default, the store builds it by scanning the
-   * records.
+   * The key index for the backend's records, if the caller has already built it. By default, the store builds it by
+   * scanning the records.
    */
   readonly restored?: RestoredIndex;
 }
 
 /**
- * Maximum revision that a revision bump may produce. Revisions are exact up to 2^53 - 1, so this leaves 7 * 10^12 revisions, which
- * last 22 years at 10,000 writes a second.
+ * Maximum revision that a revision bump may produce. Revisions are exact up to 2^53 - 1, so this leaves 7 * 10^12
+ * revisions, which last 22 years at 10,000 writes a second.
  */
 export const bumpedRevisionMax = 9e15;

@@ -28,8 +28,8 @@ function putAll(store: MvccStore, value: number): void {
 }
 
 /**
- * Returns a follower's store with one version of each key, and a leader's store with two. If `compacted` is true, the leader has
- * compacted the first versions.
+ * Returns a follower's store with one version of each key, and a leader's store with two. If `compacted` is true, the
+ * leader has compacted the first versions.
  */
 async function behindLeader({ compacted }: { compacted: boolean }) {
   const follower = openStore();

@@ -1,11 +1,13 @@
 /**
- * The multi-version store, which keeps every change of every key by revision until it is compacted. Revisions are numbered
- * main.sub: one main revision per write transaction, and one sub revision per change in it. An empty store is at revision 1.
+ * The multi-version store, which keeps every change of every key by revision until it is compacted. Revisions are
+ * numbered main.sub: one main revision per write transaction, and one sub revision per change in it. An empty store is
+ * at revision 1.
  *
- * Its parts are the key index (which key changed when), the records (the stored versions), write transactions, ranges, the history
- * for watchers, compaction and hashes. Everything is synchronous and single-threaded, so a write transaction is atomic because
- * nothing else can run during it. A write transaction that runs in slices is atomic because, until it ends, reads stay at the
- * previous revision and the backend does not commit. Other long work (large ranges, compaction, hashes) proceeds in slices too.
+ * Its parts are the key index (which key changed when), the records (the stored versions), write transactions, ranges,
+ * the history for watchers, compaction and hashes. Everything is synchronous and single-threaded, so a write
+ * transaction is atomic because nothing else can run during it. A write transaction that runs in slices is atomic
+ * because, until it ends, reads stay at the previous revision and the backend does not commit. Other long work (large
+ * ranges, compaction, hashes) proceeds in slices too.
  */
 import type { RangeRequest } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -55,7 +57,10 @@ export class MvccStore {
   #compactor!: Compactor;
   #revision!: number;
   #isWriting = false;
-  /** A promise that settles when the current write transaction ends. Set only while that transaction is paused between two slices. */
+  /**
+   * A promise that settles when the current write transaction ends. Set only while that transaction is paused between
+   * two slices.
+   */
   #suspension: Promise<void> | undefined;
   /** The reads of `betweenWrites` that wait for the suspended write transaction to end. */
   readonly #waitingReads: (() => void)[] = [];
@@ -64,7 +69,9 @@ export class MvccStore {
   /** The index that `prepareReload` has built for the next `reload`. */
   #prepared: RestoredIndex | undefined;
   readonly #eventsOf = (revision: number) => this.eventsFrom(revision, 0);
-  /** A listener that is called for every change of a key, but not for `reload`. It is set while any prefix quota exists. */
+  /**
+   * A listener that is called for every change of a key, but not for `reload`. It is set while any prefix quota exists.
+   */
   onResize: ResizeListener | undefined = undefined;
 
   /** Loads the store from the backend, and resumes an interrupted compaction. */
@@ -94,8 +101,8 @@ export class MvccStore {
   }
 
   /**
-   * Builds, in slices, the key index for the content that is about to replace the backend's, so that the later `reload` returns at
-   * once.
+   * Builds, in slices, the key index for the content that is about to replace the backend's, so that the later `reload`
+   * returns at once.
    */
   async prepareReload(view: BackendView): Promise<void> {
     this.#prepared = await restoreIndexInSlices(view, this.#parts.clock);
@@ -138,16 +145,16 @@ export class MvccStore {
   }
 
   /**
-   * Whether a sliced write transaction is paused between two slices. During the pause, key and byte counts include its changes so
-   * far, but reads do not.
+   * Whether a sliced write transaction is paused between two slices. During the pause, key and byte counts include its
+   * changes so far, but reads do not.
    */
   get isWriteSuspended(): boolean {
     return this.#suspension !== undefined;
   }
 
   /**
-   * Runs `read` now or, if a sliced write is suspended, right after that write ends. Use it to read state that writes change in
-   * place, such as a lease's keys.
+   * Runs `read` now or, if a sliced write is suspended, right after that write ends. Use it to read state that writes
+   * change in place, such as a lease's keys.
    */
   betweenWrites<Result>(read: () => Result): Promise<Result> {
     const suspension = this.#suspension;
@@ -173,7 +180,10 @@ export class MvccStore {
     return this.#meta.appliedTerm;
   }
 
-  /** Stages the last applied index and term. Call it in the event loop turn of the entry's changes, so that both are in one commit. */
+  /**
+   * Stages the last applied index and term. Call it in the event loop turn of the entry's changes, so that both are in
+   * one commit.
+   */
   setApplied(index: number, term: number): void {
     this.#meta.setApplied(index, term);
   }
@@ -188,7 +198,10 @@ export class MvccStore {
     return result;
   }
 
-  /** Reads a range for a transaction, with `current` as the current revision. The caller must count the range in the metrics. */
+  /**
+   * Reads a range for a transaction, with `current` as the current revision. The caller must count the range in the
+   * metrics.
+   */
   rangeAt(current: number, request: RangeRequest): RangeResult | Failure {
     const plan = planRange(request, { current, compacted: this.compactRevision, isIndexAhead: this.isWriteSuspended });
     if (isFailure(plan)) return plan;
@@ -248,7 +261,9 @@ export class MvccStore {
     return found === undefined ? undefined : this.#records.at(found);
   }
 
-  /** Returns the revision of a key's last uncompacted deletion at or before `revision`, which must not be in the future. */
+  /**
+   * Returns the revision of a key's last uncompacted deletion at or before `revision`, which must not be in the future.
+   */
   lastDeletion(key: Uint8Array, revision: number): number | undefined {
     return this.#index.changesOf(key).findLast(({ main, tombstone }) => tombstone && main <= revision)?.main;
   }
@@ -262,8 +277,8 @@ export class MvccStore {
   }
 
   /**
-   * Reads a key's state at the current revision from its record. This is needed while a suspended write has already put newer
-   * changes in the index.
+   * Reads a key's state at the current revision from its record. This is needed while a suspended write has already put
+   * newer changes in the index.
    */
   #storedState(key: Uint8Array): KeyState | undefined {
     const found = this.#index.get(key, this.#revision);
@@ -286,22 +301,25 @@ export class MvccStore {
   }
 
   /**
-   * Calls `visit` with the sizes of each key in an interval, including deleted keys, and stops after about `keysMax` keys. Returns
-   * the key to resume from, or undefined at the end.
+   * Calls `visit` with the sizes of each key in an interval, including deleted keys, and stops after about `keysMax`
+   * keys. Returns the key to resume from, or undefined at the end.
    */
   scanSizes(slice: { interval: KeyInterval; keysMax: number }, visit: VisitSizes): Uint8Array | undefined {
     return scanSizes(this.#index, slice, visit);
   }
 
-  /** Returns the interval's live key at zero-based position `n`, or undefined if there is none. The cost is independent of `n`. */
+  /**
+   * Returns the interval's live key at zero-based position `n`, or undefined if there is none. The cost is independent
+   * of `n`.
+   */
   keyAt({ start, end }: KeyInterval, n: number): Uint8Array | undefined {
     const key = this.#index.keyOfRank(this.#index.rank(start) + n);
     return key !== undefined && (end === undefined || compareBytes(key, end) < 0) ? key : undefined;
   }
 
   /**
-   * Calls `test` on the record of each key in an interval, until it returns false. Returns whether all records passed, and how
-   * many were tested.
+   * Calls `test` on the record of each key in an interval, until it returns false. Returns whether all records passed,
+   * and how many were tested.
    */
   every(interval: KeyInterval, test: (record: Uint8Array) => boolean): { holds: boolean; count: number } {
     let holds = true;
@@ -322,8 +340,8 @@ export class MvccStore {
   }
 
   /**
-   * Like `write`, but yields whenever `change` yields. The caller must run the generator to its end. Until then, no other write
-   * may begin, and backend commits wait. If `change` throws after it has yielded, the waiting commits fail.
+   * Like `write`, but yields whenever `change` yields. The caller must run the generator to its end. Until then, no
+   * other write may begin, and backend commits wait. If `change` throws after it has yielded, the waiting commits fail.
    */
   *writeInSlices(leases: LeaseAttachments, change: (txn: WriteTxn) => Slices<void>): Slices<AppliedEvents | undefined> {
     const txn = this.#begin(leases);
@@ -374,7 +392,9 @@ export class MvccStore {
     return applied;
   }
 
-  /** Returns a new counter for the operations of one transaction. The caller must call its `end` to update the metrics. */
+  /**
+   * Returns a new counter for the operations of one transaction. The caller must call its `end` to update the metrics.
+   */
   tally(): OperationTally {
     return new OperationTally(this.#metrics);
   }
@@ -399,7 +419,10 @@ export class MvccStore {
     void this.#compactor.compact(this.#revision);
   }
 
-  /** Runs the newest of the compactions that were deferred because of `defersCompaction`. Resolves when its result is durable. */
+  /**
+   * Runs the newest of the compactions that were deferred because of `defersCompaction`. Resolves when its result is
+   * durable.
+   */
   runDeferredCompaction(): Promise<void> {
     return this.#compactor.runScheduled();
   }
@@ -410,9 +433,9 @@ export class MvccStore {
   }
 
   /**
-   * Returns etcd's HashKV at a revision, or at the current revision if `revision` is 0. For the revision of a compaction, it
-   * returns the hash that was computed before that compaction, if that hash is still kept. Rejects if too many hashes are queued,
-   * or if `isWanted` returns false when this hash is about to start.
+   * Returns etcd's HashKV at a revision, or at the current revision if `revision` is 0. For the revision of a
+   * compaction, it returns the hash that was computed before that compaction, if that hash is still kept. Rejects if
+   * too many hashes are queued, or if `isWanted` returns false when this hash is about to start.
    */
   hashKv(revision: number, isWanted?: () => boolean): Promise<HashKv | Failure> {
     return this.#hashing.run(() => this.#hashKv(revision), isWanted);
@@ -453,14 +476,19 @@ export class MvccStore {
     return this.#pins.pin(revision);
   }
 
-  /** Returns the key's record at `modRevision - 1`; `undefined` if the key did not exist then, or that revision is below `floor`. */
+  /**
+   * Returns the key's record at `modRevision - 1`; `undefined` if the key did not exist then, or that revision is below
+   * `floor`.
+   */
   prevKv(key: Uint8Array, modRevision: number, floor = this.compactRevision): Uint8Array | undefined {
     if (modRevision - 1 < Math.max(1, floor)) return undefined;
     this.#metrics.ranges.inc();
     return this.get(key, modRevision - 1);
   }
 
-  /** Visits every live key that is attached to a lease. Used to attach the keys to their leases again after a restart. */
+  /**
+   * Visits every live key that is attached to a lease. Used to attach the keys to their leases again after a restart.
+   */
   forEachLeased(visit: (record: Uint8Array) => void): void {
     this.#index.scanLeased((revision) => visit(this.#records.oneOfMany(revision)));
   }

@@ -9,8 +9,8 @@ export const eventTypes = { put: 0, delete: 1 } as const;
 export type EventType = (typeof eventTypes)[keyof typeof eventTypes];
 
 /**
- * One change of one key. Its bytes must not be modified, because queued watchers retain `kvRaw`. `key` is a view, so copy it if
- * you keep it for long.
+ * One change of one key. Its bytes must not be modified, because queued watchers retain `kvRaw`. `key` is a view, so
+ * copy it if you keep it for long.
  */
 export interface StoredEvent {
   readonly type: EventType;
@@ -43,8 +43,8 @@ export interface KeySpan {
 }
 
 /**
- * The events of a write transaction that has just ended. The events of a very large transaction are read lazily, so iterate over
- * them immediately.
+ * The events of a write transaction that has just ended. The events of a very large transaction are read lazily, so
+ * iterate over them immediately.
  */
 export interface AppliedEvents {
   readonly revision: number;

@@ -1,10 +1,10 @@
 /**
- * One write transaction: every change in it shares one main revision and takes the next sub revision. A change is in the
- * index and staged in the backend as soon as it is made, so the caller must check beforehand that all of
- * it can be done: there is no rollback.
+ * One write transaction: every change in it shares one main revision and takes the next sub revision. A change is in
+ * the index and staged in the backend as soon as it is made, so the caller must check beforehand that all of it can be
+ * done: there is no rollback.
  *
- * Order of effects: a put updates the index first, which yields its version, and then the record, the lease and the event. A deletion
- * writes its tombstone record before it updates the index.
+ * Order of effects: a put updates the index first, which yields its version, and then the record, the lease and the
+ * event. A deletion writes its tombstone record before it updates the index.
  */
 import { assert } from "../../lib/assert.ts";
 import { compareBytes, successor } from "../../lib/bytes.ts";
@@ -15,7 +15,10 @@ import type { OperationTally } from "./operation-tally.ts";
 import type { Records } from "./records/records.ts";
 import { type AppliedEvents, eventTypes, type StoredEvent } from "./stored-event.ts";
 
-/** Maximum number of events that a transaction keeps in memory. The events of a larger transaction are read back from its records. */
+/**
+ * Maximum number of events that a transaction keeps in memory. The events of a larger transaction are read back from
+ * its records.
+ */
 const batchChanges = 4096;
 
 /** The part of the lessor that attaches keys to leases. */
@@ -27,8 +30,8 @@ export interface LeaseAttachments {
 }
 
 /**
- * Called for each change of a key, with the size of its key and value before and after the change. A size is 0 if the key does not
- * exist at that point.
+ * Called for each change of a key, with the size of its key and value before and after the change. A size is 0 if the
+ * key does not exist at that point.
  */
 export type ResizeListener = (key: Uint8Array, bytesBefore: number, bytesAfter: number) => void;
 
@@ -66,7 +69,9 @@ export class WriteTxn {
     return this.#parts.tally;
   }
 
-  /** The revision that reads inside the transaction see: the store's revision until the first change, then the new one. */
+  /**
+   * The revision that reads inside the transaction see: the store's revision until the first change, then the new one.
+   */
   get revision(): number {
     return this.#parts.revision + (this.#changeCount > 0 ? 1 : 0);
   }
@@ -98,7 +103,9 @@ export class WriteTxn {
     return atOnce(this.deleteInSlices(interval));
   }
 
-  /** Like `deleteRange`, but yields whenever the transaction has made at least `sliceKeys` changes since its last yield. */
+  /**
+   * Like `deleteRange`, but yields whenever the transaction has made at least `sliceKeys` changes since its last yield.
+   */
   *deleteInSlices(interval: KeyInterval): Slices<number> {
     const { index, tally, sliceKeys } = this.#parts;
     tally.delete();

@@ -4,10 +4,16 @@ import { etcdError } from "@etcd-ts/proto";
 /** The name of the limit for clients that no other limit matches. */
 export const defaultLimitName = "default";
 
-/** The prefixes of a rate limit's name that make it match only a user name, only a certificate's common name, or only an address. */
+/**
+ * The prefixes of a rate limit's name that make it match only a user name, only a certificate's common name, or only an
+ * address.
+ */
 export const namePrefixes = { user: "user:", commonName: "cn:", address: "addr:" } as const;
 
-/** Returns whether a limit's name is not `default` and has none of the `namePrefixes`, so that it matches any kind of client. */
+/**
+ * Returns whether a limit's name is not `default` and has none of the `namePrefixes`, so that it matches any kind of
+ * client.
+ */
 export function isBareName(name: string): boolean {
   return name !== defaultLimitName && !Object.values(namePrefixes).some((type) => name.startsWith(type));
 }
@@ -15,8 +21,8 @@ export function isBareName(name: string): boolean {
 const nameBytesMax = 1024;
 
 /**
- * Returns the form in which a limit's name is stored: `*` becomes `default`, and an IP address is written as connections report it.
- * Throws for a name that could never match.
+ * Returns the form in which a limit's name is stored: `*` becomes `default`, and an IP address is written as
+ * connections report it. Throws for a name that could never match.
  */
 export function canonicalLimitName(name: string): string {
   if (name === "*") return defaultLimitName;
@@ -38,15 +44,15 @@ export function canonicalLimitName(name: string): string {
 }
 
 /**
- * Matches unsupported prefixes that an operator may put before a rate limit's name, such as `role:`, and misspellings of
- * `namePrefixes`.
+ * Matches unsupported prefixes that an operator may put before a rate limit's name, such as `role:`, and misspellings
+ * of `namePrefixes`.
  */
 const unknownKind = /^(roles?|groups?|users?|username|cn|cert|ou?|addr|address|ip|host|prefix|namespace|tenant)[:=]/i;
 
 /**
- * Like `canonicalLimitName`, but also throws for a name with an unsupported prefix, such as `role:app`. Use it only for new
- * limits: earlier releases stored such names, so existing ones must still be applied, loaded and deleted. Other names with colons,
- * such as `system:node:a`, are allowed.
+ * Like `canonicalLimitName`, but also throws for a name with an unsupported prefix, such as `role:app`. Use it only for
+ * new limits: earlier releases stored such names, so existing ones must still be applied, loaded and deleted. Other
+ * names with colons, such as `system:node:a`, are allowed.
  */
 export function newLimitName(name: string): string {
   if (isBareName(name) && unknownKind.test(name)) {

@@ -1,10 +1,11 @@
 /**
- * Tracks the prefix quotas and their current usage. A key counts toward every quota whose prefix it has. Its size is the length of
- * the key plus that of its current value. History does not count, because members compact at different times.
+ * Tracks the prefix quotas and their current usage. A key counts toward every quota whose prefix it has. Its size is
+ * the length of the key plus that of its current value. History does not count, because members compact at different
+ * times.
  *
- * Invariants: the usage matches the store's content. It is counted from the key index when a quota is set or loaded, and is then
- * updated on every change. A write is rejected only if its net effect increases a byte or key count, and that count ends up above
- * its limit.
+ * Invariants: the usage matches the store's content. It is counted from the key index when a quota is set or loaded,
+ * and is then updated on every change. A write is rejected only if its net effect increases a byte or key count, and
+ * that count ends up above its limit.
  */
 
 import { type EtcdError, etcdError, type PutRequest, type quotapb, type RequestOp } from "@etcd-ts/proto";
@@ -30,8 +31,8 @@ interface Growth {
 }
 
 /**
- * Returns whether the user who is writing may read all keys with a prefix. The result affects only the text of an error, never
- * whether a write is applied.
+ * Returns whether the user who is writing may read all keys with a prefix. The result affects only the text of an
+ * error, never whether a write is applied.
  */
 type MayRead = (prefix: Uint8Array) => boolean;
 
@@ -44,7 +45,10 @@ export class PrefixQuotas {
   #quotas: Quota[] = [];
   /** The lookup table of the quotas' prefixes. It is rebuilt at the first lookup after the quotas change. */
   #table: PrefixTable | undefined;
-  /** The key and the result of the last lookup. They are cached because each put is looked up twice: to check it, and to count it. */
+  /**
+   * The key and the result of the last lookup. They are cached because each put is looked up twice: to check it, and to
+   * count it.
+   */
   #lastKey: Uint8Array | undefined;
   #lastFound: Quota | undefined;
 
@@ -100,8 +104,8 @@ export class PrefixQuotas {
   }
 
   /**
-   * Returns an error if these operations, run in order, would exceed a quota. The error shows the prefix's usage only if `mayRead`
-   * says that the user may read the prefix.
+   * Returns an error if these operations, run in order, would exceed a quota. The error shows the prefix's usage only
+   * if `mayRead` says that the user may read the prefix.
    */
   refusalOfOperations(operations: readonly Partial<RequestOp>[], mayRead: MayRead): EtcdError | undefined {
     const { puts, deleted } = finalWrites(operations);
@@ -139,7 +143,10 @@ export class PrefixQuotas {
     if (keys > 0) growth.bytes -= this.#store.countBytes(interval);
   }
 
-  /** Returns whether a put stays within all quotas even if it creates a new key. This is a fast path that needs no lookup in the store. */
+  /**
+   * Returns whether a put stays within all quotas even if it creates a new key. This is a fast path that needs no
+   * lookup in the store.
+   */
   #fitsAsNew({ key, value }: PutRequest): boolean {
     for (let quota = this.#innermost(key); quota !== undefined; quota = quota.parent) {
       if (isAbove(quota.usedKeys + 1, quota.maxKeys)) return false;
@@ -227,7 +234,10 @@ function isAbove(used: number, limit: number): boolean {
   return limit > 0 && used > limit;
 }
 
-/** Returns a description of the key or byte limit that a write's `Growth` would exceed, or undefined if it exceeds neither. */
+/**
+ * Returns a description of the key or byte limit that a write's `Growth` would exceed, or undefined if it exceeds
+ * neither.
+ */
 function excessOf({ usedKeys, maxKeys, usedBytes, maxBytes }: Quota, { keys, bytes }: Growth): string | undefined {
   if (keys > 0 && isAbove(usedKeys + keys, maxKeys))
     return `uses ${usedKeys} of ${maxKeys} keys, and the request adds ${keys}`;

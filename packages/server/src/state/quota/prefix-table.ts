@@ -1,6 +1,7 @@
 /**
- * Finds the longest prefix, among a fixed set, with which a key begins. This runs for every put, so for speed the prefixes are
- * stored in one byte array, and the binary search skips the bytes that the key is known to share with both bounds of the search.
+ * Finds the longest prefix, among a fixed set, with which a key begins. This runs for every put, so for speed the
+ * prefixes are stored in one byte array, and the binary search skips the bytes that the key is known to share with both
+ * bounds of the search.
  */
 import { assert } from "../../lib/assert.ts";
 import { compareBytes, joined } from "../../lib/bytes.ts";
@@ -29,7 +30,10 @@ export class PrefixTable {
     return this.#longestAmong(key, this.#parents.length);
   }
 
-  /** Returns the position of the longest other prefix with which the prefix at `position` begins, or -1 if there is none. */
+  /**
+   * Returns the position of the longest other prefix with which the prefix at `position` begins, or -1 if there is
+   * none.
+   */
   parentOf(position: number): number {
     return this.#parents[position]!;
   }

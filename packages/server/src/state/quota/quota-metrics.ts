@@ -1,4 +1,7 @@
-/** The metrics of quotas. They have no label for the prefix, because `/metrics` needs no login and must not reveal key names. */
+/**
+ * The metrics of quotas. They have no label for the prefix, because `/metrics` needs no login and must not reveal key
+ * names.
+ */
 import type { Metrics } from "../../ports/index.ts";
 import type { QuotaStore } from "./quota-store.ts";
 

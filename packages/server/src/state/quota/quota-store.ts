@@ -39,7 +39,10 @@ export function readQuotaRules(backend: Backend): QuotaRules {
   };
 }
 
-/** Throws if a quota or rate limit change is invalid in itself. Checks that depend on the current state are not made here. */
+/**
+ * Throws if a quota or rate limit change is invalid in itself. Checks that depend on the current state are not made
+ * here.
+ */
 export function checkQuotaChange({ setQuota, setRateLimit }: quotapb.QuotaChange): void {
   if (setQuota !== undefined) {
     if (setQuota.prefix.length > prefixBytesMax) throw invalid(`the prefix is longer than ${prefixBytesMax} bytes`);
@@ -52,8 +55,9 @@ export function checkQuotaChange({ setQuota, setRateLimit }: quotapb.QuotaChange
 }
 
 /**
- * Returns the extension kind for a change's log entry. A rate limit with `write_bytes` has its own kind, so that it is never sent to
- * a release without that field. That release would store a different record, or reject a limit that sets nothing else.
+ * Returns the extension kind for a change's log entry. A rate limit with `write_bytes` has its own kind, so that it is
+ * never sent to a release without that field. That release would store a different record, or reject a limit that sets
+ * nothing else.
  */
 export function entryKindOf({ setRateLimit }: quotapb.QuotaChange): "quota" | "write-bytes" {
   return (setRateLimit?.writeBytes ?? 0) > 0 ? "write-bytes" : "quota";
@@ -98,8 +102,8 @@ export class QuotaStore {
   }
 
   /**
-   * Reloads all prefix quotas and rate limits. Call it after a snapshot has replaced the backend's content and the store has been
-   * reloaded.
+   * Reloads all prefix quotas and rate limits. Call it after a snapshot has replaced the backend's content and the
+   * store has been reloaded.
    */
   reload(): void {
     const { quotas, rateLimits } = readQuotaRules(this.#backend);

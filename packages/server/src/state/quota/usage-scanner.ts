@@ -1,6 +1,6 @@
 /**
- * Adds up the keys and bytes below a prefix by directory, like `du`. It reads only the key index, in slices between which the
- * member keeps serving, so a write during the scan may or may not be counted.
+ * Adds up the keys and bytes below a prefix by directory, like `du`. It reads only the key index, in slices between
+ * which the member keeps serving, so a write during the scan may or may not be counted.
  *
  * Bounds: memory is proportional to the row limit, however many directories there are. One scan runs at a time.
  */
@@ -15,7 +15,10 @@ import type { MvccStore } from "../mvcc/index.ts";
 /** The prefix to scan, and how to group its keys. */
 export interface UsageQuery {
   readonly prefix: Uint8Array;
-  /** Number of directory levels below the prefix to report. A directory's key and byte counts include its subdirectories. */
+  /**
+   * Number of directory levels below the prefix to report. A directory's key and byte counts include its
+   * subdirectories.
+   */
   readonly depth: number;
   /** The byte that ends a directory name. Default: `/`. */
   readonly separator?: number | undefined;
@@ -26,8 +29,8 @@ export interface UsageQuery {
 }
 
 /**
- * The result of a usage scan: the prefix's total, the largest directories in descending order of size, and the number of
- * directories omitted.
+ * The result of a usage scan: the prefix's total, the largest directories in descending order of size, and the number
+ * of directories omitted.
  */
 export interface UsageReport {
   readonly total: quotapb.PrefixUsage;
@@ -36,8 +39,8 @@ export interface UsageReport {
 }
 
 /**
- * Time after which a scan yields to the event loop. The clock is checked every `batchKeys` keys, and the scan also yields after
- * `sliceBatchesMax` such batches.
+ * Time after which a scan yields to the event loop. The clock is checked every `batchKeys` keys, and the scan also
+ * yields after `sliceBatchesMax` such batches.
  */
 const sliceMs = 1;
 const batchKeys = 256;
@@ -83,16 +86,16 @@ interface OpenDirectory extends Omit<quotapb.PrefixUsage, "prefix"> {
 type Visit = Parameters<MvccStore["scanSizes"]>[1];
 
 /**
- * Counts keys and bytes by directory. Keys must be added in order, so that only the directories of the current key are open at any
- * time. It allocates a result row only for a directory that may be among the largest.
+ * Counts keys and bytes by directory. Keys must be added in order, so that only the directories of the current key are
+ * open at any time. It allocates a result row only for a directory that may be among the largest.
  */
 class DirectoryTotals {
   readonly #prefix: Uint8Array;
   readonly #separator: number;
   readonly #limit: number;
   /**
-   * The running totals of the open directories, indexed by depth: first the queried prefix, then the directories of the last key,
-   * up to `#level`. When a directory is closed, its totals are added to its parent's.
+   * The running totals of the open directories, indexed by depth: first the queried prefix, then the directories of the
+   * last key, up to `#level`. When a directory is closed, its totals are added to its parent's.
    */
   readonly #open: OpenDirectory[];
   #level = 0;
@@ -100,8 +103,8 @@ class DirectoryTotals {
   #path = new Uint8Array(0);
   #largest: quotapb.PrefixUsage[] = [];
   /**
-   * The size in bytes that a directory must exceed to enter `#largest`. It is -1 until `#largest` is first trimmed to the limit,
-   * and then the size of the smallest row that was kept.
+   * The size in bytes that a directory must exceed to enter `#largest`. It is -1 until `#largest` is first trimmed to
+   * the limit, and then the size of the smallest row that was kept.
    */
   #cutoffBytes = -1;
   #count = 0;
@@ -121,8 +124,8 @@ class DirectoryTotals {
     while (shared < most && this.#path[shared] === bytes[start + shared]) shared++;
     while (open[this.#level]!.length > shared) this.#close();
 
-    // A separator right after the queried prefix does not end a directory. For example, the first directory of "/a/b" is "/a/", not
-    // "/".
+    // A separator right after the queried prefix does not end a directory. For example, the first directory of "/a/b"
+    // is "/a/", not "/".
     const from = start + open[this.#level]!.length + (this.#level === 0 ? 1 : 0);
     for (let at = from; at < end && this.#level + 1 < open.length; at++)
       if (bytes[at] === this.#separator) open[++this.#level]!.length = at + 1 - start;

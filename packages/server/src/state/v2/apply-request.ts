@@ -1,6 +1,6 @@
 /**
- * Applies v2 requests from the log to the tree, as Go etcd members do. All times come from the request: an expiration is an
- * absolute time, and a `SYNC` request carries the time up to which nodes expire.
+ * Applies v2 requests from the log to the tree, as Go etcd members do. All times come from the request: an expiration
+ * is an absolute time, and a `SYNC` request carries the time up to which nodes expire.
  */
 import type { Request } from "@etcd-ts/proto";
 import type { V2Result } from "./event.ts";
@@ -80,8 +80,8 @@ function operationOf(request: Request): WriteOperation | undefined {
     case v2Methods.post:
       return "createInOrder";
     case v2Methods.delete:
-      // Releases before 2.0 could report `compareAndDelete` even without a condition, and a delete request names a dialect only in
-      // that case. Go etcd members treat such a request as a plain delete, which removes the same node.
+      // Releases before 2.0 could report `compareAndDelete` even without a condition, and a delete request names a
+      // dialect only in that case. Go etcd members treat such a request as a plain delete, which removes the same node.
       return compares || request.dialect !== undefined ? "compareAndDelete" : "delete";
     case v2Methods.compareAndSwap:
       return "compareAndSwap";

@@ -1,6 +1,6 @@
 /**
- * Removes the values from the JSON record of a v2 event, so that loading the history need not decode and parse them. They can
- * total gigabytes.
+ * Removes the values from the JSON record of a v2 event, so that loading the history need not decode and parse them.
+ * They can total gigabytes.
  */
 import { equalBytes, joined } from "../../lib/bytes.ts";
 
@@ -9,8 +9,8 @@ const backslash = 0x5c;
 const valueField = new TextEncoder().encode('"value":');
 
 /**
- * Returns a copy of the JSON in which the string in every `value` field is replaced by an empty string. Damage outside these
- * strings is copied unchanged.
+ * Returns a copy of the JSON in which the string in every `value` field is replaced by an empty string. Damage outside
+ * these strings is copied unchanged.
  */
 export function withEmptyValues(json: Uint8Array): Uint8Array {
   const kept: Uint8Array[] = [];

@@ -1,6 +1,6 @@
 /**
- * Reads the whole key space in etcd's own form: the JSON of its v2 store, which is the data of every `.snap` file. Field names
- * and order are Go's; `snapshot-pieces.ts` writes it.
+ * Reads the whole key space in etcd's own form: the JSON of its v2 store, which is the data of every `.snap` file.
+ * Field names and order are Go's; `snapshot-pieces.ts` writes it.
  *
  *   Root        Path, CreatedIndex, ModifiedIndex, ExpireTime, Value, Children (null for a file), nested
  *   WatcherHub  EventHistory: Queue (a ring: Events, Size, Front, Back, Capacity), StartIndex, LastIndex

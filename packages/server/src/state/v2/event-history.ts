@@ -1,7 +1,7 @@
 /**
- * Keeps the last 1,000 v2 events, for watches that start at a past index. Every change has exactly one event and one index, so an
- * event can be looked up by its index. A TTL refresh uses an index but matches no watch. Source: etcd's v2 API document, "Waiting
- * for a change".
+ * Keeps the last 1,000 v2 events, for watches that start at a past index. Every change has exactly one event and one
+ * index, so an event can be looked up by its index. A TTL refresh uses an index but matches no watch. Source: etcd's v2
+ * API document, "Waiting for a change".
  */
 import { assert } from "../../lib/assert.ts";
 import { type V2Event, type V2Failure, v2Actions } from "./event.ts";
@@ -12,12 +12,13 @@ export const historyEventsMax = 1000;
 
 /**
  * The etcd releases whose v2 watch semantics differ. When a watch searches the history:
- * - 0.2 matches the path as a string prefix, whether or not the watch is recursive, and never reports that events were cleared.
- *   Later releases match whole paths.
+ * - 0.2 matches the path as a string prefix, whether or not the watch is recursive, and never reports that events were
+ *   cleared. Later releases match whole paths.
  * - From 2.0 on, the removal of a parent directory also matches.
  * - 2.3 matches a recursive watch's own path only in the first event that it examines.
  *
- * For watchers that wait for a new event, 0.2 delivers hidden keys, and does not notify the watchers below an expired directory.
+ * For watchers that wait for a new event, 0.2 delivers hidden keys, and does not notify the watchers below an expired
+ * directory.
  */
 export type WatchRules = "0.2" | "0.4" | "2.3" | "3.4";
 
@@ -34,12 +35,18 @@ export interface WatchScope {
 export class EventHistory {
   readonly #events: (V2Event | undefined)[] = [];
   readonly #readStored: (index: number) => V2Event;
-  /** The last event whose values were read from the backend. It is cached because many watchers tend to ask for the same event. */
+  /**
+   * The last event whose values were read from the backend. It is cached because many watchers tend to ask for the same
+   * event.
+   */
   #lastRead: V2Event | undefined;
   #firstIndex = 0;
   #lastIndex = 0;
 
-  /** `readStored` returns the event of an index from the backend. It is called only for events that were marked as stored. */
+  /**
+   * `readStored` returns the event of an index from the backend. It is called only for events that were marked as
+   * stored.
+   */
   constructor(readStored: (index: number) => V2Event) {
     this.#readStored = readStored;
   }
@@ -92,8 +99,8 @@ export class EventHistory {
   }
 
   /**
-   * Returns the first event at or after `index` that matches the scope, or undefined if there is none yet. Returns a failure if
-   * `index` has already been cleared from the history, except under the rules of 0.2.
+   * Returns the first event at or after `index` that matches the scope, or undefined if there is none yet. Returns a
+   * failure if `index` has already been cleared from the history, except under the rules of 0.2.
    */
   find(index: number, scope: WatchScope): V2Event | V2Failure | undefined {
     if (index < this.#firstIndex && scope.rules !== "0.2") return cleared(this.#firstIndex, index);

@@ -1,6 +1,7 @@
 /**
- * Formats v2 events and nodes as JSON, with the same field order and escapes as Go's encoder. The JSON is used both for responses
- * to clients and for the stored history. The encoder is hand-written for speed, because every request uses it.
+ * Formats v2 events and nodes as JSON, with the same field order and escapes as Go's encoder. The JSON is used both for
+ * responses to clients and for the stored history. The encoder is hand-written for speed, because every request uses
+ * it.
  */
 import { quoteKnown } from "../../lib/go-json.ts";
 import type { V2Event } from "./event.ts";
@@ -11,7 +12,10 @@ import type { NodeView } from "./node.ts";
 export interface NodeForm {
   /** The length of the namespace prefix to strip from every key. */
   readonly keyStart: number;
-  /** The key to write if nothing remains after the namespace prefix is stripped. If it is empty, the `key` field is omitted. */
+  /**
+   * The key to write if nothing remains after the namespace prefix is stripped. If it is empty, the `key` field is
+   * omitted.
+   */
   readonly rootKey: string;
   /** Whether a file with an empty value is written with `"value":""`. If false, the field is omitted. */
   readonly emptyValues: boolean;

@@ -1,6 +1,7 @@
 /**
- * The outcomes of operations on the v2 tree: either a failure or an event. An event serves as the response, as the history record
- * and as the watch notification. Failures and events are independent of dialects; `api/v2` and `api/legacy` format them.
+ * The outcomes of operations on the v2 tree: either a failure or an event. An event serves as the response, as the
+ * history record and as the watch notification. Failures and events are independent of dialects; `api/v2` and
+ * `api/legacy` format them.
  */
 import type { V2ErrorCode } from "@etcd-ts/proto";
 import type { NodeView } from "./node.ts";
@@ -25,9 +26,14 @@ export interface V2Event {
   readonly prevNode: NodeView | undefined;
   /** Whether this is a TTL refresh, which notifies no watcher. */
   readonly refresh: boolean;
-  /** Whether an update kept the file's previous value, which happens only with 0.2 semantics. This field is not stored. */
+  /**
+   * Whether an update kept the file's previous value, which happens only with 0.2 semantics. This field is not stored.
+   */
   readonly keptValue?: boolean;
-  /** True if the event's values were dropped from memory and must be read from the backend. Only events held by `EventHistory` have it. */
+  /**
+   * True if the event's values were dropped from memory and must be read from the backend. Only events held by
+   * `EventHistory` have it.
+   */
   readonly lacksValues?: true;
   /** The v2 index after the operation: for a change, the index of that change, and for a read, the latest index. */
   readonly storeIndex: number;

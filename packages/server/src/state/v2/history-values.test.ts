@@ -11,7 +11,9 @@ import { V2Store } from "./v2-store.ts";
 
 const path = "/1/state";
 
-/** Rewrites one key `count` times with values of about `chars` characters, and returns the events as they were applied. */
+/**
+ * Rewrites one key `count` times with values of about `chars` characters, and returns the events as they were applied.
+ */
 async function rewritten({ count, chars }: { count: number; chars: number }) {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });

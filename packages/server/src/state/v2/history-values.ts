@@ -1,13 +1,13 @@
 /**
- * Limits the memory that the v2 event history uses. Once the record of an event is in the backend, its large values are dropped
- * from memory. They are read back from the backend when a watch asks for that event.
+ * Limits the memory that the v2 event history uses. Once the record of an event is in the backend, its large values are
+ * dropped from memory. They are read back from the backend when a watch asks for that event.
  */
 import type { V2Event } from "./event.ts";
 import type { NodeView } from "./node.ts";
 
 /**
- * Maximum total length in characters of an event's values that are kept in memory. The whole history thus holds at most about 4
- * million characters of values.
+ * Maximum total length in characters of an event's values that are kept in memory. The whole history thus holds at most
+ * about 4 million characters of values.
  */
 const residentCharsMax = 4096;
 
@@ -26,7 +26,9 @@ export function withoutValues(event: V2Event): V2Event {
   return { ...event, node: withValue(node), prevNode: prevNode && withValue(prevNode), lacksValues: true };
 }
 
-/** Returns a copy of `event` with the values of `stored`. Its other fields are kept, because not all of them are stored. */
+/**
+ * Returns a copy of `event` with the values of `stored`. Its other fields are kept, because not all of them are stored.
+ */
 export function withValuesOf(event: V2Event, stored: V2Event): V2Event {
   const { lacksValues: _, node, prevNode, ...rest } = event;
 

@@ -1,6 +1,6 @@
 /**
- * The marker of a v2 index that members may disagree on. etcd 3.6 and later generate a new v2 tree for every snapshot, so members that
- * import one get different indexes, and would name in-order keys and evaluate `prevIndex` differently.
+ * The marker of a v2 index that members may disagree on. etcd 3.6 and later generate a new v2 tree for every snapshot,
+ * so members that import one get different indexes, and would name in-order keys and evaluate `prevIndex` differently.
  *
  *   1. A member that imports such a tree sets the marker to `local`.
  *   2. It proposes `shared`, which sets the marker on every member, also on those that imported nothing.

@@ -6,15 +6,18 @@ import type { NodeView, TreeNode } from "./node.ts";
 import { compareKeys } from "./paths.ts";
 
 /**
- * Maximum size in characters of a directory listing that is serialized in one step. A listing of that size takes well under a
- * millisecond.
+ * Maximum size in characters of a directory listing that is serialized in one step. A listing of that size takes well
+ * under a millisecond.
  */
 const sliceChars = 64 * 1024;
 /** Estimated number of characters in a node's JSON in addition to its key and value. */
 const nodeChars = 60;
 const sortWork = { keysMax: 1024 };
 
-/** Returns whether a read of this node would return more than about `sliceChars` characters. It stops counting at that limit. */
+/**
+ * Returns whether a read of this node would return more than about `sliceChars` characters. It stops counting at that
+ * limit.
+ */
 export function isLargeDirectory(node: TreeNode, recursive: boolean): boolean {
   if (node.children === undefined) return false;
   let chars = 0;
@@ -29,7 +32,10 @@ export function isLargeDirectory(node: TreeNode, recursive: boolean): boolean {
   return false;
 }
 
-/** Returns the approximate size in bytes of a view's JSON, or undefined if the view is small enough to be written in one piece. */
+/**
+ * Returns the approximate size in bytes of a view's JSON, or undefined if the view is small enough to be written in one
+ * piece.
+ */
 export function largeViewBytes(view: NodeView): number | undefined {
   if (view.nodes === undefined) return undefined;
   let chars = 0;
@@ -51,9 +57,9 @@ interface OpenDirectory {
 }
 
 /**
- * Yields the JSON of a read's event in pieces, one slice per step. The text is what `formatEvent` returns, plus a newline. A step
- * may yield undefined. With `sorted`, each directory is sorted as it is reached. There is no recursion, so a tree of any depth
- * works.
+ * Yields the JSON of a read's event in pieces, one slice per step. The text is what `formatEvent` returns, plus a
+ * newline. A step may yield undefined. With `sorted`, each directory is sorted as it is reached. There is no recursion,
+ * so a tree of any depth works.
  */
 export function* listingPieces(
   event: V2Event,
@@ -89,7 +95,10 @@ function byKey(left: NodeView, right: NodeView): number {
   return compareKeys(left.key, right.key);
 }
 
-/** Returns the parts of a directory's JSON that precede and follow its children. Only `modifiedIndex` and `createdIndex` follow `nodes`. */
+/**
+ * Returns the parts of a directory's JSON that precede and follow its children. Only `modifiedIndex` and `createdIndex`
+ * follow `nodes`.
+ */
 function bracketsOf(view: NodeView, form: NodeForm): [opening: string, closing: string] {
   const before = formatNode({ ...view, nodes: undefined, modifiedIndex: 0, createdIndex: 0 }, form).slice(0, -1);
   const after = formatNode({ ...view, nodes: undefined }, form).slice(before.length);

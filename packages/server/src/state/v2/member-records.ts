@@ -1,11 +1,11 @@
 /**
- * Builds the v2 requests for the records that the v2 tree holds besides clients' keys. These are the cluster's members and
- * version, under `/0`, and for releases before 2.0 the machines and the configuration, among the clients' keys. etcd members write
- * these records when they apply a membership or attribute change. The records are part of snapshots, and each write increments the
- * v2 index.
+ * Builds the v2 requests for the records that the v2 tree holds besides clients' keys. These are the cluster's members
+ * and version, under `/0`, and for releases before 2.0 the machines and the configuration, among the clients' keys.
+ * etcd members write these records when they apply a membership or attribute change. The records are part of snapshots,
+ * and each write increments the v2 index.
  *
- * The requests that add, update and remove a member are applied locally together with the membership change, and do not go through
- * the Raft log.
+ * The requests that add, update and remove a member are applied locally together with the membership change, and do not
+ * go through the Raft log.
  */
 
 import { Request } from "@etcd-ts/proto";
@@ -43,7 +43,10 @@ export function recordRemovedMember(id: bigint): Request[] {
   ];
 }
 
-/** Returns the v2 request with which a member publishes its name and client URLs. The request is proposed through the Raft log. */
+/**
+ * Returns the v2 request with which a member publishes its name and client URLs. The request is proposed through the
+ * Raft log.
+ */
 export function recordAttributes({
   id,
   name,
@@ -56,14 +59,16 @@ export function recordAttributes({
   return Request.create({ method: "PUT", path: `${memberPath(id)}/attributes`, val: `{${fields.join(",")}}` });
 }
 
-/** Returns the v2 request that sets the cluster version, such as `3.4.0`. The request is proposed through the Raft log. */
+/**
+ * Returns the v2 request that sets the cluster version, such as `3.4.0`. The request is proposed through the Raft log.
+ */
 export function recordClusterVersion(version: string): Request {
   return Request.create({ method: "PUT", path: `${namespaces.members}/version`, val: version });
 }
 
 /**
- * Returns the v2 request that registers a machine in the pre-2.0 format, with one peer URL and one client URL. The request is
- * proposed through the Raft log.
+ * Returns the v2 request that registers a machine in the pre-2.0 format, with one peer URL and one client URL. The
+ * request is proposed through the Raft log.
  */
 export function recordMachine({
   dialect,

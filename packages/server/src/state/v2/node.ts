@@ -1,6 +1,6 @@
 /**
- * Defines a node of the v2 tree, and its views (immutable copies taken at a given time). A node is a directory exactly when it has
- * a map of children.
+ * Defines a node of the v2 tree, and its views (immutable copies taken at a given time). A node is a directory exactly
+ * when it has a map of children.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Linked } from "../../lib/chain.ts";
@@ -8,7 +8,10 @@ import { isPlain } from "../../lib/go-json.ts";
 import type { HeapItem } from "../../lib/placed-heap.ts";
 import { compareKeys, isHiddenName, nameOf } from "./paths.ts";
 
-/** A node of the tree, which only the tree changes. It is in the expiry heap while it has a TTL, and in a list ordered by ID. */
+/**
+ * A node of the tree, which only the tree changes. It is in the expiry heap while it has a TTL, and in a list ordered
+ * by ID.
+ */
 export interface TreeNode extends HeapItem, Linked<TreeNode> {
   /** Identifies the node's record in the backend. A parent has a smaller ID than its children. */
   readonly id: number;
@@ -21,8 +24,8 @@ export interface TreeNode extends HeapItem, Linked<TreeNode> {
   /** The value of a file, set by `setValue`. */
   value: string;
   /**
-   * Whether the path and the value are ASCII and need no escaping in JSON. The result is cached, because a node is serialized many
-   * times.
+   * Whether the path and the value are ASCII and need no escaping in JSON. The result is cached, because a node is
+   * serialized many times.
    */
   isPlain: boolean;
   readonly children: Map<string, TreeNode> | undefined;
@@ -54,7 +57,10 @@ export interface NodeView {
   readonly isPlain?: boolean;
 }
 
-/** Options for a view of a node: whether it is recursive and sorted, and the current time, from which remaining TTLs are computed. */
+/**
+ * Options for a view of a node: whether it is recursive and sorted, and the current time, from which remaining TTLs are
+ * computed.
+ */
 export interface ViewOptions {
   readonly recursive: boolean;
   readonly sorted: boolean;
@@ -63,7 +69,10 @@ export interface ViewOptions {
 
 const nanosPerSecond = 1_000_000_000n;
 
-/** Returns the seconds until `expiration`, rounded up; 0 if there is none, and negative once it is at least a second past. */
+/**
+ * Returns the seconds until `expiration`, rounded up; 0 if there is none, and negative once it is at least a second
+ * past.
+ */
 export function secondsLeft(expiration: bigint, nowNs: bigint): number {
   if (expiration === 0n) return 0;
   const left = expiration - nowNs;
@@ -92,8 +101,8 @@ export function viewUnder(node: TreeNode, { key, nowNs }: { key: string; nowNs: 
 }
 
 /**
- * Returns a view of the node with its non-hidden children and, if `options.recursive` is set, their descendants. The function does
- * not recurse, so a tree of any depth works.
+ * Returns a view of the node with its non-hidden children and, if `options.recursive` is set, their descendants. The
+ * function does not recurse, so a tree of any depth works.
  */
 export function viewWithChildren(node: TreeNode, options: ViewOptions): NodeView {
   const alone = viewAlone(node, options.nowNs);

@@ -19,8 +19,8 @@ export function cleanPath(path: string): string {
 }
 
 /**
- * A fast check that returns true for most normalized paths, and never for others. Its four substring searches take a tenth of the
- * time of a regular expression.
+ * A fast check that returns true for most normalized paths, and never for others. Its four substring searches take a
+ * tenth of the time of a regular expression.
  */
 function isPlainlyClean(path: string): boolean {
   return path.startsWith("/") && !path.endsWith("/") && !path.includes("//") && !path.includes("/.");
@@ -64,7 +64,10 @@ export function compareKeys(left: string, right: string): number {
   return left.length - right.length;
 }
 
-/** Ranks UTF-16 code units in code point order: surrogates encode the highest characters, but their own codes are below U+E000. */
+/**
+ * Ranks UTF-16 code units in code point order: surrogates encode the highest characters, but their own codes are below
+ * U+E000.
+ */
 function codeUnitRank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;

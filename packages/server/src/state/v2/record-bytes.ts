@@ -1,7 +1,7 @@
 /**
- * Encodes text records into slices of shared slabs. One allocation per record would cost more than filling it, and the backend
- * must look up the memory address of each distinct buffer. A slab lives as long as any of its records, so a large record gets its
- * own buffer.
+ * Encodes text records into slices of shared slabs. One allocation per record would cost more than filling it, and the
+ * backend must look up the memory address of each distinct buffer. A slab lives as long as any of its records, so a
+ * large record gets its own buffer.
  */
 
 const slabSizeBytes = 64 * 1024;

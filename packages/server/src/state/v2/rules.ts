@@ -1,6 +1,7 @@
 /**
- * Describes how etcd releases differ in the way a v2 request changes the tree. A request in the log names its release only if the
- * release affects the result, so that all other requests mean the same to every member, including Go etcd members.
+ * Describes how etcd releases differ in the way a v2 request changes the tree. A request in the log names its release
+ * only if the release affects the result, so that all other requests mean the same to every member, including Go etcd
+ * members.
  */
 
 /** The rules for changing the v2 tree in which releases before 2.0 differ from later releases. */

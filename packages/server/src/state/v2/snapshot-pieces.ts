@@ -1,6 +1,6 @@
 /**
- * Serializes the v2 key space in etcd's snapshot format (see `etcd-snapshot.ts`). It yields pieces and does not recurse, so that
- * it handles a tree of any depth and size. The consumer decides how much work is done at a time.
+ * Serializes the v2 key space in etcd's snapshot format (see `etcd-snapshot.ts`). It yields pieces and does not
+ * recurse, so that it handles a tree of any depth and size. The consumer decides how much work is done at a time.
  */
 import { quote } from "../../lib/go-json.ts";
 import { historyEventsMax } from "./event-history.ts";
@@ -37,10 +37,16 @@ export const breath: Uint8Array = new Uint8Array(0);
 const storeVersion = 2;
 /** The size in characters at which a piece of the snapshot is yielded. A piece may exceed it by one node or event. */
 const pieceChars = 128 * 1024;
-/** Maximum number of nodes or events serialized between two yields. That many take well below a millisecond, unless they are large. */
+/**
+ * Maximum number of nodes or events serialized between two yields. That many take well below a millisecond, unless they
+ * are large.
+ */
 const partsMax = 100;
 
-/** Converts an in-memory node to a `SnapshotNode`, with its children sorted as in Go. The tree must not change while it is written. */
+/**
+ * Converts an in-memory node to a `SnapshotNode`, with its children sorted as in Go. The tree must not change while it
+ * is written.
+ */
 export function liveNode({ path, value, children, ...fields }: TreeNode): SnapshotNode {
   const held = children === undefined ? undefined : sortedNodes(children);
   return { ...fields, nameJson: quote(nameOf(path)), valueJson: quote(value), children: held };
@@ -50,7 +56,10 @@ function* sortedNodes(children: ReadonlyMap<string, TreeNode>): Generator<Snapsh
   for (const [, child] of [...children].sort(([left], [right]) => compareKeys(left, right))) yield liveNode(child);
 }
 
-/** Yields the snapshot's bytes in order. An empty piece carries no data, and only gives the caller a chance to yield to the event loop. */
+/**
+ * Yields the snapshot's bytes in order. An empty piece carries no data, and only gives the caller a chance to yield to
+ * the event loop.
+ */
 export function* snapshotPieces(source: SnapshotSource): Generator<Uint8Array> {
   const encoder = new TextEncoder();
   let text = "";
@@ -80,7 +89,10 @@ function* snapshotParts({ root, index, history, stats }: SnapshotSource): Genera
 }
 
 interface OpenDirectory {
-  /** The text with which the JSON path of each child of this directory begins, from the opening quote to the trailing slash. */
+  /**
+   * The text with which the JSON path of each child of this directory begins, from the opening quote to the trailing
+   * slash.
+   */
   readonly start: string;
   readonly children: Iterator<SnapshotNode>;
   isEmpty: boolean;

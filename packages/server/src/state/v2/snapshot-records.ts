@@ -1,6 +1,6 @@
 /**
- * Converts a v2 snapshot in etcd's format to backend records, with which a new store is filled. The tree is built once, only to
- * produce these records.
+ * Converts a v2 snapshot in etcd's format to backend records, with which a new store is filled. The tree is built once,
+ * only to produce these records.
  */
 
 import type { Request } from "@etcd-ts/proto";

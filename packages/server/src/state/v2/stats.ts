@@ -1,4 +1,6 @@
-/** Counts v2 operations since the member started. The counters have the same names and order as in `/v2/stats/store`. */
+/**
+ * Counts v2 operations since the member started. The counters have the same names and order as in `/v2/stats/store`.
+ */
 
 /** The v2 operation counters. `watchers` is not counted here, but filled in when the statistics are read. */
 export interface V2Stats {

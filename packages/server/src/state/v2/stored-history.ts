@@ -1,7 +1,7 @@
 /**
- * Reads the v2 event history from a view of the backend, for snapshots. The events may be far larger than the tree, so only those
- * that the snapshot includes are read. Their records form a ring buffer with consecutive indexes, in which a binary search finds
- * the newest event.
+ * Reads the v2 event history from a view of the backend, for snapshots. The events may be far larger than the tree, so
+ * only those that the snapshot includes are read. Their records form a ring buffer with consecutive indexes, in which a
+ * binary search finds the newest event.
  */
 import { assert } from "../../lib/assert.ts";
 import { type BackendView, buckets } from "../../ports/index.ts";
@@ -15,7 +15,10 @@ export type TreeView = Pick<BackendView, "get" | "slice">;
 
 /** The part of the history to read, and its form. */
 export interface HistoryOptions {
-  /** Maximum total size in bytes of the events to read, starting from the newest. The newest event is always read, whatever its size. */
+  /**
+   * Maximum total size in bytes of the events to read, starting from the newest. The newest event is always read,
+   * whatever its size.
+   */
   readonly bytesMax: number;
   /** The JSON form to convert the events to. If absent, they are returned as they are stored. */
   readonly form?: NodeForm;
@@ -25,8 +28,8 @@ export interface HistoryOptions {
 const step = { records: 100, bytes: 256 * 1024 };
 
 /**
- * Returns the newest v2 events in a backend view, up to `bytesMax`. It yields while searching, so that the caller can pause.
- * Throws `V2CorruptError` for a corrupt record.
+ * Returns the newest v2 events in a backend view, up to `bytesMax`. It yields while searching, so that the caller can
+ * pause. Throws `V2CorruptError` for a corrupt record.
  */
 export function* storedHistory(
   view: TreeView,
@@ -53,8 +56,8 @@ export function* storedHistory(
 }
 
 /**
- * Returns the v2 index of the newest event, or 0 if there is none. Records may be large, so it yields after reading each one to
- * let the caller pause.
+ * Returns the v2 index of the newest event, or 0 if there is none. Records may be large, so it yields after reading
+ * each one to let the caller pause.
  */
 function* newestIndex(view: TreeView): Generator<Uint8Array, number> {
   const ring = { start: Uint8Array.of(recordTags.event), end: Uint8Array.of(recordTags.event + 1), limit: 1 };

@@ -27,8 +27,8 @@ import {
 export type { TreeView };
 
 /**
- * Maximum size in bytes of the event history in a snapshot that is taken often or held in memory. A member that loads the snapshot
- * reports the omitted older events as cleared, as it does for events before the last 1,000.
+ * Maximum size in bytes of the event history in a snapshot that is taken often or held in memory. A member that loads
+ * the snapshot reports the omitted older events as cleared, as it does for events before the last 1,000.
  */
 export const snapshotHistoryBytesMax: number = 32 * 1024 * 1024;
 
@@ -42,16 +42,19 @@ export interface TreeReader {
   readonly stats?: V2Stats;
   /** The etcd release that will read the snapshot. If absent, the snapshot is written for `newestVersion`. */
   readonly release?: string | undefined;
-  /** Maximum total size in bytes of the events to write, counted from the newest. If absent, the whole history is written. */
+  /**
+   * Maximum total size in bytes of the events to write, counted from the newest. If absent, the whole history is
+   * written.
+   */
   readonly historyBytesMax?: number;
 }
 
 /**
- * Yields a snapshot of the v2 key space in a backend view, in etcd's format and in pieces. An empty piece only lets the caller
- * pause. Throws `V2CorruptError` for a corrupt record.
+ * Yields a snapshot of the v2 key space in a backend view, in etcd's format and in pieces. An empty piece only lets the
+ * caller pause. Throws `V2CorruptError` for a corrupt record.
  *
- * The snapshot omits whatever would stop the reading release from starting: a cluster version newer than that release, which it
- * would treat as a downgrade, and, from 3.6 on, clients' keys.
+ * The snapshot omits whatever would stop the reading release from starting: a cluster version newer than that release,
+ * which it would treat as a downgrade, and, from 3.6 on, clients' keys.
  */
 export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): Generator<Uint8Array> {
   const { stats = createStats(), release = newestVersion, historyBytesMax = Number.POSITIVE_INFINITY } = reader;
@@ -67,7 +70,9 @@ export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): 
   });
 }
 
-/** The JSON form that strips the `/1` namespace from keys, because the tree of releases before 2.0 had no namespaces. */
+/**
+ * The JSON form that strips the `/1` namespace from keys, because the tree of releases before 2.0 had no namespaces.
+ */
 const keysForm: NodeForm = { ...storedForm, keyStart: namespaces.keys.length };
 
 /** Yields only the clients' keys, in the format of etcd 0.4; see `storedSnapshotPieces`. */

@@ -1,12 +1,13 @@
 /**
- * The v2 tree: its nodes, an index that every change increments, and the operations that change it. It is deterministic: an
- * operation depends only on the tree and its arguments, which include the time. The tree neither notifies watchers nor writes to
- * the backend. It returns what changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in
- * `test/src/conformance`.
+ * The v2 tree: its nodes, an index that every change increments, and the operations that change it. It is
+ * deterministic: an operation depends only on the tree and its arguments, which include the time. The tree neither
+ * notifies watchers nor writes to the backend. It returns what changed, and `V2Store` does the rest. Source: etcd's v2
+ * API document, and the recorded responses in `test/src/conformance`.
  *
- * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index after it; a
- * node is in `#expiring` exactly when it has an expiration; a new node takes the ID of the node that it replaces, or else
- * one more than the greatest in the tree, so a restarted member assigns the same IDs, and all members store the same records.
+ * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index
+ * after it; a node is in `#expiring` exactly when it has an expiration; a new node takes the ID of the node that it
+ * replaces, or else one more than the greatest in the tree, so a restarted member assigns the same IDs, and all members
+ * store the same records.
  */
 import { assert } from "../../lib/assert.ts";
 import { Chain } from "../../lib/chain.ts";
@@ -23,7 +24,9 @@ export interface TreeWrite {
   readonly value: string;
   /** The value that a file must currently have for the write to succeed. If it is empty, the value is not compared. */
   readonly prevValue: string;
-  /** The modified index that a file must currently have for the write to succeed. If it is 0, the index is not compared. */
+  /**
+   * The modified index that a file must currently have for the write to succeed. If it is 0, the index is not compared.
+   */
   readonly prevIndex: number;
   readonly recursive: boolean;
   /** The expiry time to set, in Unix nanoseconds; 0 for no expiry. */
@@ -79,8 +82,8 @@ interface Making {
 const nothing: readonly TreeNode[] = [];
 const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, namespaces.keys]);
 /**
- * The earliest valid expiration: the start of the year 2000, in Unix nanoseconds. For a new node, an earlier value means none, because
- * old logs use such values for an unset time.
+ * The earliest valid expiration: the start of the year 2000, in Unix nanoseconds. For a new node, an earlier value
+ * means none, because old logs use such values for an unset time.
  */
 const expirationMin = 946_684_800_000_000_000n;
 const rootId = 1;
@@ -140,8 +143,8 @@ export class V2Tree {
   }
 
   /**
-   * Returns a view of a node with its value or direct children, or undefined if it does not exist. Remaining TTLs are computed
-   * from `nowNs`. The path must be normalized by `cleanPath`.
+   * Returns a view of a node with its value or direct children, or undefined if it does not exist. Remaining TTLs are
+   * computed from `nowNs`. The path must be normalized by `cleanPath`.
    */
   peek(path: string, nowNs: bigint): NodeView | undefined {
     const node = this.find(path);
@@ -155,7 +158,8 @@ export class V2Tree {
     if (isV2Failure(present) && (present.code !== 100 || write.refresh)) return { failure: present };
     const previous = isV2Failure(present) ? undefined : present;
     const value = write.refresh ? previous!.value : write.value;
-    // The event's `prevNode` shows the key as it was requested, with any trailing slash, because etcd does not normalize it there.
+    // The event's `prevNode` shows the key as it was requested, with any trailing slash, because etcd does not
+    // normalize it there.
     return this.#make(write, { action: v2Actions.set, previous, key: write.path, path, value });
   }
 
@@ -211,7 +215,10 @@ export class V2Tree {
     return this.#remove(node, { action: v2Actions.compareAndDelete, nowNs: write.nowNs });
   }
 
-  /** Removes the next node that has expired by `nowNs`, and returns the change. Returns undefined if no node has expired. */
+  /**
+   * Removes the next node that has expired by `nowNs`, and returns the change. Returns undefined if no node has
+   * expired.
+   */
   expireNext(nowNs: bigint): TreeChange | undefined {
     const node = this.#expiring.first();
     if (node === undefined || node.expiration > nowNs) return undefined;
@@ -254,7 +261,8 @@ export class V2Tree {
       const parent = previous?.parent ?? this.#makeDirectories(parentPath(path));
       node = this.#attach({ path, value: dir ? "" : value, dir, expiration, createdIndex }, parent, place);
     } else {
-      // When a file replaces a file, reuse the node object. Clients see a new node, but the parent directory need not be updated.
+      // When a file replaces a file, reuse the node object. Clients see a new node, but the parent directory need not
+      // be updated.
       setValue(node, value);
       node.createdIndex = createdIndex;
       node.modifiedIndex = createdIndex;
@@ -280,8 +288,8 @@ export class V2Tree {
   }
 
   /**
-   * Creates a node in `parent`. If `place` is given, the node takes over another node's ID and position in `#byId`, so its record
-   * overwrites that node's.
+   * Creates a node in `parent`. If `place` is given, the node takes over another node's ID and position in `#byId`, so
+   * its record overwrites that node's.
    */
   #attach(init: NewNode, parent: TreeNode, place?: Pick<TreeNode, "id" | "older">): TreeNode {
     assert(parent.children !== undefined, "v2: the parent of a new node is a directory");
@@ -380,7 +388,10 @@ export function isV2Failure(found: TreeNode | V2Failure): found is V2Failure {
   return "code" in found;
 }
 
-/** Returns whether `left` expires before `right`. Ties are broken by path, so that all members expire nodes in the same order. */
+/**
+ * Returns whether `left` expires before `right`. Ties are broken by path, so that all members expire nodes in the same
+ * order.
+ */
 function expiresBefore(left: TreeNode, right: TreeNode): boolean {
   if (left.expiration !== right.expiration) return left.expiration < right.expiration;
   return compareKeys(left.path, right.path) < 0;

@@ -1,8 +1,8 @@
 /**
- * Persists the v2 key space in the backend, with one record per node and one per history event. Both are normally staged only at
- * the commit, for three reasons: a node that changed a hundred times is written once, events that have left the history are never
- * written, and staging nodes in ID order is much cheaper than in order of change. Until the commit, the changes are durable only
- * in the WAL.
+ * Persists the v2 key space in the backend, with one record per node and one per history event. Both are normally
+ * staged only at the commit, for three reasons: a node that changed a hundred times is written once, events that have
+ * left the history are never written, and staging nodes in ID order is much cheaper than in order of change. Until the
+ * commit, the changes are durable only in the WAL.
  */
 import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -34,24 +34,31 @@ export interface LoadedV2 {
 }
 
 const pageEntries = 10_000;
-/** Maximum size in bytes of an event record that is parsed in full on load. The values in a larger record are skipped. */
+/**
+ * Maximum size in bytes of an event record that is parsed in full on load. The values in a larger record are skipped.
+ */
 const parsedBytesMax = 8 * 1024;
 /**
- * Maximum total size in characters of unstaged events. Above it, they are staged before the commit, so that they count toward the
- * limit on the backend's staged bytes.
+ * Maximum total size in characters of unstaged events. Above it, they are staged before the commit, so that they count
+ * toward the limit on the backend's staged bytes.
  */
 const eventCharsMax = 1024 * 1024;
 /**
- * Total size in characters of the unstaged nodes above which they are staged early. Below it, staging waits for the commit, so
- * that a node that changes repeatedly is written only once.
+ * Total size in characters of the unstaged nodes above which they are staged early. Below it, staging waits for the
+ * commit, so that a node that changes repeatedly is written only once.
  */
 const nodeCharsMax = 16 * 1024 * 1024;
 const waitingNodesMax = 12_000;
-/** Number of characters of node records that are staged in one event loop turn. With small nodes, that takes 2 to 4 ms. */
+/**
+ * Number of characters of node records that are staged in one event loop turn. With small nodes, that takes 2 to 4 ms.
+ */
 const sliceChars = 256 * 1024;
 /** Estimated size of a node's record without its path and value, in characters. */
 const nodeChars = 64;
-/** Maximum number of slices of nodes that are staged before a commit. It limits how long the commit waits while nodes keep changing. */
+/**
+ * Maximum number of slices of nodes that are staged before a commit. It limits how long the commit waits while nodes
+ * keep changing.
+ */
 const slicesMax = 1_000;
 
 /** The part of the backend that changes are staged in. */
@@ -73,7 +80,10 @@ export class V2Bucket implements TreeObserver {
   #restoredIndex: number | undefined;
   /** The index of the newest event whose size was added to `#eventChars`. */
   #seenIndex = 0;
-  /** The approximate number of characters in the paths and values that are not staged yet. A node is counted again for each change. */
+  /**
+   * The approximate number of characters in the paths and values that are not staged yet. A node is counted again for
+   * each change.
+   */
   #nodeChars = 0;
   /**
    * The size in characters of the keys and values of each unstaged event, indexed by the event's slot in the history.
@@ -104,7 +114,8 @@ export class V2Bucket implements TreeObserver {
       const { node, prevNode } = history.at(index);
       const previousChars = prevNode === undefined ? 0 : prevNode.key.length + (prevNode.value?.length ?? 0);
       const chars = node.key.length + (node.value?.length ?? 0) + previousChars;
-      // Subtract the size of the previous event in this slot: it has left the history, so it no longer needs to be staged.
+      // Subtract the size of the previous event in this slot: it has left the history, so it no longer needs to be
+      // staged.
       const place = index % historyEventsMax;
       this.#eventChars += chars - this.#charsOfEvents[place]!;
       this.#charsOfEvents[place] = chars;
@@ -116,8 +127,8 @@ export class V2Bucket implements TreeObserver {
   }
 
   /**
-   * Stages a slice of the pending changes before a commit. Returns false if more changes remain for later event loop turns. Once
-   * it returns true, the commit must capture everything that is staged before the tree changes again.
+   * Stages a slice of the pending changes before a commit. Returns false if more changes remain for later event loop
+   * turns. Once it returns true, the commit must capture everything that is staged before the tree changes again.
    */
   stageForCommit(history: EventHistory): boolean {
     this.#stageNodes(++this.#slices < slicesMax ? sliceChars : Number.POSITIVE_INFINITY);
@@ -146,7 +157,8 @@ export class V2Bucket implements TreeObserver {
     }
     while (left > 0) {
       if (this.#leaving.length === 0) {
-        // Sort by ID, because the backend stages records much faster in ID order than in the order in which they changed.
+        // Sort by ID, because the backend stages records much faster in ID order than in the order in which they
+        // changed.
         this.#leaving = this.#changed.sort((left, right) => right.id - left.id);
         this.#changed = [];
       }
@@ -200,7 +212,10 @@ export class V2Bucket implements TreeObserver {
     this.loaded(0);
   }
 
-  /** Schedules `root` and every node below it for staging. The v2 index is scheduled too, because there may be no event that records it. */
+  /**
+   * Schedules `root` and every node below it for staging. The v2 index is scheduled too, because there may be no event
+   * that records it.
+   */
   rewrite(root: TreeNode, index: number): void {
     this.#restoredIndex = index;
     const waiting = [root];
@@ -238,7 +253,10 @@ function loadEvent(key: Uint8Array, record: Uint8Array): V2Event {
   return withoutValues(decodeEvent(key, withEmptyValues(record)));
 }
 
-/** Reads the event with this index from the backend. The event must be staged or committed, and still within the history. */
+/**
+ * Reads the event with this index from the backend. The event must be staged or committed, and still within the
+ * history.
+ */
 export function readStoredEvent(backend: Pick<Backend, "peek">, index: number): V2Event {
   const key = eventKey(index);
   const record = backend.peek(buckets.v2, key);

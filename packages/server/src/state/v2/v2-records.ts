@@ -2,11 +2,12 @@
  * Encodes and decodes the backend records of the v2 key space.
  *
  * Bucket `v2`:
- *   "n" id (8 bytes, big endian)      → JSON [directory's id, name, createdIndex, modifiedIndex, expiration, dir, value]
+ *   "n" id (8 bytes, big endian)      → JSON [directory's id, name, createdIndex, modifiedIndex, expiration, dir,
+ *                                     value]
  *   "e" index mod 1000 (2 bytes)      → the event as JSON, as etcd stores it
  *   "i"                               → the index of a snapshot that was restored, as JSON
- * A directory has a smaller id than its children, so the tree can be rebuilt in key order. The root's directory id is 0.
- * The tree's index is that of the newest event, or the restored index if there is no event yet.
+ * A directory has a smaller id than its children, so the tree can be rebuilt in key order. The root's directory id
+ * is 0. The tree's index is that of the newest event, or the restored index if there is no event yet.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import { quoteKnown } from "../../lib/go-json.ts";
@@ -47,7 +48,10 @@ export function eventKey(index: number): Uint8Array {
   return Uint8Array.of(recordTags.event, slot >> 8, slot & 0xff);
 }
 
-/** Returns a node's record. It refers to its directory by ID, because with full paths the writes for one deep key would grow quadratically. */
+/**
+ * Returns a node's record. It refers to its directory by ID, because with full paths the writes for one deep key would
+ * grow quadratically.
+ */
 export function nodeRecord(node: TreeNode): string {
   const { path, parent, createdIndex, modifiedIndex, expiration, children, value, isPlain } = node;
   const place = `${parent?.id ?? 0},${quoteKnown(nameOf(path), isPlain)},${createdIndex},${modifiedIndex}`;
@@ -96,8 +100,8 @@ export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<
 const nodeForm = /^\[\d+,("(?:[^"\\]|\\.)*"),(\d+),(\d+),"(-?\d*)",(true|false),(".*")\]$/s;
 
 /**
- * The fields of a node, ready to be written as JSON. The name and the value stay quoted JSON strings, which is much cheaper than
- * parsing them.
+ * The fields of a node, ready to be written as JSON. The name and the value stay quoted JSON strings, which is much
+ * cheaper than parsing them.
  */
 export interface NodeTexts {
   readonly nameJson: string;
@@ -142,10 +146,14 @@ const eventStart = '{"action":"';
 const indexField = '"modifiedIndex":';
 const indexDigitsMax = 16;
 
-/** Returns a stored event's text, which is in the format of etcd's snapshots, and its index. Other fields are not validated. */
+/**
+ * Returns a stored event's text, which is in the format of etcd's snapshots, and its index. Other fields are not
+ * validated.
+ */
 export function eventText(key: Uint8Array, bytes: Uint8Array): { readonly text: string; readonly index: number } {
   const text = decoder.decode(bytes);
-  // The first match is the field of the event's own node. It cannot be inside a key or value, because quotes there are escaped.
+  // The first match is the field of the event's own node. It cannot be inside a key or value, because quotes there are
+  // escaped.
   const at = text.indexOf(indexField) + indexField.length;
   const index = Number.parseInt(text.slice(at, at + indexDigitsMax), 10);
   if (!text.startsWith(eventStart) || !isIndex(index) || !equalBytes(eventKey(index), key))

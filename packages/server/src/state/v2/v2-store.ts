@@ -1,7 +1,7 @@
 /**
  * The replicated v2 key space of a member: tree, history, watchers and statistics behind one interface. Changes come
- * from the log (`apply`) or a snapshot, so every member has the same tree and history; reads, watches and statistics are local.
- * Changes are written to the backend in the same commit as the applied index of their entries.
+ * from the log (`apply`) or a snapshot, so every member has the same tree and history; reads, watches and statistics
+ * are local. Changes are written to the backend in the same commit as the applied index of their entries.
  */
 import type { Request } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
@@ -45,7 +45,10 @@ export class V2Store {
   /** The number of recursive reads since this member started. */
   readonly #recursiveReads = { success: 0, fail: 0 };
   #watchRequests = 0;
-  /** The timestamp of the last applied entry that had one. It serves as the current time for the TTLs of entries that have none. */
+  /**
+   * The timestamp of the last applied entry that had one. It serves as the current time for the TTLs of entries that
+   * have none.
+   */
   #nowNs = 0n;
 
   private constructor(backend: Backend) {
@@ -63,7 +66,9 @@ export class V2Store {
     return store;
   }
 
-  /** Reloads everything after the backend's content was replaced. Ends all watches, because they may have missed events. */
+  /**
+   * Reloads everything after the backend's content was replaced. Ends all watches, because they may have missed events.
+   */
   reload(): void {
     this.#hub.endAll();
     this.#bucket.forget();
@@ -118,7 +123,9 @@ export class V2Store {
     return this.#watchRequests;
   }
 
-  /** Applies a request of the log. Throws `UnknownV2MethodError` for an unknown method; the tree does not change then. */
+  /**
+   * Applies a request of the log. Throws `UnknownV2MethodError` for an unknown method; the tree does not change then.
+   */
   apply(request: Request): V2Result {
     if (request.time !== 0n) this.#nowNs = request.time;
     const parts = { tree: this.#tree, stats: this.#stats, nowNs: this.#nowNs, onChange: this.#onChange };
@@ -144,14 +151,17 @@ export class V2Store {
   }
 
   /**
-   * Returns a view of a node with its value or direct children, for internal use. It updates no statistics, and remaining TTLs are
-   * as of the last applied entry.
+   * Returns a view of a node with its value or direct children, for internal use. It updates no statistics, and
+   * remaining TTLs are as of the last applied entry.
    */
   peek(path: string): NodeView | undefined {
     return this.#tree.peek(path, this.#nowNs);
   }
 
-  /** Returns a watcher, which already has the first match if the history holds one, or a failure if `sinceIndex` is too old. */
+  /**
+   * Returns a watcher, which already has the first match if the history holds one, or a failure if `sinceIndex` is too
+   * old.
+   */
   watch(options: WatchOptions): V2Watcher | V2Failure {
     this.#watchRequests++;
     const path = cleanPath(options.path);

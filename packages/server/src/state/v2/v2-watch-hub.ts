@@ -116,7 +116,10 @@ export class V2WatchHub {
     if (present.size === 0) this.#byPath.delete(path);
   }
 
-  /** Delivers a change: first to the watchers of removed descendants, then to those of every path from the root to its key. */
+  /**
+   * Delivers a change: first to the watchers of removed descendants, then to those of every path from the root to its
+   * key.
+   */
   notify(event: V2Event, removed: readonly TreeNode[]): void {
     if (this.#count === 0) return;
     for (const node of removed) this.#notifyAt(node.path, { event, gone: true });

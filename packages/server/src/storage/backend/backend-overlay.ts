@@ -66,8 +66,8 @@ export class BackendOverlay {
   }
 
   /**
-   * Returns the entries of a bucket in a key range, with the staged writes merged over the committed entries. `base` reads the
-   * committed entries.
+   * Returns the entries of a bucket in a key range, with the staged writes merged over the committed entries. `base`
+   * reads the committed entries.
    */
   slice(bucket: Bucket, range: SliceRange, base: (range: SliceRange) => BackendEntry[]): BackendEntry[] {
     const layers = [this.#active.get(bucket), this.#frozen?.get(bucket)].filter((layer) => layer !== undefined);
@@ -113,9 +113,9 @@ function stagedSlice(layer: StagedWrites, range: SliceRange): StagedEntry[] {
 }
 
 /**
- * Merges `sources` (newest first) into `found`. Each source must have been read with the limits of `wanted`. Stops at a limit, or
- * at the end of a source that a limit truncated, because that source's next keys are unknown. Returns the key to resume from, or
- * `undefined` if the range is exhausted.
+ * Merges `sources` (newest first) into `found`. Each source must have been read with the limits of `wanted`. Stops at a
+ * limit, or at the end of a source that a limit truncated, because that source's next keys are unknown. Returns the key
+ * to resume from, or `undefined` if the range is exhausted.
  */
 function mergeInto(
   found: BackendEntry[],

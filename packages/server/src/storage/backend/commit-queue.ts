@@ -55,8 +55,8 @@ export class CommitQueue {
 }
 
 /**
- * Calls each pre-commit hook, so that it stages one batch of writes. Returns whether all hooks have finished staging. If a hook
- * returns a promise, returns that promise without calling the remaining hooks.
+ * Calls each pre-commit hook, so that it stages one batch of writes. Returns whether all hooks have finished staging.
+ * If a hook returns a promise, returns that promise without calling the remaining hooks.
  */
 export function stageLast(stagers: readonly (() => boolean | Promise<void>)[]): boolean | Promise<void> {
   let isAll = true;

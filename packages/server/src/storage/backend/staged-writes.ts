@@ -1,7 +1,7 @@
 /**
- * The staged writes of one bucket, in key order. An entry in the map costs about 300 bytes of heap, which matters when one transaction
- * deletes millions of keys. So once the map is large, small values whose keys ascend, as tombstones do, are packed into byte arrays.
- * A later write of a packed key goes into the map, which takes precedence.
+ * The staged writes of one bucket, in key order. An entry in the map costs about 300 bytes of heap, which matters when
+ * one transaction deletes millions of keys. So once the map is large, small values whose keys ascend, as tombstones do,
+ * are packed into byte arrays. A later write of a packed key goes into the map, which takes precedence.
  */
 import { compareBytes } from "../../lib/bytes.ts";
 import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads the records of extensions from bucket "meta", by key prefix. Snapshot files keep these records in the same bucket, where
- * Go etcd ignores them.
+ * Reads the records of extensions from bucket "meta", by key prefix. Snapshot files keep these records in the same
+ * bucket, where Go etcd ignores them.
  */
 import type { BoltFile } from "@etcd-ts/bbolt";
 import { hasPrefix, prefixRange } from "../../lib/prefix.ts";
@@ -8,7 +8,10 @@ import { type BackendEntry, type BackendView, buckets } from "../../ports/index.
 
 const encoder = new TextEncoder();
 
-/** Returns copies of the records in bucket "meta" whose keys begin with one of `prefixes`. The records of each prefix are in key order. */
+/**
+ * Returns copies of the records in bucket "meta" whose keys begin with one of `prefixes`. The records of each prefix
+ * are in key order.
+ */
 export function readExtensionRecords(view: Pick<BackendView, "scan">, prefixes: readonly string[]): BackendEntry[] {
   const records: BackendEntry[] = [];
   for (const prefix of prefixes) {

@@ -1,5 +1,6 @@
 /**
- * The record in bucket "meta" that compares the size of an imported bbolt database with the size of the backend made from it.
+ * The record in bucket "meta" that compares the size of an imported bbolt database with the size of the backend made
+ * from it.
  *
  *   | bytes in use in the database, 8 bytes | bytes of the backend, 8 bytes; 0 until the store is first opened |
  */
@@ -24,8 +25,8 @@ export function importedSizePair(databaseBytes: number, storeBytes = 0): Backend
 }
 
 /**
- * Returns the `ImportedSize` record, or undefined if the store was not imported. If the record has no store size yet, sets it to
- * `storeBytes` and stages the updated record.
+ * Returns the `ImportedSize` record, or undefined if the store was not imported. If the record has no store size yet,
+ * sets it to `storeBytes` and stages the updated record.
  */
 export function settleImportedSize(
   backend: Pick<Backend, "get" | "put">,

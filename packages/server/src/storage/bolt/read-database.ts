@@ -1,7 +1,7 @@
 /**
- * Reads etcd's database file as the content of a backend: keys, leases, users and roles, alarms and the cluster version. The
- * member list and the applied log position are left out, because they belong to the cluster that the file came from. Data in an
- * unknown bucket is an error.
+ * Reads etcd's database file as the content of a backend: keys, leases, users and roles, alarms and the cluster
+ * version. The member list and the applied log position are left out, because they belong to the cluster that the file
+ * came from. Data in an unknown bucket is an error.
  */
 import { BoltCorruptionError, type BoltEntry, type BoltFile } from "@etcd-ts/bbolt";
 import { compareBytes } from "../../lib/bytes.ts";
@@ -23,8 +23,8 @@ const knownBuckets: readonly string[] = [...wholeBuckets, members, membersRemove
 const compactions = ["finishedCompactRev", "scheduledCompactRev"] as const;
 
 /**
- * The highest revision that can be imported. It leaves room for a billion more revisions below 2^53, above which numbers lose
- * precision.
+ * The highest revision that can be imported. It leaves room for a billion more revisions below 2^53, above which
+ * numbers lose precision.
  */
 const revisionMax = BigInt(Number.MAX_SAFE_INTEGER - 1e9);
 const revisionBytes = 17;
@@ -37,8 +37,8 @@ export class UnsupportedDatabaseError extends Error {
 }
 
 /**
- * Reads the key-value pairs of a bbolt file bucket by bucket, in key order. Extension records are kept only if they are under one
- * of `extensionPrefixes`. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`.
+ * Reads the key-value pairs of a bbolt file bucket by bucket, in key order. Extension records are kept only if they are
+ * under one of `extensionPrefixes`. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`.
  */
 export function readDatabase(file: BoltFile, extensionPrefixes: readonly string[]): SlicedPairs {
   return new SlicedPairs(slicesIn(file, extensionPrefixes));
@@ -75,8 +75,8 @@ function copyOf(entry: BackendEntry): BackendEntry {
 }
 
 /**
- * Returns user or role records under their backend keys, sorted by key. A key may be a shortened name, but each record holds the
- * full name.
+ * Returns user or role records under their backend keys, sorted by key. A key may be a shortened name, but each record
+ * holds the full name.
  */
 function underStoreKeys(bucket: Bucket, entries: readonly BackendEntry[]): BackendEntry[] {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });

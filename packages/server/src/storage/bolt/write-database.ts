@@ -29,7 +29,10 @@ export interface DatabaseContent {
   readonly dropsLeaseCheckpoints?: boolean;
 }
 
-/** Returns the storage version for a cluster version. It equals the cluster version from 3.6 on, and is undefined for earlier versions. */
+/**
+ * Returns the storage version for a cluster version. It equals the cluster version from 3.6 on, and is undefined for
+ * earlier versions.
+ */
 export function storageVersionOf(clusterVersion: string | undefined): string | undefined {
   return clusterVersion !== undefined && compareMinor(clusterVersion, "3.6.0") >= 0 ? clusterVersion : undefined;
 }
@@ -44,8 +47,8 @@ const metaNames = ["confState", "consistent_index", "finishedCompactRev", "sched
 const encoder = new TextEncoder();
 
 /**
- * Writes the database file, yielding regularly, and returns its layout. Call it twice: without `write` to compute the layout, and
- * then with that layout and `write` to produce the bytes in order.
+ * Writes the database file, yielding regularly, and returns its layout. Call it twice: without `write` to compute the
+ * layout, and then with that layout and `write` to produce the bytes in order.
  */
 export function* writeDatabase(
   { view, storageVersion, extensionPrefixes, dropsLeaseCheckpoints }: DatabaseContent,
@@ -69,8 +72,8 @@ export function* writeDatabase(
 }
 
 /**
- * Wraps `visit` so that it skips the witness's records. A cluster restored from the file has no witness, and Go etcd would parse
- * the keys of these records as member IDs.
+ * Wraps `visit` so that it skips the witness's records. A cluster restored from the file has no witness, and Go etcd
+ * would parse the keys of these records as member IDs.
  */
 function withoutWitness(visit: VisitEntry): VisitEntry {
   const decoder = new TextDecoder();
@@ -90,8 +93,8 @@ interface Scan {
 }
 
 /**
- * Wraps `visit` so that a record whose value was omitted is replaced by zeros of the record's full size. This is enough to compute
- * the file layout, which depends only on sizes.
+ * Wraps `visit` so that a record whose value was omitted is replaced by zeros of the record's full size. This is enough
+ * to compute the file layout, which depends only on sizes.
  */
 function measuring(visit: VisitEntry): VisitEntry {
   let blank = new Uint8Array(0);
@@ -113,8 +116,8 @@ function* scan(view: DatabaseContent["view"], { bucket, visit, omitsValues }: Sc
 }
 
 /**
- * Visits user or role records with their full names as keys, because Go etcd looks them up by name. The backend stores the longest
- * names under shortened keys.
+ * Visits user or role records with their full names as keys, because Go etcd looks them up by name. The backend stores
+ * the longest names under shortened keys.
  */
 function* scanByName(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
   const codec = bucket === authRoles ? authpb.Role : authpb.User;

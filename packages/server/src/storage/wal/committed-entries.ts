@@ -1,7 +1,7 @@
 /**
- * Reads committed entries from the segments of a WAL that is in use, in constant memory. An entry counts as committed once the
- * commit index of a later hard state record, or a local snapshot, covers it. Until then, a new leader can overwrite the entry, or
- * replace the whole log with a snapshot.
+ * Reads committed entries from the segments of a WAL that is in use, in constant memory. An entry counts as committed
+ * once the commit index of a later hard state record, or a local snapshot, covers it. Until then, a new leader can
+ * overwrite the entry, or replace the whole log with a snapshot.
  */
 import { DecodeError, raftpb, walpb } from "@etcd-ts/proto";
 import { type Disk, DiskError, type DiskFile } from "../../ports/index.ts";
@@ -21,8 +21,9 @@ export interface WantedEntries {
 class Finished extends Error {}
 
 /**
- * Reads consecutive committed entries from the WAL, starting at `firstIndex`, and passes them to `consume`. Stops early, possibly
- * before the first entry, if the WAL lacks the next entry or cannot be read. Rejects only if `consume` rejects.
+ * Reads consecutive committed entries from the WAL, starting at `firstIndex`, and passes them to `consume`. Stops
+ * early, possibly before the first entry, if the WAL lacks the next entry or cannot be read. Rejects only if `consume`
+ * rejects.
  */
 export async function readCommittedEntries(disk: Disk, dir: string, wanted: WantedEntries): Promise<void> {
   const collector = new CommittedCollector(wanted);

@@ -14,8 +14,8 @@ test(`in ${seeds * cuts} simulated power cuts, the WAL loses no acknowledged wri
 });
 
 /**
- * Returns how many of 40 random crash scenarios fail when every third disk operation of this kind reports success without doing
- * anything.
+ * Returns how many of 40 random crash scenarios fail when every third disk operation of this kind reports success
+ * without doing anything.
  */
 async function violations(kind: DiskOperation["kind"]): Promise<number> {
   let count = 0;

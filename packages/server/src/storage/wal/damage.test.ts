@@ -7,7 +7,10 @@ import { appended, createWal, entryOf, openWal, type WalFakes, walDir, walFakes 
 import { ShortWalError, WalCorruptionError } from "./wal-errors.ts";
 
 const path = `${walDir}/0000000000000000-0000000000000000.wal`;
-/** The hard state of the test log. Its vote is a realistic member ID, so that a hard state misread as an entry has an impossible term. */
+/**
+ * The hard state of the test log. Its vote is a realistic member ID, so that a hard state misread as an entry has an
+ * impossible term.
+ */
 const state = { term: 1, vote: 0x8e9e_05c5_2164_694dn, commit: 3 };
 const written: readonly raftpb.Entry[] = [entryOf(1), entryOf(2, 1, 700), entryOf(3), entryOf(4)];
 

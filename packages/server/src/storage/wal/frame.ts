@@ -14,9 +14,9 @@ export const recordTypes = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 
 export type RecordType = (typeof recordTypes)[keyof typeof recordTypes];
 
 /**
- * Maximum record size in bytes, which limits how much memory a corrupt frame header can cause to be allocated. etcd 3.4 reads
- * records of up to 10 MiB, and later releases up to the file size. Entries are limited by `--max-request-bytes`, whose default is far
- * below either limit.
+ * Maximum record size in bytes, which limits how much memory a corrupt frame header can cause to be allocated. etcd 3.4
+ * reads records of up to 10 MiB, and later releases up to the file size. Entries are limited by `--max-request-bytes`,
+ * whose default is far below either limit.
  */
 export const recordBytesMax = 256 * 1024 * 1024;
 

@@ -8,7 +8,10 @@ const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext
 const tuning = { segmentSizeBytes: 4096, segmentsKept: 1 };
 const large = (index: number) => entryOf(index, 1, 1000);
 
-/** Asserts that a trace of disk operations equals `testdata/NAME.trace`. With REWRITE_GOLDEN=1, it first rewrites that file. */
+/**
+ * Asserts that a trace of disk operations equals `testdata/NAME.trace`. With REWRITE_GOLDEN=1, it first rewrites that
+ * file.
+ */
 function assertTrace(name: string, trace: string): void {
   const path = new URL(`../../../src/storage/wal/testdata/${name}.trace`, import.meta.url);
   if (process.env["REWRITE_GOLDEN"] === "1") writeFileSync(path, trace);

@@ -24,11 +24,14 @@ export interface SnapshotPoint {
 export class LogCollector {
   readonly #start: SnapshotPoint;
   /**
-   * The term of the log at the starting snapshot's index, taken from an entry or from the snapshot record; undefined until either
-   * has been read.
+   * The term of the log at the starting snapshot's index, taken from an entry or from the snapshot record; undefined
+   * until either has been read.
    */
   #termAtStart: number | undefined;
-  /** A snapshot record that is newer than the starting snapshot and follows the last hard state record; undefined if there is none. */
+  /**
+   * A snapshot record that is newer than the starting snapshot and follows the last hard state record; undefined if
+   * there is none.
+   */
   #later: SnapshotPoint | undefined;
   metadata: Uint8Array | undefined;
   hardState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
@@ -126,8 +129,8 @@ export class LogCollector {
   }
 
   /**
-   * Throws if the replay has passed a snapshot that was received from the leader, as happens if that snapshot's file is lost. The
-   * entries before such a snapshot are from a superseded term, and must not be replayed.
+   * Throws if the replay has passed a snapshot that was received from the leader, as happens if that snapshot's file is
+   * lost. The entries before such a snapshot are from a superseded term, and must not be replayed.
    */
   #checkNotReplaced(at: RecordPlace): void {
     const later = this.#later;
@@ -141,7 +144,8 @@ export class LogCollector {
 
   /**
    * Returns whether the entries read so far continue from the snapshot. In a WAL from `etcdctl backup`, the snapshot's
-   * record comes after the entries that follow the snapshot. In that case, superseded entries are recognized by a lower term.
+   * record comes after the entries that follow the snapshot. In that case, superseded entries are recognized by a lower
+   * term.
    */
   #goesOnFrom({ term }: walpb.Snapshot): boolean {
     if (this.#termAtStart !== undefined) return this.#termAtStart === term;

@@ -1,13 +1,13 @@
 /**
- * Group commit: batches appended during an fsync are written together after it, up to `groupBytes`, with one write and one fsync.
- * Batches are acknowledged in the order in which they were appended.
+ * Group commit: batches appended during an fsync are written together after it, up to `groupBytes`, with one write and
+ * one fsync. Batches are acknowledged in the order in which they were appended.
  *
  *     append ─▶ queue ─▶ encoder ─▶ write ─▶ sync ─▶ acknowledge ─▶ (segment full: cut) ─▶ next group
  *
- * A batch without `mustSync` needs no fsync to be acknowledged. It reaches the disk with the next synced batch, or is written
- * earlier if it sets `mustWrite` or the buffer fills. A failed write or fsync is permanent: the disk contents are unknown, and a
- * successful retry proves nothing, because Linux reports the error once and drops the dirty pages. Failing to create a
- * new segment is not fatal: the current one keeps growing, and the cut is retried later.
+ * A batch without `mustSync` needs no fsync to be acknowledged. It reaches the disk with the next synced batch, or is
+ * written earlier if it sets `mustWrite` or the buffer fills. A failed write or fsync is permanent: the disk contents
+ * are unknown, and a successful retry proves nothing, because Linux reports the error once and drops the dirty pages.
+ * Failing to create a new segment is not fatal: the current one keeps growing, and the cut is retried later.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -38,8 +38,8 @@ const slowSyncMs = 1000;
 export interface WalBatch {
   readonly hardState?: raftpb.HardState | undefined;
   /**
-   * Consecutive entries to append. The first entry's index must not exceed the WAL's last index plus one. A lower index overwrites
-   * the entries from that index on.
+   * Consecutive entries to append. The first entry's index must not exceed the WAL's last index plus one. A lower index
+   * overwrites the entries from that index on.
    */
   readonly entries: readonly raftpb.Entry[];
   /** Whether to acknowledge only after fsync. False if only the commit index changed. */
@@ -72,7 +72,10 @@ export interface LogWriterState {
   readonly segments: Segment[];
   /** End offset of the records in the last segment. */
   readonly offset: number;
-  /** Size in bytes at which the WAL switches from the last segment to a new one. In a new WAL, it is less than `segmentSizeBytes`. */
+  /**
+   * Size in bytes at which the WAL switches from the last segment to a new one. In a new WAL, it is less than
+   * `segmentSizeBytes`.
+   */
   readonly fullAtBytes: number;
   readonly crc: number;
   readonly hardState: raftpb.HardState;
@@ -154,8 +157,8 @@ export class LogWriter {
   }
 
   /**
-   * Makes further appends wait in the queue, as if an fsync were in progress, until the returned function is called. That function
-   * must be called exactly once. Returns undefined if the writer is already busy.
+   * Makes further appends wait in the queue, as if an fsync were in progress, until the returned function is called.
+   * That function must be called exactly once. Returns undefined if the writer is already busy.
    */
   hold(): (() => void) | undefined {
     if (this.#busy) return undefined;
@@ -192,8 +195,8 @@ export class LogWriter {
   async close(): Promise<void> {
     if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
 
-    // Sync the remaining records, which were never acknowledged as durable. A failure is logged and must not prevent the rest of the
-    // close.
+    // Sync the remaining records, which were never acknowledged as durable. A failure is logged and must not prevent
+    // the rest of the close.
     if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced))
       await this.#synced().catch(() => {});
 
@@ -202,8 +205,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes groups of queued batches until the queue is empty, or until a group's write or a switch to a new segment continues in
-   * the background.
+   * Writes groups of queued batches until the queue is empty, or until a group's write or a switch to a new segment
+   * continues in the background.
    */
   #drain(): void {
     this.#busy = true;
@@ -246,8 +249,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes a group of batches and fsyncs it, as far as its batches require. Returns true if the group is complete, or false if the
-   * work continues asynchronously. In that case its completion resumes draining the queue.
+   * Writes a group of batches and fsyncs it, as far as its batches require. Returns true if the group is complete, or
+   * false if the work continues asynchronously. In that case its completion resumes draining the queue.
    */
   #commit(group: Group, run: number): boolean {
     if (!group.mustSync && !group.mustWrite && group.bytes < unwrittenBytesMax) {
@@ -260,7 +263,8 @@ export class LogWriter {
       return true;
     }
 
-    // The callback may run synchronously, for example if no fsync is needed. The caller's loop then continues the draining.
+    // The callback may run synchronously, for example if no fsync is needed. The caller's loop then continues the
+    // draining.
     let hasReturned = false;
     let isComplete = false;
     this.#commitInBackground(group, (error) => {
@@ -313,7 +317,8 @@ export class LogWriter {
       });
     };
 
-    // Write synchronously unless the write is large, because writing to the page cache is faster than a round trip to the thread pool.
+    // Write synchronously unless the write is large, because writing to the page cache is faster than a round trip to
+    // the thread pool.
     const bytes = this.#encoder.bytes();
     if (bytes.byteLength > directWriteBytesMax) return file.write([bytes], this.#offset, onWritten);
 
@@ -341,7 +346,8 @@ export class LogWriter {
 
     acknowledge(group);
 
-    // Do not start a new segment while closing: `close` would not wait for the switch, and the new segment would stay open and locked.
+    // Do not start a new segment while closing: `close` would not wait for the switch, and the new segment would stay
+    // open and locked.
     if (!this.isClosed) this.#cutIfFull();
   }
 
@@ -405,8 +411,8 @@ export class LogWriter {
   }
 
   /**
-   * Creates the next segment, writes and fsyncs its initial records, and returns it. Returns undefined if the segment cannot be
-   * created. The initial records stay in the encoder.
+   * Creates the next segment, writes and fsyncs its initial records, and returns it. Returns undefined if the segment
+   * cannot be created. The initial records stay in the encoder.
    */
   async #prepareSegment(): Promise<SpareSegment | undefined> {
     const crc = this.#encoder.crc;
@@ -418,8 +424,8 @@ export class LogWriter {
       this.#deps.metrics.writtenBytes.inc(this.#encoder.length);
       await this.#sync(spare.file);
 
-      // Sync the directory now to detect a lack of file descriptors before the rename, while the switch to a new segment can still be
-      // postponed.
+      // Sync the directory now to detect a lack of file descriptors before the rename, while the switch to a new
+      // segment can still be postponed.
       await this.#deps.disk.syncDirectory(this.#state.dir);
       return spare;
     } catch (error) {

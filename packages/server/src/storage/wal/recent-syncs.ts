@@ -13,7 +13,10 @@ export class RecentSyncs {
     this.#samplesMs[this.#count++ % samplesMax] = tookMs;
   }
 
-  /** The median of the recent fsync latencies, or undefined until there are enough samples. An isolated stall does not affect a median. */
+  /**
+   * The median of the recent fsync latencies, or undefined until there are enough samples. An isolated stall does not
+   * affect a median.
+   */
   get medianMs(): number | undefined {
     if (this.#count < samplesMin) return undefined;
     const sorted = this.#samplesMs.slice(0, this.#count).sort();

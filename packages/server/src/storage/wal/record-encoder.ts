@@ -23,8 +23,8 @@ const bufferBytes = 64 * 1024;
 /** Maximum size of a buffer that is reused. A larger one is released by `clear`. */
 const bufferBytesKept = 8 * 1024 * 1024;
 /**
- * Maximum size in bytes of the checksum field (tag and varint), which is also its most common size. This many bytes are reserved
- * for it before the data.
+ * Maximum size in bytes of the checksum field (tag and varint), which is also its most common size. This many bytes are
+ * reserved for it before the data.
  */
 const crcFieldBytes = 6;
 const typeFieldBytes = 2;
@@ -90,7 +90,10 @@ export class RecordEncoder {
     this.#end(recordTypes.crc, this.#begin(0), 0);
   }
 
-  /** Reserves space for a record and returns the offset of its data, assuming that the checksum's varint has its maximum length. */
+  /**
+   * Reserves space for a record and returns the offset of its data, assuming that the checksum's varint has its maximum
+   * length.
+   */
   #begin(dataBytes: number): number {
     assert(dataBytes <= recordBytesMax, "a record is larger than any reader accepts");
     const start = this.#length;

@@ -1,13 +1,13 @@
 /**
- * Reads the records of segments in order, and validates their framing, rolling checksum and bounds. A segment is read in chunks
- * (windows), so memory use does not depend on the WAL size. The data of each record is a view into a window.
+ * Reads the records of segments in order, and validates their framing, rolling checksum and bounds. A segment is read
+ * in chunks (windows), so memory use does not depend on the WAL size. The data of each record is a view into a window.
  *
- * A segment ends at an all-zero frame header or at the end of the file. The rest of that header's sector must be zero too, or the
- * header is corrupt. The last segment may end in a record torn by a power failure. As in etcd, a torn write is distinguished from
- * corruption by zeros: disks write sectors atomically and the space was zeroed, so a torn record contains an all-zero sector or
- * extends beyond the end of the file. Unlike in etcd, the length fields before the data must also match the frame header, so that
- * a corrupt size is not mistaken for a torn write. A segment's initial records are durable before it gets its final name, so they
- * can be corrupt or missing, but not torn.
+ * A segment ends at an all-zero frame header or at the end of the file. The rest of that header's sector must be zero
+ * too, or the header is corrupt. The last segment may end in a record torn by a power failure. As in etcd, a torn write
+ * is distinguished from corruption by zeros: disks write sectors atomically and the space was zeroed, so a torn record
+ * contains an all-zero sector or extends beyond the end of the file. Unlike in etcd, the length fields before the data
+ * must also match the frame header, so that a corrupt size is not mistaken for a torn write. A segment's initial
+ * records are durable before it gets its final name, so they can be corrupt or missing, but not torn.
  */
 import type { DiskFile } from "../../ports/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
@@ -43,8 +43,8 @@ export interface SegmentEnd {
 export class RecordReader {
   #crc = 0;
   /**
-   * Whether `#crc` is known. It is false until the first record is read, because the checksum of that record may have any starting
-   * value.
+   * Whether `#crc` is known. It is false until the first record is read, because the checksum of that record may have
+   * any starting value.
    */
   #chained = false;
   readonly #visit: RecordVisitor;
@@ -79,8 +79,8 @@ export class RecordReader {
   }
 
   /**
-   * Decodes the complete records in `window`, a part of the segment file. Returns either the offset at which the segment ends, or
-   * the number of bytes consumed and the number that the next record needs.
+   * Decodes the complete records in `window`, a part of the segment file. Returns either the offset at which the
+   * segment ends, or the number of bytes consumed and the number that the next record needs.
    */
   #readWindow(window: Uint8Array, segment: OpenSegment): WindowStep {
     const { place, sizeBytes } = segment;
@@ -119,8 +119,8 @@ export class RecordReader {
   }
 
   /**
-   * Validates the record in `window[start, end)` and passes it to the visitor. If the record is invalid, returns a description of
-   * the problem instead.
+   * Validates the record in `window[start, end)` and passes it to the visitor. If the record is invalid, returns a
+   * description of the problem instead.
    */
   #readRecord(window: Uint8Array, start: number, end: number, place: RecordPlace): string | undefined {
     const fields = this.#fields;
@@ -167,7 +167,9 @@ function ended(offset: number, torn = false): WindowStep {
   return { end: { offset, torn } };
 }
 
-/** Returns a new read buffer that holds the unread rest of the previous buffer, followed by the next bytes of the file. */
+/**
+ * Returns a new read buffer that holds the unread rest of the previous buffer, followed by the next bytes of the file.
+ */
 async function readMore(
   file: ReadableFile,
   options: { kept: Uint8Array; place: RecordPlace; neededBytes: number; wantedBytes: number },

@@ -1,20 +1,26 @@
 /**
- * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a temporary
- * name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is overwritten. The caller must
- * rename a file before its temporary name is reused. At most one spare file exists.
+ * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a
+ * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
+ * overwritten. The caller must rename a file before its temporary name is reused. At most one spare file exists.
  *
- * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records. The reason is
- * that appends are blocked until the file is ready, and zeroing a whole segment can take longer than an election timeout.
+ * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records. The
+ * reason is that appends are blocked until the file is ready, and zeroing a whole segment can take longer than an
+ * election timeout.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { Segment } from "./segment.ts";
 import { formatSegmentName } from "./segment-name.ts";
 
-/** Number of bytes preallocated per step. Preallocation can stop after any step, so this bounds how long `take` waits. */
+/**
+ * Number of bytes preallocated per step. Preallocation can stop after any step, so this bounds how long `take` waits.
+ */
 const stepBytes = 4 * 1024 * 1024;
 
-/** Number of bytes of free disk space that are reserved for the backend. Preallocation stops early instead of using them. */
+/**
+ * Number of bytes of free disk space that are reserved for the backend. Preallocation stops early instead of using
+ * them.
+ */
 const reserveBytes = 32 * 1024 * 1024;
 /** Maximum attempts, and the delay between them, for a directory fsync that fails for lack of file descriptors. */
 const syncTriesMax = 200;
@@ -64,8 +70,8 @@ export class SegmentSupply {
   }
 
   /**
-   * Returns the preallocated segment file, which the caller then owns. Rejects with `DiskError` if the preparation failed, and the
-   * next call tries again.
+   * Returns the preallocated segment file, which the caller then owns. Rejects with `DiskError` if the preparation
+   * failed, and the next call tries again.
    */
   async take(): Promise<SpareSegment> {
     this.prepare();

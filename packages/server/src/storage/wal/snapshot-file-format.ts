@@ -49,7 +49,10 @@ export async function writeSnapshotFile(
   await writeAt(file, 0, [Uint8Array.from(head)]);
 }
 
-/** Validates a snapshot file. Returns its metadata and the location of its data, or a string that says why the file is invalid. */
+/**
+ * Validates a snapshot file. Returns its metadata and the location of its data, or a string that says why the file is
+ * invalid.
+ */
 export async function checkSnapshotFile(file: DiskFile): Promise<SnapshotFileContent | string> {
   const endBytes = await file.sizeBytes();
   const scan = new FieldScan(file);

@@ -79,9 +79,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Returns the newest valid snapshot that is listed in `known` (if given), or undefined. Unless `isReadOnly` is set, it also
-   * renames corrupt files to `.broken` and removes leftovers of an interrupted `save`. The result omits the snapshot's data; see
-   * `readData`.
+   * Returns the newest valid snapshot that is listed in `known` (if given), or undefined. Unless `isReadOnly` is set,
+   * it also renames corrupt files to `.broken` and removes leftovers of an interrupted `save`. The result omits the
+   * snapshot's data; see `readData`.
    */
   async loadNewest(
     known?: readonly walpb.Snapshot[],
@@ -108,9 +108,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Returns the error to report when the WAL could not be opened from the snapshot that `loadNewest(known)` returned. If `known`
-   * lists a newer snapshot, the real cause is that its file is missing or corrupt, and the returned error names that file.
-   * Otherwise returns `error`.
+   * Returns the error to report when the WAL could not be opened from the snapshot that `loadNewest(known)` returned.
+   * If `known` lists a newer snapshot, the real cause is that its file is missing or corrupt, and the returned error
+   * names that file. Otherwise returns `error`.
    */
   explain(error: unknown, tried: { known: readonly walpb.Snapshot[]; snapshot: raftpb.Snapshot | undefined }): unknown {
     const newest = tried.known.at(-1);

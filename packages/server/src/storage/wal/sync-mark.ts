@@ -1,9 +1,10 @@
 /**
- * The sync mark: a small file beside the segments that records how far the log has been synced. A log that lost its end looks like one
- * whose last write was interrupted; the mark tells them apart, because an interrupted write was never synced.
+ * The sync mark: a small file beside the segments that records how far the log has been synced. A log that lost its end
+ * looks like one whose last write was interrupted; the mark tells them apart, because an interrupted write was never
+ * synced.
  *
- * Invariant: the mark is written after the sync that it reports, so it may lag behind the log but is never ahead of it. It therefore
- * needs no sync of its own, and one that is missing or unreadable only means that nothing is known.
+ * Invariant: the mark is written after the sync that it reports, so it may lag behind the log but is never ahead of it.
+ * It therefore needs no sync of its own, and one that is missing or unreadable only means that nothing is known.
  *
  *     0          8             16        24         28
  *     │ sequence │ first index │ offset  │ CRC-32C  │   little endian; the checksum starts with the log's metadata
@@ -12,7 +13,10 @@ import type { Clock, Disk, DiskFile, Logger } from "../../ports/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
 import { formatSegmentName, type SegmentName } from "./segment-name.ts";
 
-/** The name of the sync mark's file. It ends in `.tmp`, because etcd warns about other unknown files in the WAL directory. */
+/**
+ * The name of the sync mark's file. It ends in `.tmp`, because etcd warns about other unknown files in the WAL
+ * directory.
+ */
 const fileName = "synced.tmp";
 const checkedBytes = 24;
 const markBytes = 28;
@@ -28,15 +32,18 @@ export interface SyncedEnd {
 }
 
 /**
- * The directory and metadata of a WAL. The metadata seeds the checksum of the sync mark, so that a mark written for another WAL is
- * ignored.
+ * The directory and metadata of a WAL. The metadata seeds the checksum of the sync mark, so that a mark written for
+ * another WAL is ignored.
  */
 export interface MarkedLog {
   readonly dir: string;
   readonly metadata: Uint8Array;
 }
 
-/** Reads a WAL's sync mark, and returns the position up to which the WAL was synced. Returns undefined if there is no valid mark. */
+/**
+ * Reads a WAL's sync mark, and returns the position up to which the WAL was synced. Returns undefined if there is no
+ * valid mark.
+ */
 export async function readSyncMark(disk: Disk, { dir, metadata }: MarkedLog): Promise<SyncedEnd | undefined> {
   const path = `${dir}/${fileName}`;
   if ((await disk.stat(path)) === undefined) return undefined;
@@ -58,7 +65,9 @@ export async function removeSyncMark(disk: Disk, dir: string): Promise<void> {
   await disk.syncDirectory(dir);
 }
 
-/** Keeps the sync mark of an open WAL up to date. I/O errors only log a warning, because the WAL works without the mark. */
+/**
+ * Keeps the sync mark of an open WAL up to date. I/O errors only log a warning, because the WAL works without the mark.
+ */
 export class SyncMark {
   readonly #deps: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger };
   readonly #log: MarkedLog;

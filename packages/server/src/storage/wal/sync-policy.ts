@@ -14,9 +14,9 @@ export const syncModes = ["adaptive", "direct", "pool"] as const;
 export type SyncMode = (typeof syncModes)[number];
 
 /**
- * Maximum average fsync latency for running fsyncs on the main thread. Above it, the thread pool is used. Measured with fsyncs of
- * 0.2 to 0.3 ms (twice that under CPU contention), using the main thread makes puts 5 to 10 % faster, and lowers their CPU cost by
- * as much.
+ * Maximum average fsync latency for running fsyncs on the main thread. Above it, the thread pool is used. Measured with
+ * fsyncs of 0.2 to 0.3 ms (twice that under CPU contention), using the main thread makes puts 5 to 10 % faster, and
+ * lowers their CPU cost by as much.
  */
 const directAverageMsMax = 1;
 /** The latency above which a direct fsync counts as a stall. */
@@ -25,7 +25,10 @@ const pauseMsMin = 50;
 const pausePerStall = 10;
 /** Maximum latency that an fsync in the thread pool may have for fsyncs to move back to the main thread. */
 const poolMsPromising = 1;
-/** Maximum size of a write whose fsync runs directly on the main thread. Larger writes are slow to sync, so they use the thread pool. */
+/**
+ * Maximum size of a write whose fsync runs directly on the main thread. Larger writes are slow to sync, so they use the
+ * thread pool.
+ */
 const directBytesMax = 512 * 1024;
 /** Maximum number of consecutive fsyncs on the main thread without yielding to the event loop. */
 const directRunMax = 4;
@@ -43,8 +46,8 @@ export class SyncPolicy {
   }
 
   /**
-   * Returns whether to run the fsync on the main thread after writing `bytes` bytes. `run` is the number of groups that the writer
-   * has completed since it began draining its queue.
+   * Returns whether to run the fsync on the main thread after writing `bytes` bytes. `run` is the number of groups that
+   * the writer has completed since it began draining its queue.
    */
   choosesDirect(bytes: number, run: number): boolean {
     if (this.#mode !== "adaptive") return this.#mode === "direct";
@@ -52,8 +55,8 @@ export class SyncPolicy {
   }
 
   /**
-   * Records the duration of an fsync that ran on the main thread and ended at `nowMs`. If such fsyncs are too slow, switches to
-   * the thread pool for a while.
+   * Records the duration of an fsync that ran on the main thread and ended at `nowMs`. If such fsyncs are too slow,
+   * switches to the thread pool for a while.
    */
   tookDirect(durationMs: number, nowMs: number): void {
     this.#averageMs += (durationMs - this.#averageMs) * weight;
@@ -64,8 +67,8 @@ export class SyncPolicy {
   }
 
   /**
-   * Records the duration of a thread pool fsync that ended at `nowMs`. If it was fast and the backoff is over, fsyncs move back to
-   * the main thread.
+   * Records the duration of a thread pool fsync that ended at `nowMs`. If it was fast and the backoff is over, fsyncs
+   * move back to the main thread.
    */
   tookPool(durationMs: number, nowMs: number): void {
     if (this.#direct || nowMs < this.#pausedUntilMs || durationMs > poolMsPromising) return;

@@ -16,8 +16,8 @@ const fieldsBytesMax = 16;
 export type TornEvidence = "zeros" | "contradiction" | "none";
 
 /**
- * Inspects `framed`, the bytes of a record after its frame header, for signs of a torn write. `framed` is cut short if the file
- * ends first, and `fileOffset` is its position in the file.
+ * Inspects `framed`, the bytes of a record after its frame header, for signs of a torn write. `framed` is cut short if
+ * the file ends first, and `fileOffset` is its position in the file.
  */
 export function tornEvidence(framed: Uint8Array, options: { fileOffset: number; recordBytes: number }): TornEvidence {
   const missing = firstZeroSector(framed, options.fileOffset);
@@ -43,8 +43,8 @@ function firstZeroSector(bytes: Uint8Array, fileOffset: number): number | undefi
 }
 
 /**
- * Returns the record size that the record's own protobuf fields imply, or undefined if they are malformed. The fields must be in
- * the order in which every etcd release writes them.
+ * Returns the record size that the record's own protobuf fields imply, or undefined if they are malformed. The fields
+ * must be in the order in which every etcd release writes them.
  */
 function claimedBytes(bytes: Uint8Array): number | undefined {
   const reader = { bytes, at: 0 };

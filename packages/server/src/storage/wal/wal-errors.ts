@@ -1,6 +1,6 @@
 /**
- * The errors after which a WAL cannot be used. A corrupt WAL needs repair by an operator. A failed write or sync needs a restart,
- * because the contents of the disk are then unknown. Each message names the file and the repair.
+ * The errors after which a WAL cannot be used. A corrupt WAL needs repair by an operator. A failed write or sync needs
+ * a restart, because the contents of the disk are then unknown. Each message names the file and the repair.
  */
 import { DiskError, diskErrorCodes } from "../../ports/index.ts";
 
@@ -43,7 +43,10 @@ export class ShortWalError extends WalCorruptionError {
   }
 }
 
-/** Thrown when a WAL write or fsync failed (see `cause`). The affected append and all later ones fail without being acknowledged. */
+/**
+ * Thrown when a WAL write or fsync failed (see `cause`). The affected append and all later ones fail without being
+ * acknowledged.
+ */
 export class WalFailedError extends Error {
   override readonly name = "WalFailedError";
 

@@ -13,8 +13,8 @@ import { writeAt } from "./write-at.ts";
 
 const copyBytes = 1024 * 1024;
 /**
- * Number of bytes preallocated before the first append. It is small, because startup waits for this preallocation. The next
- * segment is fully preallocated while the current one fills.
+ * Number of bytes preallocated before the first append. It is small, because startup waits for this preallocation. The
+ * next segment is fully preallocated while the current one fills.
  */
 export const firstRoomBytes: number = 1024 * 1024;
 
@@ -31,10 +31,10 @@ export interface ReadLog {
 }
 
 /**
- * Truncates the last segment after its last record and preallocates it again. If the space after that record is already zeroed, as
- * after a clean shutdown and most crashes, it is left as it is. Resolves, once the segment and its records are durable, with the
- * size in bytes at which the segment counts as full. Rejects with `WalCorruptionError` or `ShortWalError`, and changes nothing, if
- * synced records are missing and the caller does not accept that.
+ * Truncates the last segment after its last record and preallocates it again. If the space after that record is already
+ * zeroed, as after a clean shutdown and most crashes, it is left as it is. Resolves, once the segment and its records
+ * are durable, with the size in bytes at which the segment counts as full. Rejects with `WalCorruptionError` or
+ * `ShortWalError`, and changes nothing, if synced records are missing and the caller does not accept that.
  */
 export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
   const { disk, log } = deps;
@@ -53,8 +53,9 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   } else if (end.torn) {
     log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
   }
-  // Rewrite everything after the sync mark, so that it reaches the disk. After a failed fsync, Linux keeps the pages readable but
-  // marks them clean, so another fsync alone would not write them. Without a mark, that may be any part of the segment.
+  // Rewrite everything after the sync mark, so that it reaches the disk. After a failed fsync, Linux keeps the pages
+  // readable but marks them clean, so another fsync alone would not write them. Without a mark, that may be any part of
+  // the segment.
   const from = synced === undefined || synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
   await copy(file, file, { from, to: end.offset });
   const wantedBytes = Math.min(end.offset + firstRoomBytes, segmentSizeBytes);
@@ -115,7 +116,10 @@ function isZero(bytes: Uint8Array, count: number): boolean {
   return found === 0;
 }
 
-/** Copies the segment to a file with the suffix `.broken` for inspection. If the disk has no room for the copy, the member still starts. */
+/**
+ * Copies the segment to a file with the suffix `.broken` for inspection. If the disk has no room for the copy, the
+ * member still starts.
+ */
 async function keepBroken(
   { disk, log }: { disk: Disk; log: Logger },
   { file, dir }: { file: DiskFile; dir: string },

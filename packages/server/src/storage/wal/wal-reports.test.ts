@@ -14,7 +14,10 @@ const snapshotAt = (index: number) => ({
 });
 const snapPath = (index: number) => `member/0000000000000001-000000000000000${index}.snap`;
 
-/** Returns fakes on which each kind of disk operation can be made slow or to fail, and which record all observed latencies. */
+/**
+ * Returns fakes on which each kind of disk operation can be made slow or to fail, and which record all observed
+ * latencies.
+ */
 function fixture() {
   const slow = new Map<DiskOperation["kind"], number>();
   const failing = new Set<DiskOperation["kind"]>();

@@ -1,10 +1,10 @@
 /**
  * The write-ahead log (WAL): Raft's durable state (entries, hard state, snapshot records) in etcd's format, in segments
- * of 64 MB. README.md in this directory shows the layout. A `Wal` owns its directory and locks the segments in use, so it and
- * upstream etcd each refuse to open a WAL that the other is using.
+ * of 64 MB. README.md in this directory shows the layout. A `Wal` owns its directory and locks the segments in use, so
+ * it and upstream etcd each refuse to open a WAL that the other is using.
  *
- * An acknowledged `mustSync` batch is durable. After a failed write or fsync of the current segment every append fails with
- * `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
+ * An acknowledged `mustSync` batch is durable. After a failed write or fsync of the current segment every append fails
+ * with `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -23,7 +23,9 @@ import { declareWalMetrics } from "./wal-metrics.ts";
 import { firstRoomBytes, makeWritable } from "./wal-repair.ts";
 import { writeAt } from "./write-at.ts";
 
-/** Default size of a WAL segment, the same as in etcd. The last batch of a segment may make the file larger than this. */
+/**
+ * Default size of a WAL segment, the same as in etcd. The last batch of a segment may make the file larger than this.
+ */
 const defaultSegmentSizeBytes = 64_000_000;
 /** Default minimum number of segments to keep, the same as etcd's default for `--max-wals`. */
 const defaultSegmentsKept = 5;
@@ -46,7 +48,10 @@ export interface WalTuning {
   readonly syncMode?: SyncMode;
   /** Minimum number of segments that `release` keeps (`--max-wals`, default 5). */
   readonly segmentsKept?: number;
-  /** Whether to open a WAL that has lost fsynced records, with a warning, instead of refusing it (`--force-new-cluster`). */
+  /**
+   * Whether to open a WAL that has lost fsynced records, with a warning, instead of refusing it
+   * (`--force-new-cluster`).
+   */
   readonly acceptsLostEnd?: boolean | undefined;
   /** Whether to do so only for a `ShortWalError`. */
   readonly acceptsShortWal?: boolean | undefined;
@@ -152,8 +157,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Returns the snapshot records in the WAL whose index is committed, oldest first. Raft may start from any of them. Reads all
-   * segments, and changes nothing: it does not even repair a torn last record.
+   * Returns the snapshot records in the WAL whose index is committed, oldest first. Raft may start from any of them.
+   * Reads all segments, and changes nothing: it does not even repair a torn last record.
    */
   static async validSnapshots(deps: Pick<WalDeps, "disk">, options: { dir: string }): Promise<walpb.Snapshot[]> {
     const { dir } = options;
@@ -164,8 +169,9 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Reads the hard state and the entries after `snapshot`, without locking or repairing the WAL. If another process is writing the
-   * WAL, a concurrent append can cause a `WalCorruptionError`, and the removal of a segment can cause `ENOENT`.
+   * Reads the hard state and the entries after `snapshot`, without locking or repairing the WAL. If another process is
+   * writing the WAL, a concurrent append can cause a `WalCorruptionError`, and the removal of a segment can cause
+   * `ENOENT`.
    */
   static async read(
     { disk }: Pick<WalDeps, "disk">,
@@ -192,8 +198,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Removes the segments that hold only entries before the snapshot at `index`, oldest first, but keeps at least `segmentsKept`
-   * segments.
+   * Removes the segments that hold only entries before the snapshot at `index`, oldest first, but keeps at least
+   * `segmentsKept` segments.
    */
   release(index: number): Promise<void> {
     assert(!this.isClosed, "release in a closed log");

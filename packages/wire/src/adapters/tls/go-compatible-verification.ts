@@ -8,8 +8,8 @@
  *   signature. They differ for a CA that was renewed with its key.
  * - OpenSSL requires the `digitalSignature` key usage for clients; the example in the Kubernetes manual lacks it.
  *
- * The fallback builds its own path to a trusted CA, and checks signatures, validity, extended key usages and basic constraints
- * (RFC 5280, section 6). A path with anything else to validate, such as name constraints, stays rejected.
+ * The fallback builds its own path to a trusted CA, and checks signatures, validity, extended key usages and basic
+ * constraints (RFC 5280, section 6). A path with anything else to validate, such as name constraints, stays rejected.
  */
 import type { X509Certificate } from "node:crypto";
 import { type DerElement, derElements, derTags } from "./der.ts";
@@ -31,8 +31,8 @@ const doubtful: readonly unknown[] = [
 const anyPurpose = "2.5.29.37.0";
 const purposes = { client: "1.3.6.1.5.5.7.3.2", server: "1.3.6.1.5.5.7.3.1" } as const;
 /**
- * The certificate extensions that are checked here or earlier by OpenSSL, as DER-encoded OIDs: key usage, SAN, basic constraints
- * and extended key usage.
+ * The certificate extensions that are checked here or earlier by OpenSSL, as DER-encoded OIDs: key usage, SAN, basic
+ * constraints and extended key usage.
  */
 const understood: readonly string[] = ["551d0f", "551d11", "551d13", "551d25"];
 const basicConstraints = "551d13";
@@ -87,8 +87,8 @@ export function hasTrustedPath(authorities: readonly X509Certificate[], refused:
 }
 
 /**
- * Returns true if a certificate passes the checks that do not involve its issuer: validity period, purpose, RSA key size,
- * signature algorithm and extensions.
+ * Returns true if a certificate passes the checks that do not involve its issuer: validity period, purpose, RSA key
+ * size, signature algorithm and extensions.
  */
 function isSound(certificate: X509Certificate, { purpose, wallMs }: RefusedCertificate): boolean {
   const isInForce = Date.parse(certificate.validFrom) <= wallMs && wallMs <= Date.parse(certificate.validTo);
@@ -101,7 +101,10 @@ function isSound(certificate: X509Certificate, { purpose, wallMs }: RefusedCerti
   return isInForce && hasPurpose && rsaBits >= rsaBitsMin && isPlain(certificate);
 }
 
-/** Returns true if a certificate has an accepted signature algorithm, no name or policy constraints, and no unknown critical extension. */
+/**
+ * Returns true if a certificate has an accepted signature algorithm, no name or policy constraints, and no unknown
+ * critical extension.
+ */
 function isPlain(certificate: X509Certificate): boolean {
   // The signature algorithm is the first field of type SEQUENCE. Only the version and the serial number precede it.
   const signature = fieldsOf(certificate).find(({ tag }) => tag === derTags.sequence);
@@ -114,7 +117,10 @@ function isPlain(certificate: X509Certificate): boolean {
   });
 }
 
-/** Returns a CA's path length constraint: the maximum number of intermediates below it, or infinity if there is no limit. */
+/**
+ * Returns a CA's path length constraint: the maximum number of intermediates below it, or infinity if there is no
+ * limit.
+ */
 function pathLengthMaxOf(authority: X509Certificate): number {
   const limit = derElements(extensionValue(authority, basicConstraints)).find(({ tag }) => tag === derTags.integer);
 

@@ -20,7 +20,10 @@ export function systemAuthoritiesFile(): string | undefined {
   return process.env["SSL_CERT_FILE"] || bundles.find((file) => existsSync(file));
 }
 
-/** Returns the system's CAs, Node's own and those of `NODE_EXTRA_CA_CERTS`, in PEM. Like Go and Node, skips unreadable files. */
+/**
+ * Returns the system's CAs, Node's own and those of `NODE_EXTRA_CA_CERTS`, in PEM. Like Go and Node, skips unreadable
+ * files.
+ */
 export function systemAndNodeAuthorities(): string[] {
   const fromFiles = [systemAuthoritiesFile(), process.env["NODE_EXTRA_CA_CERTS"]].flatMap((file) => {
     try {

@@ -1,4 +1,7 @@
-/** Opens TLS connections that verify servers by the same rules as a member. Certificate files are reloaded when they change. */
+/**
+ * Opens TLS connections that verify servers by the same rules as a member. Certificate files are reloaded when they
+ * change.
+ */
 import { constants, type X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { RequestOptions } from "node:https";
@@ -26,7 +29,10 @@ export interface TlsDialerOptions {
   readonly cert?: Pem;
   readonly key?: Pem;
   readonly passphrase?: string;
-  /** Path of a CA file to use instead of `ca`. An empty string, the value of an unset flag, selects the system's and Node's CAs. */
+  /**
+   * Path of a CA file to use instead of `ca`. An empty string, the value of an unset flag, selects the system's and
+   * Node's CAs.
+   */
   readonly caFile?: string;
   /** Files to use instead of `cert` and `key`. An empty string means no file. */
   readonly certFile?: string;
@@ -69,14 +75,17 @@ export class TlsDialer {
     };
     if (certFile !== "") this.#own = new WatchedFiles([certFile, keyFile], readOwn);
 
-    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload an empty file is refused, because it is
-    // assumed to be partly written.
+    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload an empty file is refused,
+    // because it is assumed to be partly written.
     const readTrusted = () =>
       this.#trusted === undefined ? usableCertificates(readFileSync(caFile)) : readCertificates(caFile);
     if (caFile !== "") this.#trusted = new WatchedFiles([caFile], readTrusted);
   }
 
-  /** Opens a TLS connection and verifies the server's certificate. Throws if OpenSSL refuses the client's own certificate or key. */
+  /**
+   * Opens a TLS connection and verifies the server's certificate. Throws if OpenSSL refuses the client's own
+   * certificate or key.
+   */
   connect(options: ConnectionOptions): TLSSocket {
     const { serverName, insecureSkipVerify, certFile = "" } = this.#options;
     const { secureContext, authorities, ownChain } = this.#currentContext();
@@ -129,7 +138,8 @@ export class TlsDialer {
     const secureContext = createSecureContext({
       ...this.#identity(),
       ca,
-      // As in Go, every trusted certificate is a trust anchor, even an intermediate one, and 1,024-bit RSA keys are allowed.
+      // As in Go, every trusted certificate is a trust anchor, even an intermediate one, and 1,024-bit RSA keys are
+      // allowed.
       allowPartialTrustChain: true,
       ciphers: hasOwnCipherList() ? undefined : `${DEFAULT_CIPHERS}:@SECLEVEL=1`,
     });

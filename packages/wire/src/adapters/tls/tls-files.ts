@@ -1,7 +1,7 @@
 /**
- * Reads certificates and private keys. It accepts PEM with comments between blocks, any line endings or a byte order mark, and
- * keys in PKCS #8, PKCS #1 or SEC 1. Errors name the file and the fix, whereas OpenSSL would name an internal routine or silently
- * skip the rest of a bundle.
+ * Reads certificates and private keys. It accepts PEM with comments between blocks, any line endings or a byte order
+ * mark, and keys in PKCS #8, PKCS #1 or SEC 1. Errors name the file and the fix, whereas OpenSSL would name an internal
+ * routine or silently skip the rest of a bundle.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -47,8 +47,9 @@ export function usableCertificates(bytes: Uint8Array): X509Certificate[] {
 }
 
 /**
- * Returns the certificates in a file, in order. Throws if there is none, or if one is malformed. With `isLenient`, malformed
- * certificates are skipped instead. That is meant for the system CA bundle, which the operator does not maintain.
+ * Returns the certificates in a file, in order. Throws if there is none, or if one is malformed. With `isLenient`,
+ * malformed certificates are skipped instead. That is meant for the system CA bundle, which the operator does not
+ * maintain.
  */
 export function readCertificates(file: string, { isLenient = false } = {}): X509Certificate[] {
   return explained(file, (bytes) => {

@@ -1,4 +1,7 @@
-/** Verifies the certificate of the other end of a TLS connection, for members, proxies, tools and the client library alike. */
+/**
+ * Verifies the certificate of the other end of a TLS connection, for members, proxies, tools and the client library
+ * alike.
+ */
 import type { X509Certificate } from "node:crypto";
 import { isIPv6, SocketAddress } from "node:net";
 import { type ConnectionOptions, checkServerIdentity, connect, type PeerCertificate, type TLSSocket } from "node:tls";
@@ -6,7 +9,9 @@ import { certificateOf } from "../node-byte-stream.ts";
 import { type CertificatePurpose, hasTrustedPath } from "./go-compatible-verification.ts";
 import { type TlsError, tlsFailure, verificationFailure } from "./tls-failure.ts";
 
-/** OpenSSL's verification result for the remote certificate, and the purpose for which the certificate must be valid. */
+/**
+ * OpenSSL's verification result for the remote certificate, and the purpose for which the certificate must be valid.
+ */
 export interface Verdict {
   /** OpenSSL's verification error, with Node's code; null or undefined on success. */
   readonly error: TlsError | null | undefined;
@@ -30,9 +35,9 @@ interface Verified {
 }
 
 /**
- * Returns the remote certificate if it is trusted, and otherwise an error with Node's error code. Throws if Node cannot parse the
- * certificate. Do not test the result with `instanceof Error`, which is false for Node's own errors in a `vm` context such as
- * Jest's.
+ * Returns the remote certificate if it is trusted, and otherwise an error with Node's error code. Throws if Node cannot
+ * parse the certificate. Do not test the result with `instanceof Error`, which is false for Node's own errors in a `vm`
+ * context such as Jest's.
  */
 export function verifyRemote(socket: TLSSocket, verification: Verification): Verified | Error {
   const { error, purpose, host, authorities, wallMs, needsChain = false } = verification;
@@ -49,8 +54,8 @@ export function verifyRemote(socket: TLSSocket, verification: Verification): Ver
 }
 
 /**
- * Returns the peer's certificate chain. Before Node 24, this works only once on a client socket: later calls of its certificate
- * getters return nothing.
+ * Returns the peer's certificate chain. Before Node 24, this works only once on a client socket: later calls of its
+ * certificate getters return nothing.
  */
 function takeChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
@@ -83,8 +88,8 @@ function canonicalIpv6(address: string): string {
 }
 
 /**
- * Connects over TLS, and calls `refuse` in place of Node's own checks. If `refuse` returns or throws an error, the socket is destroyed
- * with that error, and no application data is sent. `secureConnect` is emitted either way.
+ * Connects over TLS, and calls `refuse` in place of Node's own checks. If `refuse` returns or throws an error, the
+ * socket is destroyed with that error, and no application data is sent. `secureConnect` is emitted either way.
  */
 export function connectVerified(
   options: ConnectionOptions,

@@ -36,7 +36,10 @@ export class WatchedFiles<T> {
     return true;
   }
 
-  /** Returns a string that changes when a file or its symlink changes. Pipes are ignored, because they can be read only once. */
+  /**
+   * Returns a string that changes when a file or its symlink changes. Pipes are ignored, because they can be read only
+   * once.
+   */
   #readFingerprint(): string {
     return this.#files
       .map((file) => statSync(file, { throwIfNoEntry: false }))

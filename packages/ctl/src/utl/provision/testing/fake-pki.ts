@@ -1,4 +1,6 @@
-/** A `Pki` without cryptography, for the model of the certificate folder. Each certificate or list is one line of JSON. */
+/**
+ * A `Pki` without cryptography, for the model of the certificate folder. Each certificate or list is one line of JSON.
+ */
 import { type CertificateFacts, serialOf } from "@etcd-ts/server";
 import type { CaRequest, CertificateRequest, Credentials, Pki } from "../../../ports/index.ts";
 

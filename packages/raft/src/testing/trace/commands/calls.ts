@@ -34,7 +34,10 @@ export const reportUnreachable: Command = (environment, of) => {
   return undefined;
 };
 
-/** Runs the trace command `report-snapshot A B ok=true|false`, which reports to node A whether its snapshot reached node B. */
+/**
+ * Runs the trace command `report-snapshot A B ok=true|false`, which reports to node A whether its snapshot reached node
+ * B.
+ */
 export const reportSnapshot: Command = (environment, of) => {
   const [on, reported] = nodeIds(of.args);
   if (on === undefined || reported === undefined) throw new SyntaxError(`expected two nodes: ${of.directive}`);
@@ -63,7 +66,10 @@ function ticks(environment: TraceEnvironment, of: TraceCase, count: number): und
   for (let i = 0; i < count; i++) raw.tick();
 }
 
-/** Runs the trace command `set-randomized-election-timeout ID timeout=T`, which fixes a node's election timeout at T ticks. */
+/**
+ * Runs the trace command `set-randomized-election-timeout ID timeout=T`, which fixes a node's election timeout at T
+ * ticks.
+ */
 export const setElectionTimeout: Command = (environment, of) => {
   environment.node(firstNodeId(of)).raw.pinElectionTimeout(parseCount(argumentValue(of, "timeout")));
   return undefined;

@@ -36,7 +36,10 @@ function parseDelivery({ args, directive }: TraceCase): { recipients: Recipient[
   return { recipients, type };
 }
 
-/** Delivers or drops one recipient's queued messages of `type`, and returns their number. If `type` is undefined, every type matches. */
+/**
+ * Delivers or drops one recipient's queued messages of `type`, and returns their number. If `type` is undefined, every
+ * type matches.
+ */
 export function deliverTo(environment: TraceEnvironment, recipient: Recipient, type?: number): number {
   const messages = environment.takeMessages(recipient, type);
   for (const message of messages) {

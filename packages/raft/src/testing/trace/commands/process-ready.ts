@@ -10,8 +10,8 @@ import type { Command } from "./command.ts";
 const nothing = { term: 0, vote: 0n, commit: 0 };
 
 /**
- * Runs the trace command `process-ready IDs…`, which processes the Ready of each node. With several nodes, each one's output gets
- * a heading.
+ * Runs the trace command `process-ready IDs…`, which processes the Ready of each node. With several nodes, each one's
+ * output gets a heading.
  */
 export const processReady: Command = (environment, of) => {
   return forEachNode(environment, nodeIds(of.args), { heading: "handling Ready", run: processReadyOf });

@@ -13,7 +13,9 @@ export const processAppendThread: Command = (environment, of) => {
   return forEachNode(environment, nodeIds(of.args), { heading: "processing append thread", run: processAppendOf });
 };
 
-/** Runs the trace command `process-apply-thread IDs…`, which applies one queued batch of entries on each of the nodes. */
+/**
+ * Runs the trace command `process-apply-thread IDs…`, which applies one queued batch of entries on each of the nodes.
+ */
 export const processApplyThread: Command = (environment, of) => {
   return forEachNode(environment, nodeIds(of.args), { heading: "processing apply thread", run: processApplyOf });
 };

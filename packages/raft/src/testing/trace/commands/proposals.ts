@@ -29,7 +29,10 @@ const transitions: Record<string, ConfChangeTransition> = {
   explicit: ConfChangeTransition.jointExplicit,
 };
 
-/** Runs the command `propose-conf-change ID [v1=true] [transition=auto|implicit|explicit]`, whose input lists the changes. */
+/**
+ * Runs the command `propose-conf-change ID [v1=true] [transition=auto|implicit|explicit]`, whose input lists the
+ * changes.
+ */
 export const proposeConfChange: Command = (environment, of) => {
   const options: Options = { v1: false, transition: ConfChangeTransition.auto };
   for (const argument of of.args.slice(1)) {

@@ -39,12 +39,15 @@ const phases: readonly Phase[] = [
   },
 ];
 
-/** Maximum number of rounds, far more than any trace needs. Without it, nodes that never become idle would print forever. */
+/**
+ * Maximum number of rounds, far more than any trace needs. Without it, nodes that never become idle would print
+ * forever.
+ */
 const maxRounds = 10_000;
 
 /**
- * Runs the trace command `stabilize`, which delivers messages and processes work until the nodes are idle, optionally at another
- * log level.
+ * Runs the trace command `stabilize`, which delivers messages and processes work until the nodes are idle, optionally
+ * at another log level.
  */
 export const stabilize: Command = (environment, of) => {
   const level = of.args.find(({ key }) => key === "log-level")?.values[0];

@@ -31,7 +31,9 @@ function printLog({ output }: TraceEnvironment, { storage }: TraceNode): string 
   return undefined;
 }
 
-/** Runs the trace command `send-snapshot FROM TO`, which queues a message with the snapshot of node FROM for node TO. */
+/**
+ * Runs the trace command `send-snapshot FROM TO`, which queues a message with the snapshot of node FROM for node TO.
+ */
 export const sendSnapshot: Command = (environment, of) => {
   const [from, to] = nodeIds(of.args);
   if (from === undefined || to === undefined) throw new SyntaxError(`expected two nodes: ${of.directive}`);

@@ -1,6 +1,6 @@
 /**
- * Writes chunks to a file in order while the next chunks are produced, and fsyncs periodically. On a slow disk, writing waits for
- * these fsyncs, because one fsync of gigabytes would delay every fsync of the WAL.
+ * Writes chunks to a file in order while the next chunks are produced, and fsyncs periodically. On a slow disk, writing
+ * waits for these fsyncs, because one fsync of gigabytes would delay every fsync of the WAL.
  */
 import { ended } from "../../../lib/ended.ts";
 import type { DiskFile } from "../../../ports/index.ts";
@@ -13,13 +13,16 @@ export class BackgroundWriter {
   readonly #assertSpace: (sizeBytes: number) => Promise<void>;
   #position: number;
   #written = Promise.resolve();
-  /** The promise of the latest sync. It stays rejected after a failure, because a later sync cannot prove earlier writes durable. */
+  /**
+   * The promise of the latest sync. It stays rejected after a failure, because a later sync cannot prove earlier writes
+   * durable.
+   */
   #synced = Promise.resolve();
   #unsyncedBytes = 0;
 
   /**
-   * Creates a writer that starts at `position`. `assertSpace` is called before every `syncBytes` bytes are written, and must
-   * reject if the disk lacks room.
+   * Creates a writer that starts at `position`. `assertSpace` is called before every `syncBytes` bytes are written, and
+   * must reject if the disk lacks room.
    */
   constructor(file: DiskFile, at: { position: number; assertSpace: (sizeBytes: number) => Promise<void> }) {
     this.#file = file;
@@ -27,7 +30,10 @@ export class BackgroundWriter {
     this.#assertSpace = at.assertSpace;
   }
 
-  /** Waits for the previous write, then starts writing `chunks`. Each chunk is passed to `onWritten` when its memory can be reused. */
+  /**
+   * Waits for the previous write, then starts writing `chunks`. Each chunk is passed to `onWritten` when its memory can
+   * be reused.
+   */
   async write(chunks: readonly Uint8Array[], onWritten: (chunk: Uint8Array) => void): Promise<void> {
     await this.#written;
     this.#written = this.#writeAll(chunks, onWritten);

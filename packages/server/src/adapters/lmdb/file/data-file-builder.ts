@@ -1,6 +1,7 @@
 /**
- * Builds an LMDB data file page by page from entries in key order, without LMDB: nothing is looked up, moved or written twice (ADR 0013).
- * It does no I/O. Its memory is one page for each level of each tree, plus the chunks that the caller has not written yet.
+ * Builds an LMDB data file page by page from entries in key order, without LMDB: nothing is looked up, moved or written
+ * twice (ADR 0013). It does no I/O. Its memory is one page for each level of each tree, plus the chunks that the caller
+ * has not written yet.
  */
 import { encodeDatabase, encodeMetaPages, metaPages, nodeFlags } from "./format.ts";
 import { PageOutput } from "./page-output.ts";

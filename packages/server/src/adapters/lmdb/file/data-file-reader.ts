@@ -1,6 +1,6 @@
 /**
- * Reads and checks an LMDB data file without LMDB. LMDB has no checksums and trusts its pages, so it dies of SIGBUS or SIGSEGV on a
- * truncated or damaged file; this reader throws `StoreCorruptionError` instead.
+ * Reads and checks an LMDB data file without LMDB. LMDB has no checksums and trusts its pages, so it dies of SIGBUS or
+ * SIGSEGV on a truncated or damaged file; this reader throws `StoreCorruptionError` instead.
  */
 import { StoreCorruptionError } from "../../../ports/index.ts";
 import { type DatabaseRecord, databaseBytes, decodeDatabase, metaPages, nodeFlags, readNumber } from "./format.ts";
@@ -49,7 +49,10 @@ export class DataFileReader {
     return [...this.#databases.keys()];
   }
 
-  /** Returns a new `OverflowCheck` for this file. Pass it to `walk` as `deferred`, to collect the overflow pages to check later. */
+  /**
+   * Returns a new `OverflowCheck` for this file. Pass it to `walk` as `deferred`, to collect the overflow pages to
+   * check later.
+   */
   overflowCheck(): OverflowCheck {
     const { path, pageBytes, pageCount } = this.#file;
     return new OverflowCheck({ path, pageBytes, pageCount, transaction: this.#meta.transaction });
@@ -74,8 +77,8 @@ export class DataFileReader {
   }
 
   /**
-   * Returns whether LMDB can safely write to the file: its meta pages are usable, and its free list names no page twice and none that is
-   * in use. Call it after every database has been walked.
+   * Returns whether LMDB can safely write to the file: its meta pages are usable, and its free list names no page twice
+   * and none that is in use. Call it after every database has been walked.
    */
   isWritable(): boolean {
     const file = this.#file;
@@ -111,8 +114,8 @@ export class DataFileReader {
 }
 
 /**
- * Visits the runs of pages in one record of the free list; returns false when it is malformed. The record is a count, then signed 64-bit
- * numbers: a page, 0 for an empty slot, or a negative length followed by the first page of a run.
+ * Visits the runs of pages in one record of the free list; returns false when it is malformed. The record is a count,
+ * then signed 64-bit numbers: a page, 0 for an empty slot, or a negative length followed by the first page of a run.
  */
 function forEachFreeRun(list: DataView, visit: (first: number, count: number) => void): boolean {
   const slots = Math.floor(list.byteLength / idBytes);

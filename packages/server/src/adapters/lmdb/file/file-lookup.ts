@@ -1,7 +1,7 @@
 /**
- * Looks values up in the newest commit of an LMDB data file, with `read` calls instead of the lmdb library. That commit's pages
- * stay intact only while a read transaction that began before the file was opened is still held. The caller must therefore verify
- * the checksum of each value.
+ * Looks values up in the newest commit of an LMDB data file, with `read` calls instead of the lmdb library. That
+ * commit's pages stay intact only while a read transaction that began before the file was opened is still held. The
+ * caller must therefore verify the checksum of each value.
  */
 import { type DatabaseRecord, decodeDatabase, pageHeadBytes } from "./format.ts";
 import { readNewestMeta } from "./meta-page.ts";
@@ -9,7 +9,9 @@ import { PageFile } from "./page-file.ts";
 import { TreePage } from "./tree-page.ts";
 
 const encoder = new TextEncoder();
-/** Maximum size in bytes of a value that is read. A larger size is not trusted, because it may come from a corrupt page. */
+/**
+ * Maximum size in bytes of a value that is read. A larger size is not trusted, because it may come from a corrupt page.
+ */
 const valueBytesMax = 16 * 1024 * 1024;
 const branchesMax = 256;
 /** The buffer for values from overflow pages, which grows as needed. */

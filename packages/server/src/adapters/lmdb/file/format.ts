@@ -1,17 +1,21 @@
 /**
- * The format of LMDB's data file, as lmdb 3.5.9 reads it: pages of one size, numbers in native byte order (little endian on
- * every platform that lmdb is built for), and a B+tree for each database.
+ * The format of LMDB's data file, as lmdb 3.5.9 reads it: pages of one size, numbers in native byte order (little
+ * endian on every platform that lmdb is built for), and a B+tree for each database.
  *
- *   page       number 8 | transaction 8 | 0 2 | kind 2 | end of offsets 2 | start of nodes 2 | node offsets, 2 each… | free | nodes…
+ *   page       number 8 | transaction 8 | 0 2 | kind 2 | end of offsets 2 | start of nodes 2 | node offsets, 2 each… |
+ *              free | nodes…
  *   leaf node  value size 4 | flags 2 (1: the value is elsewhere, 2: it is a database) | key size 2 | key | value
  *   branch     child's page 6 | key size 2 | key; the first one has no key
- *   elsewhere  page 8 | transaction 8 | pages 8; that page has the number of pages instead of the two bounds, and the value follows
- *   database   page size 4 (of the first one, else 0) | flags 2 | depth 2 | branch, leaf and overflow pages 8 each | entries 8 | root page 8
- *   meta page  head | magic 4 | version 4 | address 8 | size of the map 8 | free pages (database) | names (database) | last page 8 |
- *              transaction 8 | boot 8
+ *   elsewhere  page 8 | transaction 8 | pages 8; that page has the number of pages instead of the two bounds, and the
+ *              value follows
+ *   database   page size 4 (of the first one, else 0) | flags 2 | depth 2 | branch, leaf and overflow pages 8 each |
+ *              entries 8 | root page 8
+ *   meta page  head | magic 4 | version 4 | address 8 | size of the map 8 | free pages (database) | names (database) |
+ *              last page 8 | transaction 8 | boot 8
  *
- * The names of databases end with a zero byte. Pages 0 and 1 are meta pages, and the one with the higher transaction is current. Node offsets count from
- * the end of a page's header. Nodes are at even offsets and are written from the end of the page down.
+ * The names of databases end with a zero byte. Pages 0 and 1 are meta pages, and the one with the higher transaction is
+ * current. Node offsets count from the end of a page's header. Nodes are at even offsets and are written from the end
+ * of the page down.
  */
 
 /** The on-disk values of the page kinds. */
@@ -81,15 +85,24 @@ export function encodeDatabase(record: DatabaseRecord, { pageBytes = 0, flags = 
   return bytes;
 }
 
-/** Reads an unsigned 64-bit number. A number above 2^53 is rounded, which is harmless because it fails every bounds check. */
+/**
+ * Reads an unsigned 64-bit number. A number above 2^53 is rounded, which is harmless because it fails every bounds
+ * check.
+ */
 export function readNumber(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }
 
-/** A page flag that LMDB sets on a leaf whose overflow pages are dirty. It can be written to disk, so checks must ignore it. */
+/**
+ * A page flag that LMDB sets on a leaf whose overflow pages are dirty. It can be written to disk, so checks must ignore
+ * it.
+ */
 const dirtyOverflowFlag = 0x2000;
 
-/** Returns whether a page header has the expected page number and kind, and a transaction ID of at most `expected.transaction`. */
+/**
+ * Returns whether a page header has the expected page number and kind, and a transaction ID of at most
+ * `expected.transaction`.
+ */
 export function isPageHeader(head: DataView, expected: { number: number; kind: number; transaction: number }): boolean {
   const isOfKind = (head.getUint16(18, true) & ~dirtyOverflowFlag) === expected.kind;
   return isOfKind && readNumber(head, 0) === expected.number && readNumber(head, 8) <= expected.transaction;

@@ -12,7 +12,10 @@ export interface WantedEntries {
   readonly key: Uint8Array;
 }
 
-/** Loads the pages that hold `key` in each database, and returns the number of databases that have the key. Never throws. */
+/**
+ * Loads the pages that hold `key` in each database, and returns the number of databases that have the key. Never
+ * throws.
+ */
 export function loadPages(path: string, { pageBytes, databases, key }: WantedEntries): number {
   let found = 0;
   visitDatabases(path, { pageBytes, databases }, (lookup, database) => {
@@ -22,8 +25,8 @@ export function loadPages(path: string, { pageBytes, databases, key }: WantedEnt
 }
 
 /**
- * Loads the leaf page that holds `key`, and the later leaves under the same branch page. Returns the key at which the next branch
- * page begins, or undefined at the end of the database. Never throws.
+ * Loads the leaf page that holds `key`, and the later leaves under the same branch page. Returns the key at which the
+ * next branch page begins, or undefined at the end of the database. Never throws.
  */
 export function loadLeaves(
   path: string,

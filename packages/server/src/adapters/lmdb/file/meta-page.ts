@@ -32,9 +32,9 @@ const pageSizes = [4096, 8192, 16_384, 32_768, 65_536];
 const unsyncedFlag = 0x1000;
 
 /**
- * Sets the file's page size, and returns the meta page of its newest durable transaction. `isUsable` is false if that transaction
- * can be found, but LMDB would reject or misread the meta pages. Set `overlappingSync` if the file was written with lmdb's option
- * of that name.
+ * Sets the file's page size, and returns the meta page of its newest durable transaction. `isUsable` is false if that
+ * transaction can be found, but LMDB would reject or misread the meta pages. Set `overlappingSync` if the file was
+ * written with lmdb's option of that name.
  */
 export function readMetaPages(
   file: PageFile,
@@ -55,7 +55,9 @@ export function readMetaPages(
   return { meta, isUsable: isInItsSlot && isPlain(first) && isPlain(second) };
 }
 
-/** Returns the meta page of the newest transaction. It validates nothing, so the file must have been verified before. */
+/**
+ * Returns the meta page of the newest transaction. It validates nothing, so the file must have been verified before.
+ */
 export function readNewestMeta(file: PageFile, pageBytes: number): MetaPage {
   return newest(readMeta(file, 0), readMeta(file, pageBytes));
 }
@@ -64,7 +66,10 @@ function newest(a: MetaPage, b: MetaPage): MetaPage {
   return a.transaction >= b.transaction ? a : b;
 }
 
-/** Returns the newer meta page, or the older one if the newer was not fsynced, as `mdb_pick_meta` does under `safeRestore`. */
+/**
+ * Returns the newer meta page, or the older one if the newer was not fsynced, as `mdb_pick_meta` does under
+ * `safeRestore`.
+ */
 function newestSynced(a: MetaPage, b: MetaPage): MetaPage {
   if (b.transaction === 0) return a;
   const latest = newest(a, b);

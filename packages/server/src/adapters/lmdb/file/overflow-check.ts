@@ -1,7 +1,7 @@
 /**
- * Checks the headers of overflow pages. The check runs after the store has opened, because it may read nearly the whole file. LMDB
- * reads a value without looking at its header, but trusts the header when it frees the pages. So no value may be deleted before
- * the check has ended.
+ * Checks the headers of overflow pages. The check runs after the store has opened, because it may read nearly the whole
+ * file. LMDB reads a value without looking at its header, but trusts the header when it frees the pages. So no value
+ * may be deleted before the check has ended.
  */
 import { open } from "node:fs/promises";
 import { isPageHeader, pageHeadBytes, pageKinds } from "./format.ts";
@@ -26,7 +26,9 @@ export function isOverflowHeader(
   return isPageHeader(head, { number, kind: pageKinds.overflow, transaction }) && head.getUint32(20, true) === pages;
 }
 
-/** Records the runs of overflow pages, using one byte of memory per page, and later checks their headers in file order. */
+/**
+ * Records the runs of overflow pages, using one byte of memory per page, and later checks their headers in file order.
+ */
 export class OverflowCheck {
   readonly #file: CheckedFile;
   /** For each page number, the length of the run of overflow pages that begins there, or 0 if none does. */
@@ -43,7 +45,10 @@ export class OverflowCheck {
     if (pages > shortRunMax) this.#longRuns.set(first, pages);
   }
 
-  /** Checks the headers, reading asynchronously. Resolves with a description of the first corruption; undefined if none, or if aborted. */
+  /**
+   * Checks the headers, reading asynchronously. Resolves with a description of the first corruption; undefined if none,
+   * or if aborted.
+   */
   async run(signal: AbortSignal): Promise<string | undefined> {
     const { path, pageBytes, pageCount, transaction } = this.#file;
     const file = await open(path, "r");

@@ -1,6 +1,7 @@
 /**
- * Reads the pages of an LMDB data file with `read` calls instead of a memory map, so that a truncated or unreadable file gives an error
- * and not SIGBUS. Each page may be claimed once: a second reference to a page is corruption, which also rules out cycles.
+ * Reads the pages of an LMDB data file with `read` calls instead of a memory map, so that a truncated or unreadable
+ * file gives an error and not SIGBUS. Each page may be claimed once: a second reference to a page is corruption, which
+ * also rules out cycles.
  */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { StoreCorruptionError } from "../../../ports/index.ts";

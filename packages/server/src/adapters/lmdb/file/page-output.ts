@@ -36,7 +36,10 @@ export class PageOutput {
     return page;
   }
 
-  /** Writes a value into overflow pages. Returns their count and the reference for the leaf, which is valid until the next call. */
+  /**
+   * Writes a value into overflow pages. Returns their count and the reference for the leaf, which is valid until the
+   * next call.
+   */
   elsewhere(value: Uint8Array): { readonly reference: Uint8Array; readonly pages: number } {
     const page = this.#pageCount;
     const pages = Math.ceil((pageHeadBytes + value.length) / this.pageBytes);

@@ -1,4 +1,7 @@
-/** The nodes of one branch or leaf page in memory. Nothing is validated: on a damaged page, results are wrong or an access throws. */
+/**
+ * The nodes of one branch or leaf page in memory. Nothing is validated: on a damaged page, results are wrong or an
+ * access throws.
+ */
 import { compareBytes } from "../../../lib/bytes.ts";
 import { nodeFlags, nodeHeadBytes, pageHeadBytes, placeBytes, readNumber } from "./format.ts";
 
@@ -39,7 +42,10 @@ export class TreePage {
     return this.view.getUint32(node, true) + this.view.getUint16(node + 4, true) * 2 ** 32;
   }
 
-  /** Returns the location of a key's value, at offset `at` of this leaf or in `overflowPage`; undefined if the leaf lacks the key. */
+  /**
+   * Returns the location of a key's value, at offset `at` of this leaf or in `overflowPage`; undefined if the leaf
+   * lacks the key.
+   */
   findValue(
     key: Uint8Array,
   ): { readonly at: number; readonly sizeBytes: number; readonly overflowPage: number | undefined } | undefined {

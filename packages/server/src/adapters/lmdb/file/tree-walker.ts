@@ -1,6 +1,7 @@
 /**
- * Walks one B+tree of an LMDB data file and checks everything that LMDB trusts without checking: page numbers and kinds, node offsets and
- * sizes, key order, and the counts in the tree's record. If a tree passes, LMDB can read and change it without an out-of-bounds access.
+ * Walks one B+tree of an LMDB data file and checks everything that LMDB trusts without checking: page numbers and
+ * kinds, node offsets and sizes, key order, and the counts in the tree's record. If a tree passes, LMDB can read and
+ * change it without an out-of-bounds access.
  */
 import { compareBytes } from "../../../lib/bytes.ts";
 import {
@@ -26,8 +27,8 @@ export interface TreeWalk {
   /** The flags that every leaf node must have, not counting the overflow flag. */
   readonly leafFlags: number;
   /**
-   * If set, collects the overflow pages of each value for a later check, and their header is not read now. `visit` then gets an
-   * empty value for such an entry.
+   * If set, collects the overflow pages of each value for a later check, and their header is not read now. `visit` then
+   * gets an empty value for such an entry.
    */
   readonly deferred?: OverflowCheck | undefined;
   /** Compares two keys in the order of the tree. */
@@ -62,7 +63,10 @@ class TreeWalker {
   readonly #pages: Page[] = [];
   readonly #counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
   #overflow = new Uint8Array(0);
-  /** The last key visited. The next key must sort after it, and not before `#separator`, the branch key that led to its page. */
+  /**
+   * The last key visited. The next key must sort after it, and not before `#separator`, the branch key that led to its
+   * page.
+   */
   #lastKey: Uint8Array | undefined;
   #separator: Uint8Array | undefined;
 

@@ -50,7 +50,10 @@ export class TreeWriter {
     return this.#entries === 0 || compareBytes(key, this.#lastKey) > 0;
   }
 
-  /** Adds an entry. Throws unless `accepts(key)` is true and the entry fits a page. Do not modify the key before the next call. */
+  /**
+   * Adds an entry. Throws unless `accepts(key)` is true and the entry fits a page. Do not modify the key before the
+   * next call.
+   */
   add(key: Uint8Array, value: Uint8Array, flags: number = nodeFlags.plain): void {
     assert(this.accepts(key), "the keys of a tree are out of order");
     let head = value.length + flags * 2 ** 32;

@@ -1,7 +1,7 @@
 /**
- * A program for `npm run suite -- faults`: `commit-workload.js DIR [check]`. It prints a hash of the store's new content before
- * each commit ("begin") and after it ("durable"). Like a member, it stops at the first failed commit. With `check`, it prints the
- * hash of the existing content, and commits once.
+ * A program for `npm run suite -- faults`: `commit-workload.js DIR [check]`. It prints a hash of the store's new
+ * content before each commit ("begin") and after it ("durable"). Like a member, it stops at the first failed commit.
+ * With `check`, it prints the hash of the existing content, and commits once.
  */
 import { writeSync } from "node:fs";
 import { type BackendPair, buckets } from "../../../ports/index.ts";

@@ -18,7 +18,10 @@ const recordOf = (id: number, payload: Uint8Array = new Uint8Array(0)): RingReco
   args: [],
 });
 
-/** Returns records with payloads of up to three times `ringBytes`. Each payload byte is derived from its record and offset. */
+/**
+ * Returns records with payloads of up to three times `ringBytes`. Each payload byte is derived from its record and
+ * offset.
+ */
 function recordsOf(seed: number, count: number, ringBytes: number): RingRecord[] {
   const random = new SeededRandom(seed);
   return Array.from({ length: count }, (_, id) => {

@@ -1,6 +1,6 @@
 /**
- * Carries records in order between the main thread and one I/O thread, in one ring per direction. A thread reads one batch per event loop
- * turn, and is notified only when it has run out of records.
+ * Carries records in order between the main thread and one I/O thread, in one ring per direction. A thread reads one
+ * batch per event loop turn, and is notified only when it has run out of records.
  */
 import { setImmediate } from "../../os/real-timers.ts";
 import { allocateExactly, copyBytes, pinsLargerBuffer } from "./payloads.ts";
@@ -24,8 +24,8 @@ export interface ChannelParts<Incoming, Outgoing> {
 }
 
 /**
- * The code of a fragment record, which carries a part of a payload that is too large for one record. Its argument is the size of
- * the whole payload.
+ * The code of a fragment record, which carries a part of a payload that is too large for one record. Its argument is
+ * the size of the whole payload.
  */
 const fragmentCode = 0;
 
@@ -35,8 +35,8 @@ export class Channel<Incoming, Outgoing> {
   readonly #outgoing: Ring;
   readonly #parts: ChannelParts<Incoming, Outgoing>;
   /**
-   * Records that did not fit into the ring. The list is bounded, because each sender uses a `SendWindow` or sends only one record
-   * per request.
+   * Records that did not fit into the ring. The list is bounded, because each sender uses a `SendWindow` or sends only
+   * one record per request.
    */
   #backlog: RingRecord[] = [];
   /** The large payload that is being reassembled from fragments, if any. */
@@ -123,7 +123,9 @@ export class Channel<Incoming, Outgoing> {
     process.nextTick(this.#notifyReader);
   }
 
-  /** Writes a record to the ring, and returns true. Returns false if the ring is full or earlier records are waiting. */
+  /**
+   * Writes a record to the ring, and returns true. Returns false if the ring is full or earlier records are waiting.
+   */
   #tryWrite(record: RingRecord): boolean {
     return this.#backlog.length === 0 && this.#outgoing.write(record);
   }

@@ -1,7 +1,7 @@
 /**
- * Converts between the tagged records of `protocol.ts` and the untyped records of a ring. A protocol is a table of layouts by
- * scope and kind. The types of its records are derived from that table, so the sender and the receiver cannot disagree about a
- * field.
+ * Converts between the tagged records of `protocol.ts` and the untyped records of a ring. A protocol is a table of
+ * layouts by scope and kind. The types of its records are derived from that table, so the sender and the receiver
+ * cannot disagree about a field.
  */
 import { assert } from "../../../lib/assert.ts";
 import { argumentCountMax, type RingRecord } from "./ring.ts";
@@ -45,7 +45,9 @@ export function bytes<Name extends string = never>(
   return { payload: "bytes", integers: names };
 }
 
-/** Returns the layout of a record with any fields that JSON can express. It is slower, and meant for infrequent records. */
+/**
+ * Returns the layout of a record with any fields that JSON can express. It is slower, and meant for infrequent records.
+ */
 export function json<Fields>(): Layout<Readonly<Fields>> {
   return { payload: "json", integers: [] };
 }

@@ -1,13 +1,13 @@
 /**
- * A queue of records in shared memory, for one writing and one reading thread. Neither ever blocks. A record is a header
- * of 32-bit words (code, ID, size, three arguments) and its payload, and never wraps around the end of the ring.
+ * A queue of records in shared memory, for one writing and one reading thread. Neither ever blocks. A record is a
+ * header of 32-bit words (code, ID, size, three arguments) and its payload, and never wraps around the end of the ring.
  */
 import { assert } from "../../../lib/assert.ts";
 import { copyBytes } from "./payloads.ts";
 
 /**
- * Indexes of the control words at the start of the shared memory. The read and write positions are on separate cache lines,
- * because different threads update them.
+ * Indexes of the control words at the start of the shared memory. The read and write positions are on separate cache
+ * lines, because different threads update them.
  */
 const writtenWord = 0;
 const readWord = 16;
@@ -15,7 +15,10 @@ const readerWaitsWord = 32;
 const writerWaitsWord = 33;
 const controlWords = 48;
 
-/** Size of a record's header. Records begin at multiples of this size, so that a header always fits before the end of the ring. */
+/**
+ * Size of a record's header. Records begin at multiples of this size, so that a header always fits before the end of
+ * the ring.
+ */
 const headerBytes = 32;
 /** Indexes of the 32-bit words in a record header. Word 0 holds the record's code. */
 const idWord = 1;
@@ -34,7 +37,10 @@ export interface RingRecord {
   readonly code: number;
   readonly id: number;
   readonly payload: Uint8Array;
-  /** Up to three 32-bit integer arguments. A reader always gets three; any that the writer omitted have arbitrary values. */
+  /**
+   * Up to three 32-bit integer arguments. A reader always gets three; any that the writer omitted have arbitrary
+   * values.
+   */
   readonly args: readonly number[];
 }
 
@@ -70,8 +76,8 @@ export class Ring {
   }
 
   /**
-   * Appends a copy of a record and returns true. If there is no room, returns false and marks the writer as waiting, so that the
-   * reader's next `wakesWriter` returns true.
+   * Appends a copy of a record and returns true. If there is no room, returns false and marks the writer as waiting, so
+   * that the reader's next `wakesWriter` returns true.
    */
   write({ code, id, payload, args }: RingRecord): boolean {
     assert(payload.length <= this.payloadBytesMax, "a record is too large for its ring");
@@ -98,7 +104,9 @@ export class Ring {
     return true;
   }
 
-  /** Calls `onRecord` for each record that was written before this call. A payload is valid only during its callback. */
+  /**
+   * Calls `onRecord` for each record that was written before this call. A payload is valid only during its callback.
+   */
   read(onRecord: (record: RingRecord) => void): void {
     const end = Atomics.load(this.#control, writtenWord);
 
@@ -112,7 +120,10 @@ export class Ring {
     }
   }
 
-  /** Returns whether the ring is empty, and if so marks the reader as waiting, so that the writer's next `wakesReader` returns true. */
+  /**
+   * Returns whether the ring is empty, and if so marks the reader as waiting, so that the writer's next `wakesReader`
+   * returns true.
+   */
   waitIfEmpty(): boolean {
     if (this.usedBytes > 0) return false;
 

@@ -1,4 +1,7 @@
-/** Flow control for the records of one connection or call. When asked, the receiver confirms that it has handled all earlier records. */
+/**
+ * Flow control for the records of one connection or call. When asked, the receiver confirms that it has handled all
+ * earlier records.
+ */
 import { assert } from "../../../lib/assert.ts";
 import type { Channel } from "./channel.ts";
 
@@ -12,7 +15,10 @@ export class SendWindow<Outgoing> {
   #sentBytes = 0;
   #confirmedBytes = 0;
 
-  /** `confirm` is the record that asks for a confirmation. It is sent after every half window of bytes, and on backpressure. */
+  /**
+   * `confirm` is the record that asks for a confirmation. It is sent after every half window of bytes, and on
+   * backpressure.
+   */
   constructor(
     channel: Pick<Channel<never, Outgoing>, "send" | "isCongested">,
     { confirm, sizeBytes }: { confirm: NoInfer<Outgoing>; sizeBytes: number },
@@ -23,8 +29,8 @@ export class SendWindow<Outgoing> {
   }
 
   /**
-   * Counts bytes that were just sent. Returns false on backpressure, in which case the sender must wait until `onConfirmed`
-   * returns true.
+   * Counts bytes that were just sent. Returns false on backpressure, in which case the sender must wait until
+   * `onConfirmed` returns true.
    */
   spend(sizeBytes: number, newSizeBytes = this.#sizeBytes): boolean {
     this.#sizeBytes = newSizeBytes;

@@ -54,8 +54,8 @@ interface KnownListener {
 }
 
 /**
- * The state of a connection, from its transfer to the I/O thread until it closes. After the handshake, either `http1` or `http2`
- * is set.
+ * The state of a connection, from its transfer to the I/O thread until it closes. After the handshake, either `http1`
+ * or `http2` is set.
  */
 interface Connection {
   readonly known: KnownListener;
@@ -111,7 +111,10 @@ export class IoThread {
     });
   }
 
-  /** Whether the thread has loaded its program. It gets no sockets before that, because they would be lost if loading failed. */
+  /**
+   * Whether the thread has loaded its program. It gets no sockets before that, because they would be lost if loading
+   * failed.
+   */
   get hasStarted(): boolean {
     return this.#hasStarted;
   }
@@ -160,7 +163,10 @@ export class IoThread {
     this.#channel.send({ scope: "thread", kind: "collectGarbage", id: 0 });
   }
 
-  /** Makes the thread end when its last connection closes. Until then it keeps serving its connections, and `reinstate` can undo this. */
+  /**
+   * Makes the thread end when its last connection closes. Until then it keeps serving its connections, and `reinstate`
+   * can undo this.
+   */
   retire(): void {
     this.#isRetiring = true;
     if (this.#connections.size === 0) this.close();
@@ -171,7 +177,10 @@ export class IoThread {
     this.#isRetiring = false;
   }
 
-  /** Shuts the HTTP/2 connections down as `GrpcServer.drain` does. Resolves shortly after `timeoutMs` even if the thread hangs. */
+  /**
+   * Shuts the HTTP/2 connections down as `GrpcServer.drain` does. Resolves shortly after `timeoutMs` even if the thread
+   * hangs.
+   */
   drain(timeoutMs: number): Promise<void> {
     this.#channel.send({ scope: "thread", kind: "drain", id: 0, timeoutMs });
 
@@ -200,8 +209,8 @@ export class IoThread {
   }
 
   /**
-   * Sends the listener's settings and current certificates to the thread, unless it already has them. Only the main thread reads
-   * the certificate files, so all threads use the same certificates.
+   * Sends the listener's settings and current certificates to the thread, unless it already has them. Only the main
+   * thread reads the certificate files, so all threads use the same certificates.
    */
   #announce(listener: ThreadedListener): KnownListener {
     const context = listener.tls?.current();

@@ -1,13 +1,16 @@
 /**
- * Presents an HTTP/1.1 connection of an I/O thread as a stream on the main thread. The HTTP/1.1 server uses the stream in place of
- * a socket.
+ * Presents an HTTP/1.1 connection of an I/O thread as a stream on the main thread. The HTTP/1.1 server uses the stream
+ * in place of a socket.
  */
 import { Duplex } from "node:stream";
 import type { PeerInfo } from "@etcd-ts/wire";
 import { kept } from "../channel/payloads.ts";
 import type { MainChannel, ToMain } from "../protocol.ts";
 
-/** The main thread's counterpart of an `Http1Relay`. As on a socket, a write completes when the kernel has accepted its bytes. */
+/**
+ * The main thread's counterpart of an `Http1Relay`. As on a socket, a write completes when the kernel has accepted its
+ * bytes.
+ */
 export class RelayedSocket extends Duplex {
   readonly peer: PeerInfo;
   readonly #channel: MainChannel;

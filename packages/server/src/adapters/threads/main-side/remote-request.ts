@@ -1,6 +1,6 @@
 /**
- * Base classes for the main thread's proxies of the gRPC calls and HTTP requests that an I/O thread serves. Their methods send
- * records, which `thread-side/forwarded-calls.ts` applies to the real call.
+ * Base classes for the main thread's proxies of the gRPC calls and HTTP requests that an I/O thread serves. Their
+ * methods send records, which `thread-side/forwarded-calls.ts` applies to the real call.
  */
 import type { EncodeMessage, GrpcStatus, HandledCall, Metadata, PeerInfo, WireObserver } from "@etcd-ts/wire";
 import { assert } from "../../../lib/assert.ts";
@@ -10,8 +10,8 @@ import type { MainChannel, SentStatus, ToMain, ToThread } from "../protocol.ts";
 /** Default send window of a request: the maximum bytes that a handler may send before the I/O thread confirms them. */
 const streamWindowBytes = 128 * 1024;
 /**
- * Total size of the send windows of all requests on one I/O thread, and each request's minimum share. The total bounds what is
- * buffered for clients that do not read.
+ * Total size of the send windows of all requests on one I/O thread, and each request's minimum share. The total bounds
+ * what is buffered for clients that do not read.
  */
 const sharedWindow = { bytes: 4 * 1024 * 1024, bytesEachMin: 16 * 1024 } as const;
 /** A reusable buffer in which a message is encoded before it is copied into the ring. */
@@ -26,8 +26,8 @@ export interface RequestOwner {
 }
 
 /**
- * Base class for the main thread's proxies of gRPC calls and HTTP requests. It implements cancellation and backpressure.
- * Once the request has ended, `post` and `postLent` send nothing.
+ * Base class for the main thread's proxies of gRPC calls and HTTP requests. It implements cancellation and
+ * backpressure. Once the request has ended, `post` and `postLent` send nothing.
  */
 export abstract class RemoteRequest {
   readonly peer: PeerInfo;
@@ -37,7 +37,10 @@ export abstract class RemoteRequest {
   protected isOver = false;
   #onCancel: (() => void) | undefined;
   #onWritable: (() => void) | undefined;
-  /** The request's send window. It is created on first use, because most calls send a single response and need no window. */
+  /**
+   * The request's send window. It is created on first use, because most calls send a single response and need no
+   * window.
+   */
   #window: SendWindow<ToThread> | undefined;
   #needsDrain = false;
 

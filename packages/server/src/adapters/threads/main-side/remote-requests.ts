@@ -51,7 +51,10 @@ export class RemoteRequests implements RequestOwner {
     this.#handlers = handlers;
   }
 
-  /** Handles the first record of a request: passes the request to its handler, or only counts it if the thread has rejected it. */
+  /**
+   * Handles the first record of a request: passes the request to its handler, or only counts it if the thread has
+   * rejected it.
+   */
   onArrival(record: ToMain<"arrival">, connection: Http2State): void {
     switch (record.kind) {
       case "call":

@@ -1,4 +1,6 @@
-/** The main thread's proxy for a streaming call that an I/O thread serves. Handlers use it in place of the real call. */
+/**
+ * The main thread's proxy for a streaming call that an I/O thread serves. Handlers use it in place of the real call.
+ */
 import { type EncodeMessage, GrpcCode, type GrpcStatus, type Metadata, type StreamCall } from "@etcd-ts/wire";
 import { kept } from "../channel/payloads.ts";
 import type { ToMain } from "../protocol.ts";
@@ -7,12 +9,15 @@ import { RemoteCall, sentStatusOf } from "./remote-request.ts";
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
 /**
- * The main thread's proxy for a streaming call whose connection is on an I/O thread. The call's messages and its half-close reach
- * the handler in order.
+ * The main thread's proxy for a streaming call whose connection is on an I/O thread. The call's messages and its
+ * half-close reach the handler in order.
  */
 export class RemoteStreamCall extends RemoteCall implements StreamCall {
   readonly message = undefined;
-  /** Messages that were already in the channel when the handler paused reading. The I/O thread buffers any later messages. */
+  /**
+   * Messages that were already in the channel when the handler paused reading. The I/O thread buffers any later
+   * messages.
+   */
   readonly #queued: Uint8Array[] = [];
   #onMessage: ((message: Uint8Array) => void) | undefined;
   #onHalfClose: (() => void) | undefined;

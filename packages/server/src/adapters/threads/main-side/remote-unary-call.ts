@@ -14,14 +14,14 @@ import { kvsFailed, type ToMain } from "../protocol.ts";
 import { type CallHead, RemoteCall, type RequestOwner, sentStatusOf } from "./remote-request.ts";
 
 /**
- * Size in bytes of the send window for a response that is sent with `replyInPieces`. Such a response may buffer as much as one
- * that is sent whole.
+ * Size in bytes of the send window for a response that is sent with `replyInPieces`. Such a response may buffer as much
+ * as one that is sent whole.
  */
 const piecesWindowBytes = 1024 * 1024;
 
 /**
- * The main thread's proxy for a unary call whose connection is on an I/O thread. That thread can also collect the key-values of
- * the response.
+ * The main thread's proxy for a unary call whose connection is on an I/O thread. That thread can also collect the
+ * key-values of the response.
  */
 export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThreaded, RemoteKvs {
   readonly message: Uint8Array;

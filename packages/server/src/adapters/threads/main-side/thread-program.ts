@@ -1,6 +1,7 @@
 /**
- * Starts the program of an I/O thread. A thread may start months after the member, when an upgrade has replaced or removed the
- * installation. So the program is read once, when the member starts, and on Linux a thread loads nothing from the installation.
+ * Starts the program of an I/O thread. A thread may start months after the member, when an upgrade has replaced or
+ * removed the installation. So the program is read once, when the member starts, and on Linux a thread loads nothing
+ * from the installation.
  */
 import { existsSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -22,7 +23,9 @@ export interface ThreadHandle {
 /** Starts one thread. May throw; a later failure is an `error` event, followed by `exit`. */
 export type StartThread = (data: ThreadData) => ThreadHandle;
 
-/** The `Worker` options of an I/O thread. Its objects live for only one request, so a small young generation is enough. */
+/**
+ * The `Worker` options of an I/O thread. Its objects live for only one request, so a small young generation is enough.
+ */
 const workerOptions = { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 12 } };
 
 /** The only package that an I/O thread's bundle loads. The bundle needs only its native addon, not its JavaScript. */
@@ -60,8 +63,8 @@ export function loadThreadProgram(): StartThread {
 }
 
 /**
- * Returns whether Node can transfer sockets to threads. The probe posts an unconnected socket: a Node version that supports
- * transfers rejects it because of its state, and other versions because of its type.
+ * Returns whether Node can transfer sockets to threads. The probe posts an unconnected socket: a Node version that
+ * supports transfers rejects it because of its state, and other versions because of its type.
  */
 export function canTransferSockets(): boolean {
   const socket = new Socket();
@@ -85,8 +88,8 @@ function sharedCopyOf(content: Buffer): SharedArrayBuffer {
 }
 
 /**
- * Returns a path to the native CRC32 addon that this thread has loaded, or undefined if it uses none. On Linux, the path refers to
- * an open descriptor, so it stays valid if the file is removed (see `os/native-libraries.ts`).
+ * Returns a path to the native CRC32 addon that this thread has loaded, or undefined if it uses none. On Linux, the
+ * path refers to an open descriptor, so it stays valid if the file is removed (see `os/native-libraries.ts`).
  */
 function retainChecksumAddon(): string | undefined {
   const require = createRequire(import.meta.url);

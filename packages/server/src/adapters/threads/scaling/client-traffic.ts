@@ -1,27 +1,27 @@
 /**
  * Measures the gRPC traffic of clients, in total and by connection, and moves clients between threads.
  *
- * A socket that has been read from cannot change threads. To move a client, the member therefore sends GOAWAY. The client opens a
- * new connection for its next calls, and the new connection goes to an active thread. The old connection has no deadline: its
- * calls, watches and lease streams continue until the client ends them. A client is moved only if it is known to reconnect without
- * failing a call.
+ * A socket that has been read from cannot change threads. To move a client, the member therefore sends GOAWAY. The
+ * client opens a new connection for its next calls, and the new connection goes to an active thread. The old connection
+ * has no deadline: its calls, watches and lease streams continue until the client ends them. A client is moved only if
+ * it is known to reconnect without failing a call.
  */
 import type { HandledCall, PeerInfo, WireObserver } from "@etcd-ts/wire";
 import type { Clock } from "../../../ports/index.ts";
 
 /**
- * Fixed weight of a call, in bytes, which is added to the call's size. Handling a call costs about as much as encrypting and
- * sending this many bytes.
+ * Fixed weight of a call, in bytes, which is added to the call's size. Handling a call costs about as much as
+ * encrypting and sending this many bytes.
  */
 const callBytes = 16 * 1024;
 /**
- * Minimum time for which a connection's certificates must remain valid for its client to be moved. The margin allows for a client
- * whose clock is ahead.
+ * Minimum time for which a connection's certificates must remain valid for its client to be moved. The margin allows
+ * for a client whose clock is ahead.
  */
 const expiryMarginMs = 10 * 60_000;
 /**
- * Minimum minor version of grpc-go 1.x for a client to be moved. This is the version that etcd 3.4's client uses, and it retries
- * calls that race with a GOAWAY.
+ * Minimum minor version of grpc-go 1.x for a client to be moved. This is the version that etcd 3.4's client uses, and
+ * it retries calls that race with a GOAWAY.
  */
 const grpcGoMinorMin = 23;
 
@@ -32,7 +32,10 @@ export interface ClientConnection {
   readonly thread: object | undefined;
   /** The earliest expiry of the connection's certificates, as wall-clock time. Undefined without TLS. */
   readonly expiresMs: number | undefined;
-  /** The TLS settings of the connection's listener. `current` returns an object that is replaced when the certificate files change. */
+  /**
+   * The TLS settings of the connection's listener. `current` returns an object that is replaced when the certificate
+   * files change.
+   */
   readonly tls: { current(): object } | undefined;
   goAway(): void;
 }
@@ -42,8 +45,8 @@ export interface TrafficSample {
   readonly messageCount: number;
   readonly sizeBytes: number;
   /**
-   * The connections that completed unary calls, busiest first. Streams are not counted, because they stay on the old connection
-   * when a client is moved.
+   * The connections that completed unary calls, busiest first. Streams are not counted, because they stay on the old
+   * connection when a client is moved.
    */
   readonly busiest: readonly ClientConnection[];
 }
@@ -113,7 +116,10 @@ export class ClientTraffic {
     return sample;
   }
 
-  /** Returns whether a connection is open, has not been moved, and has a client that can reconnect without failing a call. */
+  /**
+   * Returns whether a connection is open, has not been moved, and has a client that can reconnect without failing a
+   * call.
+   */
   canMove({ peer, expiresMs, tls }: ClientConnection): boolean {
     const tracked = this.#tracked.get(peer);
     if (tracked === undefined || !followsGoAway(tracked.userAgent ?? "")) return false;
@@ -123,7 +129,10 @@ export class ClientTraffic {
     return tls?.current() === tracked.tlsAtOpening && this.#clock.wallMs() + expiryMarginMs < expiresMs;
   }
 
-  /** Sends GOAWAY, so that the client makes its next calls on a new connection. Call this only if `canMove` returns true. */
+  /**
+   * Sends GOAWAY, so that the client makes its next calls on a new connection. Call this only if `canMove` returns
+   * true.
+   */
   move(connection: ClientConnection): void {
     this.remove(connection.peer);
     connection.goAway();

@@ -1,8 +1,14 @@
-/** Finds out when the certificates of a connection expire. The connection stays open after that, but its client cannot reconnect. */
+/**
+ * Finds out when the certificates of a connection expire. The connection stays open after that, but its client cannot
+ * reconnect.
+ */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-/** Returns the wall time at which the server's or the client's certificate expires, whichever is first; undefined without TLS. */
+/**
+ * Returns the wall time at which the server's or the client's certificate expires, whichever is first; undefined
+ * without TLS.
+ */
 export function connectionExpiryMs(socket: Socket): number | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
 

@@ -1,4 +1,6 @@
-/** Computes the maximum number of I/O threads from `--io-threads`, the resources of the process, and the Node version. */
+/**
+ * Computes the maximum number of I/O threads from `--io-threads`, the resources of the process, and the Node version.
+ */
 import { availableParallelism } from "node:os";
 import type { Logger } from "../../../ports/index.ts";
 import { descriptorLimit } from "../../net/connection-limit.ts";
@@ -6,12 +8,15 @@ import { containerCores } from "../../os/container-limits.ts";
 import { canTransferSockets } from "../main-side/thread-program.ts";
 
 /**
- * Minimum resources for `--io-threads auto` to start any threads. File descriptors matter because each thread's event loop takes
- * some of those reserved for files.
+ * Minimum resources for `--io-threads auto` to start any threads. File descriptors matter because each thread's event
+ * loop takes some of those reserved for files.
  */
 const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;
 const autoCountMax = 8;
-/** Number of bytes of the memory limit that `--io-threads auto` requires per thread. A thread uses about a tenth of this amount. */
+/**
+ * Number of bytes of the memory limit that `--io-threads auto` requires per thread. A thread uses about a tenth of this
+ * amount.
+ */
 const limitBytesEach = 512 * 1024 ** 2;
 
 /** The resources of a process. `cores` and `descriptors` default to those of the current process. */
@@ -21,7 +26,10 @@ interface Resources {
   readonly descriptors?: number;
 }
 
-/** Returns the maximum thread count for a value of `--io-threads`. Returns 0, and logs why, if Node cannot transfer sockets. */
+/**
+ * Returns the maximum thread count for a value of `--io-threads`. Returns 0, and logs why, if Node cannot transfer
+ * sockets.
+ */
 export function ioThreadLimit(wanted: number | "auto", { log, ...resources }: Resources & { log: Logger }): number {
   const count = wanted === "auto" ? fittingCount(resources) : wanted;
   if (count === 0 || canTransferSockets()) return count;

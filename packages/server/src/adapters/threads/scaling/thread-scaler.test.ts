@@ -47,7 +47,10 @@ async function scaled(context: TestContext, start: StartThread, options: ServeOp
   });
   context.after(() => scaler.stop());
 
-  /** Advances the clock by `seconds`. `busy` selects whether the main thread or the I/O threads are saturated; by default neither is. */
+  /**
+   * Advances the clock by `seconds`. `busy` selects whether the main thread or the I/O threads are saturated; by
+   * default neither is.
+   */
   const pass = async (seconds: number, busy?: "mainMs" | "threadMs") => {
     for (let second = 0; second < seconds; second++) {
       if (busy !== undefined) {

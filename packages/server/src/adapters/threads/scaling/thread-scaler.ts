@@ -1,4 +1,7 @@
-/** Runs `--io-threads auto`: samples the load every second, starts and retires threads, and moves clients off busy or retiring threads. */
+/**
+ * Runs `--io-threads auto`: samples the load every second, starts and retires threads, and moves clients off busy or
+ * retiring threads.
+ */
 import { performance } from "node:perf_hooks";
 import type { Clock, Logger, Timer } from "../../../ports/index.ts";
 import { freeDescriptors } from "../../os/spare-descriptors.ts";
@@ -13,8 +16,8 @@ const backoffMs = 60_000;
 /** Maximum number of clients that are moved per sample. It bounds the TLS handshakes that their reconnections cause. */
 const movesPerSampleMax = 64;
 /**
- * Minimum number of free file descriptors required to start threads or move clients. It covers eight event loops, the new
- * connections of moved clients, and the member's files.
+ * Minimum number of free file descriptors required to start threads or move clients. It covers eight event loops, the
+ * new connections of moved clients, and the member's files.
  */
 const freeDescriptorsMin = 192;
 
@@ -27,7 +30,10 @@ export interface ThreadScalerParts {
   readonly log: Logger;
   /** Returns the number of client connections that the connection limit still admits. */
   freeConnections(): number;
-  /** Returns the total time for which long reads were throttled. This time counts as load, because I/O threads would reduce it. */
+  /**
+   * Returns the total time for which long reads were throttled. This time counts as load, because I/O threads would
+   * reduce it.
+   */
   throttledMs(): number;
   /** Returns the total time for which the main thread has been active. Default: that of this thread's event loop. */
   readonly mainActiveMs?: () => number;
@@ -53,7 +59,10 @@ export class ThreadScaler {
   #count = 0;
   #backoffEndMs = Number.NEGATIVE_INFINITY;
   #isStarting = false;
-  /** The threads that were active before more were last started. Cleared after one attempt to move some of their clients. */
+  /**
+   * The threads that were active before more were last started. Cleared after one attempt to move some of their
+   * clients.
+   */
   #overloaded: readonly IoThread[] = [];
 
   constructor(parts: ThreadScalerParts) {
@@ -105,7 +114,10 @@ export class ThreadScaler {
     };
   }
 
-  /** Starts the backoff if a thread has failed, so that a persistent fault does not crash a new thread every few seconds. */
+  /**
+   * Starts the backoff if a thread has failed, so that a persistent fault does not crash a new thread every few
+   * seconds.
+   */
   #noticeFailures(): void {
     const count = this.#parts.threads.active.length;
     if (count === this.#count) return;
@@ -155,7 +167,8 @@ export class ThreadScaler {
     this.#overloaded = [];
     if (candidates.length === 0 || !this.#hasDescriptors()) return;
 
-    // A moved client may keep its old connection open, so use at most half of the free connection slots and leave the rest to new clients.
+    // A moved client may keep its old connection open, so use at most half of the free connection slots and leave the
+    // rest to new clients.
     const moved = candidates.slice(0, Math.min(movesPerSampleMax, Math.floor(freeConnections() / 2)));
     for (const connection of moved) traffic.move(connection);
     if (moved.length > 0) log.info("asked clients to reconnect, to move them between threads", { count: moved.length });
@@ -167,7 +180,8 @@ export class ThreadScaler {
     const busiestOf = (thread: IoThread | undefined) => busiest.filter((one) => one.thread === thread);
 
     const fromMain = threads.active.length > 0 && isMainOverloaded(sample) ? busiestOf(undefined) : [];
-    // Move every second client of an overloaded thread, starting with the second, so that a thread with only one client keeps it.
+    // Move every second client of an overloaded thread, starting with the second, so that a thread with only one client
+    // keeps it.
     const fromOverloaded = this.#overloaded.flatMap((thread) => busiestOf(thread).filter((_, rank) => rank % 2 === 1));
     const fromRetiring = threads.retiring.flatMap((thread) => traffic.connectionsOf(thread));
     return [...fromMain, ...fromOverloaded, ...fromRetiring];

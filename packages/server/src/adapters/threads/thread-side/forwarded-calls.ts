@@ -1,6 +1,6 @@
 /**
- * Runs on an I/O thread. Represents the gRPC calls and HTTP requests whose handlers run on the main thread. Each object applies
- * the records that its handler sends to the real call. `main-side/remote-*.ts` is the other side.
+ * Runs on an I/O thread. Represents the gRPC calls and HTTP requests whose handlers run on the main thread. Each object
+ * applies the records that its handler sends to the real call. `main-side/remote-*.ts` is the other side.
  */
 import {
   BufferPool,
@@ -20,8 +20,8 @@ import { ThreadKvs, type ThreadReads } from "./thread-kvs.ts";
 const pieceCopies = new BufferPool(2 * 1024 * 1024);
 
 /**
- * Base class for the gRPC calls and HTTP requests that an I/O thread forwards to the main thread. It passes the client's
- * backpressure on to the handler.
+ * Base class for the gRPC calls and HTTP requests that an I/O thread forwards to the main thread. It passes the
+ * client's backpressure on to the handler.
  */
 export abstract class Forwarded {
   readonly id: number;
@@ -37,7 +37,10 @@ export abstract class Forwarded {
     this.id = id;
   }
 
-  /** Handles a `confirm` record. Responds with `confirmed` immediately or, if the client applies backpressure, when that ends. */
+  /**
+   * Handles a `confirm` record. Responds with `confirmed` immediately or, if the client applies backpressure, when that
+   * ends.
+   */
   onConfirm(): void {
     this.#owedCount++;
     this.noteRoom(!this.#isBlocked);
@@ -60,8 +63,8 @@ export class ForwardedUnary extends Forwarded {
   readonly #call: UnaryCall;
   readonly #reads: ThreadReads;
   /**
-   * Iterators over the response pieces that have not been written yet. They wait here in pooled memory, because the call's own
-   * queue would allocate memory for each piece.
+   * Iterators over the response pieces that have not been written yet. They wait here in pooled memory, because the
+   * call's own queue would allocate memory for each piece.
    */
   readonly #waiting: Iterator<Uint8Array>[] = [];
   #trailers: Metadata | undefined;
@@ -104,7 +107,10 @@ export class ForwardedUnary extends Forwarded {
     this.#kvs.onRecord(record);
   }
 
-  /** Writes waiting pieces to the call until there is backpressure or the time slice ends. With `isForced`, writes all of them. */
+  /**
+   * Writes waiting pieces to the call until there is backpressure or the time slice ends. With `isForced`, writes all
+   * of them.
+   */
   resume({ isForced = false } = {}): void {
     while (this.#waiting.length > 0 && (this.#hasRoom || isForced)) {
       if (!isForced && !this.#reads.hasTime()) {

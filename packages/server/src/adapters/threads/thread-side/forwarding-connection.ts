@@ -4,14 +4,17 @@ import { SendWindow } from "../channel/send-window.ts";
 import type { ThreadChannel, ToMain } from "../protocol.ts";
 
 /**
- * Maximum number of bytes from one connection that may wait for the main thread before reading pauses. This keeps one connection
- * from delaying the others.
+ * Maximum number of bytes from one connection that may wait for the main thread before reading pauses. This keeps one
+ * connection from delaying the others.
  */
 const windowBytes = 512 * 1024;
 /** Number of bytes that each forwarded record counts toward `windowBytes`, in addition to its size. */
 const requestBytes = 1024;
 
-/** An HTTP/2 connection on an I/O thread. It stops reading from the socket while the main thread lags behind in handling its records. */
+/**
+ * An HTTP/2 connection on an I/O thread. It stops reading from the socket while the main thread lags behind in handling
+ * its records.
+ */
 export class ForwardingConnection implements ByteStream {
   readonly id: number;
   readonly peer: PeerInfo;
@@ -21,7 +24,10 @@ export class ForwardingConnection implements ByteStream {
   readonly #onClosed: () => void;
   /** The call metadata that was last sent to the main thread for this connection. */
   #metadata: Metadata | undefined;
-  /** Whether the gRPC server has paused reading. Independently of this flag, reading also stops while `#isWindowFull` is set. */
+  /**
+   * Whether the gRPC server has paused reading. Independently of this flag, reading also stops while `#isWindowFull` is
+   * set.
+   */
   #isPaused = false;
   #isWindowFull = false;
 

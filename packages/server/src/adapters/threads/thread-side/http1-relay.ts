@@ -1,4 +1,7 @@
-/** On an I/O thread: relays the decrypted bytes of an HTTP/1.1 connection. `main-side/relayed-socket.ts` is the other side. */
+/**
+ * On an I/O thread: relays the decrypted bytes of an HTTP/1.1 connection. `main-side/relayed-socket.ts` is the other
+ * side.
+ */
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import { kept } from "../channel/payloads.ts";

@@ -1,4 +1,7 @@
-/** On an I/O thread: collects the key-values of range responses, and reads those that are not in the main thread's memory from the store. */
+/**
+ * On an I/O thread: collects the key-values of range responses, and reads those that are not in the main thread's
+ * memory from the store.
+ */
 import { KvsBuffer, KvsMemory } from "../../../api/v3/index.ts";
 import { assert } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
@@ -6,7 +9,10 @@ import { FileRecords } from "../../lmdb/file-records.ts";
 import { copyBytes, keptBriefly } from "../channel/payloads.ts";
 import { kvsFailed, type ThreadChannel, type ToThread } from "../protocol.ts";
 
-/** Length of a time slice: the maximum time per event loop turn that a thread spends on reading and sending large responses. */
+/**
+ * Length of a time slice: the maximum time per event loop turn that a thread spends on reading and sending large
+ * responses.
+ */
 const sliceMs = 0.25;
 
 /** Work that can be paused, and resumed in a later time slice. */
@@ -40,7 +46,10 @@ export class ThreadReads {
     return true;
   }
 
-  /** Queues `work`, so that its `resume` is called in a later event loop turn. Call this only after `hasTime` has returned false. */
+  /**
+   * Queues `work`, so that its `resume` is called in a later event loop turn. Call this only after `hasTime` has
+   * returned false.
+   */
   wait(work: Resumable): void {
     this.#waiting.add(work);
   }
@@ -55,7 +64,9 @@ export class ThreadReads {
   };
 }
 
-/** On an I/O thread, collects the key-values of one response. It is the counterpart of the main thread's `RemoteKvs`. */
+/**
+ * On an I/O thread, collects the key-values of one response. It is the counterpart of the main thread's `RemoteKvs`.
+ */
 export class ThreadKvs {
   readonly buffer: KvsBuffer;
   readonly #reads: ThreadReads;

@@ -1,6 +1,6 @@
 /**
- * The gRPC server of an I/O thread. It forwards each gRPC call and plain HTTP/2 request to the main thread, and limits how much
- * its streams buffer.
+ * The gRPC server of an I/O thread. It forwards each gRPC call and plain HTTP/2 request to the main thread, and limits
+ * how much its streams buffer.
  */
 import {
   GrpcCode,
@@ -27,8 +27,8 @@ import type { ForwardingConnection } from "./forwarding-connection.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
 /**
- * Thresholds for running `#check`, which reports traffic and enforces the buffer budget. It runs after this delay or this amount
- * of output, whichever comes first.
+ * Thresholds for running `#check`, which reports traffic and enforces the buffer budget. It runs after this delay or
+ * this amount of output, whichever comes first.
  */
 const checkAfter = { ms: 50, bytes: 8 * 1024 * 1024 } as const;
 const int32Max = 2 ** 31 - 1;
@@ -66,7 +66,8 @@ export class ThreadServer {
     this.#settings = settings;
     this.#shared = shared;
 
-    // A thread's shares of the response and upload budgets never change, so they must leave room for threads that start later.
+    // A thread's shares of the response and upload budgets never change, so they must leave room for threads that start
+    // later.
     this.#reads = new ThreadReads(channel, { clock, responseBytes: budgets.responseBytes / shared.slotCount });
     const bytesMax = budgets.uploadBytes / shared.slotCount;
     const hasRoom = () => !shared.refusesUploads;
@@ -85,7 +86,10 @@ export class ThreadServer {
     }
   }
 
-  /** Serves an HTTP/2 connection. If `bodySizeMax` is undefined, the connection serves only gRPC and no plain HTTP requests. */
+  /**
+   * Serves an HTTP/2 connection. If `bodySizeMax` is undefined, the connection serves only gRPC and no plain HTTP
+   * requests.
+   */
   accept(connection: ForwardingConnection, bodySizeMax: number | undefined): void {
     this.#connections.set(connection.peer, connection);
 
@@ -167,7 +171,10 @@ export class ThreadServer {
     connection.forward({ scope: "arrival", kind: "call", id, payload, connectionId: connection.id, route, timeoutMs });
   }
 
-  /** Returns the milliseconds until a call's deadline, or `noTimeout`. The deadline itself is not sent: each thread has its own clock. */
+  /**
+   * Returns the milliseconds until a call's deadline, or `noTimeout`. The deadline itself is not sent: each thread has
+   * its own clock.
+   */
   #timeoutOf({ deadlineMs }: ServerCall): number {
     if (deadlineMs === undefined) return noTimeout;
 
@@ -235,8 +242,8 @@ export class ThreadServer {
   }
 
   /**
-   * Runs a young-generation garbage collection once enough traffic has passed since the last one. V8 by itself would let more
-   * garbage accumulate than a small memory limit allows.
+   * Runs a young-generation garbage collection once enough traffic has passed since the last one. V8 by itself would
+   * let more garbage accumulate than a small memory limit allows.
    */
   #collectIfDue(): void {
     if (this.#uncollectedBytes < this.#settings.budgets.connectionBytes / 4 / this.#shared.threadCount) return;
@@ -265,8 +272,8 @@ export class ThreadServer {
   }
 
   /**
-   * Resets streams of this thread that buffer too much, by the rule in `features/limits/memory-guard.ts`. Returns the number of
-   * streams that were reset.
+   * Resets streams of this thread that buffer too much, by the rule in `features/limits/memory-guard.ts`. Returns the
+   * number of streams that were reset.
    */
   #shed(): number {
     const { budgets, slot } = this.#settings;

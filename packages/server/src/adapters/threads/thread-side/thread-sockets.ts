@@ -1,6 +1,6 @@
 /**
- * Accepts the sockets of an I/O thread, and performs the TLS handshake and protocol detection. HTTP/2 connections go to the
- * thread's `ThreadServer`, and HTTP/1.1 connections are relayed to the main thread as bytes.
+ * Accepts the sockets of an I/O thread, and performs the TLS handshake and protocol detection. HTTP/2 connections go to
+ * the thread's `ThreadServer`, and HTTP/1.1 connections are relayed to the main thread as bytes.
  */
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
@@ -17,7 +17,9 @@ import { ForwardingConnection } from "./forwarding-connection.ts";
 import { Http1Relay } from "./http1-relay.ts";
 import { ThreadServer } from "./thread-server.ts";
 
-/** A connection after its handshake. `raw` is the socket that was accepted, and `socket` the one that carries plaintext. */
+/**
+ * A connection after its handshake. `raw` is the socket that was accepted, and `socket` the one that carries plaintext.
+ */
 interface Routed {
   readonly raw: Socket;
   readonly socket: Socket;

@@ -1,7 +1,7 @@
 /**
- * A member that applies proposals immediately to its own tree, so that the APIs before v3 can run without a cluster. `sync`
- * expires keys, as a leader would. A member that is added never starts, so adding one loses the quorum and later proposals fail,
- * as in the responses recorded from Go etcd.
+ * A member that applies proposals immediately to its own tree, so that the APIs before v3 can run without a cluster.
+ * `sync` expires keys, as a leader would. A member that is added never starts, so adding one loses the quorum and later
+ * proposals fail, as in the responses recorded from Go etcd.
  */
 import { etcdError, Request } from "@etcd-ts/proto";
 import type { Clock, FollowerStats } from "../../../ports/index.ts";
@@ -86,7 +86,10 @@ export class InProcessMember implements V2Member {
     return this.#clock.wallMs();
   }
 
-  /** Applies a request at once, after encoding and decoding it as a real member's log does. Rejects if the quorum is lost. */
+  /**
+   * Applies a request at once, after encoding and decoding it as a real member's log does. Rejects if the quorum is
+   * lost.
+   */
   propose(request: Request): Promise<V2Result> {
     if (!this.#hasQuorum) return Promise.reject(etcdError("timeout"));
     this.#raftIndex++;
@@ -167,7 +170,10 @@ export class InProcessMember implements V2Member {
   }
 }
 
-/** Returns the requests that a member of the dialect applies at bootstrap. Their number determines the index of the first client key. */
+/**
+ * Returns the requests that a member of the dialect applies at bootstrap. Their number determines the index of the
+ * first client key.
+ */
 function bootstrapRequests(options: Omit<InProcessMemberOptions, "clock">): Request[] {
   const { dialect, name, peerUrl, clientUrl } = options;
   if (dialect === "2.3" || dialect === "3.4")

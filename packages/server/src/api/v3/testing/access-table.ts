@@ -16,8 +16,8 @@ import {
 } from "@etcd-ts/proto";
 
 /**
- * The callers of the matrix, in order: no token, an invalid token, a user without permissions, a user with access to `a/1`, a user
- * with access to the prefix `a/`, and root.
+ * The callers of the matrix, in order: no token, an invalid token, a user without permissions, a user with access to
+ * `a/1`, a user with access to the prefix `a/`, and root.
  */
 export const accessCallers = ["nobody", "stranger", "plain", "single", "prefix", "root"] as const;
 /** The name of a caller in `accessCallers`. */
@@ -224,7 +224,9 @@ const cases = [...reads, ...writes, ...transactions, ...watches, ...leases, ...o
 type PathsOf<Methods> = Methods extends Record<string, { path: infer Path }> ? Path : never;
 type Uncovered = Exclude<PathsOf<(typeof services)[ServiceName]>, (typeof cases)[number]["method"]["path"]>;
 
-/** All cases of the matrix. It fails to compile unless every method has a case. The last case disables authentication. */
+/**
+ * All cases of the matrix. It fails to compile unless every method has a case. The last case disables authentication.
+ */
 export const accessTable: [Uncovered] extends [never] ? readonly AccessCase[] : { needsRow: Uncovered } = cases;
 
 /** Makes a call as root, or anonymously while authentication is disabled. */

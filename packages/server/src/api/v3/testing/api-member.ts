@@ -67,7 +67,10 @@ export class ApiMember {
     return this.settled(this.calls.call(method, method.request.create(request), callerOf(identity)));
   }
 
-  /** Opens a stream, sends one request, and returns the first response; undefined if none arrives within 300 ms of fake time. */
+  /**
+   * Opens a stream, sends one request, and returns the first response; undefined if none arrives within 300 ms of fake
+   * time.
+   */
   async first<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,

@@ -2,12 +2,17 @@
 import { ObjectStoreError } from "../../../ports/index.ts";
 import type { ArchivePoint } from "./object-names.ts";
 
-/** Thrown if the archive is incomplete or inconsistent, or does not contain the requested point. Retrying does not help. */
+/**
+ * Thrown if the archive is incomplete or inconsistent, or does not contain the requested point. Retrying does not help.
+ */
 export class ArchiveError extends Error {
   override readonly name: string = "ArchiveError";
 }
 
-/** Thrown if entries were never uploaded, because the destination was unavailable for longer than the members retained their logs. */
+/**
+ * Thrown if entries were never uploaded, because the destination was unavailable for longer than the members retained
+ * their logs.
+ */
 export class ArchiveGapError extends ArchiveError {
   override readonly name = "ArchiveGapError";
 }

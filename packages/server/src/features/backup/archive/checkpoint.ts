@@ -1,7 +1,7 @@
 /**
- * A checkpoint: the whole store at one log index. Its content is cut into parts of a few megabytes, so that neither the uploader
- * nor a reader holds more than a few of them in memory. The manifest is written last; parts without a manifest are the remains of
- * a failed upload.
+ * A checkpoint: the whole store at one log index. Its content is cut into parts of a few megabytes, so that neither the
+ * uploader nor a reader holds more than a few of them in memory. The manifest is written last; parts without a manifest
+ * are the remains of a failed upload.
  */
 import { joined } from "../../../lib/bytes.ts";
 import type { ObjectStore } from "../../../ports/index.ts";
@@ -29,7 +29,10 @@ export interface ApplySettings {
 export interface CheckpointDetails {
   readonly parent: TimelineParent | undefined;
   readonly settings: ApplySettings;
-  /** The fingerprint of the last entry in the store. Undefined if the uploader's log lacked that entry, or it ran release 1.1. */
+  /**
+   * The fingerprint of the last entry in the store. Undefined if the uploader's log lacked that entry, or it ran
+   * release 1.1.
+   */
   readonly fingerprint?: string | undefined;
 }
 
@@ -60,7 +63,8 @@ export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUplo
   }
 
   const manifest: CheckpointManifest = { parent, settings, fingerprint, partCount, contentBytes };
-  // Check that all parts still exist: if another member has taken over the backup, it deletes parts that have no manifest.
+  // Check that all parts still exist: if another member has taken over the backup, it deletes parts that have no
+  // manifest.
   await checkParts(store, { name, partCount });
   await store.put(name, encodeHeader(manifest));
 }

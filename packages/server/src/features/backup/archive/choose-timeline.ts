@@ -1,4 +1,7 @@
-/** Finds the timelines of an archive and picks one: the one that the user names, or else the default that `lineage.ts` decides. */
+/**
+ * Finds the timelines of an archive and picks one: the one that the user names, or else the default that `lineage.ts`
+ * decides.
+ */
 import { type ObjectStore, ObjectStoreError } from "../../../ports/index.ts";
 import { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts";
 import { heartbeatPeriodMs, newestHeartbeat } from "./heartbeat.ts";
@@ -38,7 +41,10 @@ export async function findTimelines(store: ObjectStore): Promise<TimelineOvervie
   return found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
 }
 
-/** Returns a text that changes when a cluster or a timeline of this one's cluster is added or deleted. It costs two listings. */
+/**
+ * Returns a text that changes when a cluster or a timeline of this one's cluster is added or deleted. It costs two
+ * listings.
+ */
 export async function summarizeFolders({ store, path }: Timeline): Promise<string> {
   const clusters = await store.folders("");
   const timelines = await store.folders(`${path.split("/")[0]}/`);
@@ -66,8 +72,8 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
 }
 
 /**
- * Reads a timeline's `parent` and `isEncrypted` from a checkpoint manifest, for use when no heartbeat has them. `isEncrypted` is
- * true only if the read fails with `wrongKey`.
+ * Reads a timeline's `parent` and `isEncrypted` from a checkpoint manifest, for use when no heartbeat has them.
+ * `isEncrypted` is true only if the read fails with `wrongKey`.
  */
 async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefined) {
   try {
@@ -82,7 +88,10 @@ function idOf({ timeline }: TimelineOverview): string {
   return timeline.path.split("/")[1]!;
 }
 
-/** Returns the timeline with the path or ID `wanted`, or else the default. Throws an `ArchiveError` that lists the choices. */
+/**
+ * Returns the timeline with the path or ID `wanted`, or else the default. Throws an `ArchiveError` that lists the
+ * choices.
+ */
 export function chooseTimeline(all: readonly TimelineOverview[], wanted: string | undefined): TimelineOverview {
   const matching =
     wanted === undefined ? currentTimelines(all) : all.filter((one) => [one.timeline.path, idOf(one)].includes(wanted));

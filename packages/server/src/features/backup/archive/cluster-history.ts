@@ -1,4 +1,7 @@
-/** Finds the timeline that holds a running cluster's history. Revisions cannot identify it, because other clusters have the same ones. */
+/**
+ * Finds the timeline that holds a running cluster's history. Revisions cannot identify it, because other clusters have
+ * the same ones.
+ */
 import { ArchiveError } from "./archive-error.ts";
 import { chooseTimeline } from "./choose-timeline.ts";
 import type { TimelineOverview } from "./lineage.ts";
@@ -21,7 +24,10 @@ interface Wanted {
   readonly timeline: string | undefined;
 }
 
-/** Returns the timeline from which a revision of the cluster's own history can be read. Throws `UnrelatedArchiveError` if there is none. */
+/**
+ * Returns the timeline from which a revision of the cluster's own history can be read. Throws `UnrelatedArchiveError`
+ * if there is none.
+ */
 export function timelineOfCluster(all: readonly TimelineOverview[], { cluster, revision, timeline }: Wanted): string {
   const id = cluster.id.toString(16);
   const own = all.filter(({ timeline: { path } }) =>
@@ -48,8 +54,8 @@ export function timelineOfCluster(all: readonly TimelineOverview[], { cluster, r
 }
 
 /**
- * Returns the timeline `start`, and each of its ancestors that has the same history up to `revision` because the fork happened at
- * or after that revision.
+ * Returns the timeline `start`, and each of its ancestors that has the same history up to `revision` because the fork
+ * happened at or after that revision.
  */
 function sharingRevision(
   start: TimelineOverview,

@@ -1,9 +1,10 @@
 /**
- * Heartbeats: small unencrypted objects that say where a timeline came from, who writes it, and up to when it is complete. Each
- * one repeats the timeline's header, so only the newest is needed.
+ * Heartbeats: small unencrypted objects that say where a timeline came from, who writes it, and up to when it is
+ * complete. Each one repeats the timeline's header, so only the newest is needed.
  *
- * They are named `heartbeats/<8 digits>/<4 digits>.heartbeat`, and numbered without gaps, so a reader waits for the next one with
- * a GET, which costs a twelfth of a LIST on S3. The digits count down, so a listing starts with the newest.
+ * They are named `heartbeats/<8 digits>/<4 digits>.heartbeat`, and numbered without gaps, so a reader waits for the
+ * next one with a GET, which costs a twelfth of a LIST on S3. The digits count down, so a listing starts with the
+ * newest.
  */
 import { type Clock, ObjectStoreError } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
@@ -13,12 +14,15 @@ import { listObjects } from "./list-objects.ts";
 import type { Timeline } from "./timeline.ts";
 
 /**
- * The reason why a timeline began. `divergence`: a starting member found another history in its previous timeline. `fork`: another
- * history appeared in the previous timeline while the member ran, which means that two copies of the cluster were running.
+ * The reason why a timeline began. `divergence`: a starting member found another history in its previous timeline.
+ * `fork`: another history appeared in the previous timeline while the member ran, which means that two copies of the
+ * cluster were running.
  */
 export type TimelineReason = "bootstrap" | "restore" | "promotion" | "forced" | "key change" | "divergence" | "fork";
 
-/** The last heartbeat and entry of a superseded timeline. A timeline that grows beyond either is no longer superseded. */
+/**
+ * The last heartbeat and entry of a superseded timeline. A timeline that grows beyond either is no longer superseded.
+ */
 export interface TimelineEnd {
   readonly timeline: string;
   readonly beat: number;
@@ -42,32 +46,43 @@ export interface TimelineHeader {
 export interface Heartbeat {
   readonly number: number;
   readonly header: TimelineHeader;
-  /** The number of heartbeats that the timeline's own cluster has written. Heartbeats with a `notice` are not counted. */
+  /**
+   * The number of heartbeats that the timeline's own cluster has written. Heartbeats with a `notice` are not counted.
+   */
   readonly beat: number;
   /**
-   * A signal that makes readers compare the timelines again. Another cluster or an operator sets it on a copy of the previous
-   * heartbeat. Its value is the path of a timeline that has just begun, or else the path of this timeline.
+   * A signal that makes readers compare the timelines again. Another cluster or an operator sets it on a copy of the
+   * previous heartbeat. Its value is the path of a timeline that has just begun, or else the path of this timeline.
    */
   readonly notice?: string | undefined;
   /** An ID of the uploader's run, which changes whenever a member starts to upload. */
   readonly incarnation: string;
   /**
-   * Where the uploader runs, as `host:/data/dir`, and the `addressHash` of its advertised peer URLs in hexadecimal. Both
-   * are undefined up to release 1.2.
+   * Where the uploader runs, as `host:/data/dir`, and the `addressHash` of its advertised peer URLs in hexadecimal.
+   * Both are undefined up to release 1.2.
    */
   readonly uploader?: string | undefined;
   readonly address?: string | undefined;
   /**
-   * The index and fingerprint of the last entry that the uploader applied. A member compares them with its log to recognize its
-   * own history. The fingerprint is empty if it is unknown.
+   * The index and fingerprint of the last entry that the uploader applied. A member compares them with its log to
+   * recognize its own history. The fingerprint is empty if it is unknown.
    */
   readonly applied: { readonly index: number; readonly fingerprint: string };
-  /** How far the archive is complete: every entry committed before `timeMs` is archived, and has an index of at most `index`. */
+  /**
+   * How far the archive is complete: every entry committed before `timeMs` is archived, and has an index of at most
+   * `index`.
+   */
   readonly complete: { readonly index: number; readonly timeMs: number };
-  /** The ID of the key that encrypts new objects; empty without encryption, undefined if only an operator has written heartbeats. */
+  /**
+   * The ID of the key that encrypts new objects; empty without encryption, undefined if only an operator has written
+   * heartbeats.
+   */
   readonly keyId: string | undefined;
   readonly intervalMs: number;
-  /** The state of the uploader. `writing` announces new segments after an idle period, and `stopped` a graceful shutdown. */
+  /**
+   * The state of the uploader. `writing` announces new segments after an idle period, and `stopped` a graceful
+   * shutdown.
+   */
   readonly activity: "running" | "writing" | "stopped";
   /** A value that changes whenever a checkpoint is added to the timeline or pruned from it. */
   readonly checkpoints: string;
@@ -103,7 +118,9 @@ export function writeHeartbeat(timeline: Timeline, heartbeat: Heartbeat): Promis
   return timeline.store.put(nameOf(timeline, heartbeat.number), encodeHeader(heartbeat));
 }
 
-/** Returns the newest intact heartbeat of a timeline, or undefined if it has none, or its eight newest are all damaged. */
+/**
+ * Returns the newest intact heartbeat of a timeline, or undefined if it has none, or its eight newest are all damaged.
+ */
 export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartbeat | undefined> {
   for (const { name } of await store.list(`${path}/heartbeats/`, { limit: 8 })) {
     try {
@@ -149,7 +166,10 @@ export class HeartbeatWatcher {
     return this.newest?.intervalMs ?? 1_000;
   }
 
-  /** Returns the heartbeats that others have written since the last call, oldest first. After a long pause, returns only the newest. */
+  /**
+   * Returns the heartbeats that others have written since the last call, oldest first. After a long pause, returns only
+   * the newest.
+   */
   async poll(): Promise<Heartbeat[]> {
     const nowMs = this.#clock.nowMs();
     const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.#intervalMs + 1_000;

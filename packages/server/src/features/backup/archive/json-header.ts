@@ -1,7 +1,10 @@
 /** The JSON header of segments and checkpoint manifests, which carries the version of the archive format. */
 import { ArchiveError } from "./archive-error.ts";
 
-/** The version of the archive format. Increase it when the layout of an object or the result of applying an archived entry changes. */
+/**
+ * The version of the archive format. Increase it when the layout of an object or the result of applying an archived
+ * entry changes.
+ */
 const format = 1;
 
 /** Encodes a header together with the format version. */

@@ -1,13 +1,13 @@
 /**
- * Decides which timeline of an archive is the default, from what the timelines have recorded about each other and never from
- * clocks. Between two timelines, the first of these rules that applies decides:
+ * Decides which timeline of an archive is the default, from what the timelines have recorded about each other and never
+ * from clocks. Between two timelines, the first of these rules that applies decides:
  *
  * 1. An operator has chosen one over the other.
  * 2. One was running when the other began. The newcomer is a side branch, such as a restore drill.
  * 3. One continues the other, which has written nothing since. The earlier one is superseded.
  *
- * A timeline that loses against no other is called current. If exactly one is current, it is the default; otherwise there is no
- * default.
+ * A timeline that loses against no other is called current. If exactly one is current, it is the default; otherwise
+ * there is no default.
  */
 import { singleQuoted } from "../../../lib/shell-word.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
@@ -29,21 +29,24 @@ export interface TimelineOverview {
   readonly end: ArchivePoint;
   /** The Unix time in milliseconds up to which the timeline is known to hold every change. */
   readonly completeAtMs: number;
-  /** The timeline that this one continues. Undefined if there is none, or if this one has neither a heartbeat nor a readable manifest. */
+  /**
+   * The timeline that this one continues. Undefined if there is none, or if this one has neither a heartbeat nor a
+   * readable manifest.
+   */
   readonly parent: TimelineParent | undefined;
   readonly heartbeat: Heartbeat | undefined;
   readonly isEncrypted: boolean;
 }
 
 /**
- * How a timeline relates to the others in its archive. It is `undecided` if it is one of several current timelines, so that none
- * is the default.
+ * How a timeline relates to the others in its archive. It is `undecided` if it is one of several current timelines, so
+ * that none is the default.
  */
 export type TimelineStanding = "default" | "undecided" | "side branch" | "superseded";
 
 /**
- * A timeline that was created for one of these reasons becomes a side branch if it begins while another cluster is still running.
- * For any other reason, an operator must choose between the timelines.
+ * A timeline that was created for one of these reasons becomes a side branch if it begins while another cluster is
+ * still running. For any other reason, an operator must choose between the timelines.
  */
 const outlivable: readonly (TimelineReason | undefined)[] = [
   "bootstrap",
@@ -52,7 +55,10 @@ const outlivable: readonly (TimelineReason | undefined)[] = [
   "key change",
   "divergence",
 ];
-/** A timeline that was created for one of these reasons supersedes its parent, or the timelines that have since continued that parent. */
+/**
+ * A timeline that was created for one of these reasons supersedes its parent, or the timelines that have since
+ * continued that parent.
+ */
 const continuing: readonly (TimelineReason | undefined)[] = ["restore", "promotion", "forced"];
 
 function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side branch" | "superseded" | undefined {
@@ -72,7 +78,8 @@ function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side 
 
 function isOutlivable({ heartbeat }: TimelineOverview, by: TimelineOverview): boolean {
   const { reason, parent, supersedes: ended = [] } = heartbeat?.header ?? {};
-  // If a current timeline is continued after a key change, the new timeline is a side branch only if its parent is still running.
+  // If a current timeline is continued after a key change, the new timeline is a side branch only if its parent is
+  // still running.
   if (reason === "key change" && ended.length > 0) return by.timeline.path === parent?.timeline;
   return outlivable.includes(reason);
 }
@@ -168,7 +175,10 @@ function isEmptyBeside(
   return beganEmpty && other.checkpoints.length > 0 && ancestry.some((path) => older.includes(path));
 }
 
-/** The facts about a new timeline: its path, its parent, why it was created, and the last index that its cluster has applied. */
+/**
+ * The facts about a new timeline: its path, its parent, why it was created, and the last index that its cluster has
+ * applied.
+ */
 export interface TimelineBeginning {
   readonly path: string;
   readonly parent: TimelineParent | undefined;
@@ -176,7 +186,10 @@ export interface TimelineBeginning {
   readonly appliedIndex: number;
 }
 
-/** Returns the header for the first heartbeat of a timeline. `all` may include that timeline, if it began without heartbeats. */
+/**
+ * Returns the header for the first heartbeat of a timeline. `all` may include that timeline, if it began without
+ * heartbeats.
+ */
 export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOverview[]): TimelineHeader {
   const { path, parent, reason, appliedIndex } = beginning;
   const own = all.find(({ timeline }) => timeline.path === path);
@@ -189,8 +202,8 @@ export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOve
       ? currentTimelines(all).filter(isContinued)
       : all.filter((one) => supersedes({ ...own, parent }, one));
   const supersedesAll = ended.map(({ timeline, heartbeat, end }) => {
-    // After a key change, allow for one more heartbeat and all applied entries, because this cluster's previous uploader may be in the
-    // middle of a round.
+    // After a key change, allow for one more heartbeat and all applied entries, because this cluster's previous
+    // uploader may be in the middle of a round.
     const isOwn = reason === "key change" && timeline.path === parent?.timeline;
     const beat = (heartbeat?.beat ?? 0) + Number(isOwn);
     return { timeline: timeline.path, beat, index: Math.max(end.index, isOwn ? appliedIndex : 0) };
@@ -209,8 +222,8 @@ function ancestryOf(one: TimelineOverview, all: readonly TimelineOverview[]): st
 }
 
 /**
- * Writes a `notice` heartbeat that announces the timeline `path` into each of `others`. A running cluster responds with a
- * heartbeat within one upload interval.
+ * Writes a `notice` heartbeat that announces the timeline `path` into each of `others`. A running cluster responds with
+ * a heartbeat within one upload interval.
  */
 export async function announceTimeline(path: string, others: readonly TimelineOverview[]): Promise<void> {
   for (const { timeline } of others) {
@@ -220,8 +233,8 @@ export async function announceTimeline(path: string, others: readonly TimelineOv
 }
 
 /**
- * Sends a `notice` heartbeat to each of these timelines, which makes their clusters and replicas compare the timelines again. No
- * new timeline is announced.
+ * Sends a `notice` heartbeat to each of these timelines, which makes their clusters and replicas compare the timelines
+ * again. No new timeline is announced.
  */
 export async function alertTimelines(others: readonly TimelineOverview[]): Promise<void> {
   for (const other of others) await announceTimeline(other.timeline.path, [other]);

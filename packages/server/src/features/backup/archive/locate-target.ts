@@ -14,14 +14,14 @@ import type { Timeline } from "./timeline.ts";
 export interface ArchiveTarget {
   readonly timeline?: string | undefined;
   /**
-   * The revision to restore. Changes to users, leases and v2 keys do not increase the revision, so several states can have the
-   * same one. The last of them is restored.
+   * The revision to restore. Changes to users, leases and v2 keys do not increase the revision, so several states can
+   * have the same one. The last of them is restored.
    */
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
   /**
-   * The index of the last entry to apply. Unlike a revision or a time, an index always identifies the same state, even as the
-   * archive grows.
+   * The index of the last entry to apply. Unlike a revision or a time, an index always identifies the same state, even
+   * as the archive grows.
    */
   readonly toIndex?: number | undefined;
   /** If set, `toRevision` must be part of this cluster's history. */
@@ -33,19 +33,27 @@ export interface RestorePlan extends TimelineChoice {
   readonly timeline: Timeline;
   /** The checkpoints that precede the target, newest first. There is at least one. */
   readonly checkpoints: readonly CheckpointInfo[];
-  /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
+  /**
+   * Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their
+   * timestamps say.
+   */
   readonly throughIndex: number | undefined;
-  /** Set if the wanted cluster left this timeline in a fork: the branch point, beyond which the other side has written. */
+  /**
+   * Set if the wanted cluster left this timeline in a fork: the branch point, beyond which the other side has written.
+   */
   readonly parting: TimelineParent | undefined;
   /** The reasons why the restored point may differ from the target. */
   readonly warnings: readonly string[];
-  /** The highest revision in this timeline and those that descend from it, except side branches. Clients may have seen it. */
+  /**
+   * The highest revision in this timeline and those that descend from it, except side branches. Clients may have seen
+   * it.
+   */
   readonly highestRevision: number;
 }
 
 /**
- * Returns the timeline and checkpoints from which to restore `target`. If the target precedes the default timeline, the ancestors
- * of that timeline are searched. If the target is earlier still, throws an `ArchiveError` that names the
+ * Returns the timeline and checkpoints from which to restore `target`. If the target precedes the default timeline, the
+ * ancestors of that timeline are searched. If the target is earlier still, throws an `ArchiveError` that names the
  * oldest restorable point.
  */
 export async function locateTarget(store: ObjectStore, target: ArchiveTarget): Promise<RestorePlan> {
@@ -95,13 +103,19 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
   }
 }
 
-/** Returns whether retention has deleted a checkpoint since it was listed. Retention deletes manifests first, oldest first. */
+/**
+ * Returns whether retention has deleted a checkpoint since it was listed. Retention deletes manifests first, oldest
+ * first.
+ */
 export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): Promise<boolean> {
   const [oldest] = await timeline.checkpoints();
   return oldest !== undefined && oldest.name > checkpoint.name;
 }
 
-/** A member that finds another history cannot tell exactly where that begins. It may even be its own, from before its disk was reverted. */
+/**
+ * A member that finds another history cannot tell exactly where that begins. It may even be its own, from before its
+ * disk was reverted.
+ */
 function otherHistoryWarning({ timeline }: TimelineOverview): string {
   return `the cluster left timeline ${timeline.path} because that had another history, from a clone or from before a disk was reverted. The restored point may belong to it, unless it is older than that clone or disk image`;
 }

@@ -1,7 +1,7 @@
 /**
- * Finds where a target time falls in a timeline. The order of the log is reliable, but its timestamps are not: a timestamp that
- * steps back shows that a clock was ahead before the step, or behind after it. The timestamps of that period are corrected before
- * they are compared with the target.
+ * Finds where a target time falls in a timeline. The order of the log is reliable, but its timestamps are not: a
+ * timestamp that steps back shows that a clock was ahead before the step, or behind after it. The timestamps of that
+ * period are corrected before they are compared with the target.
  */
 import { isArchiveDamage } from "./archive-error.ts";
 import type { TimelineOverview } from "./lineage.ts";
@@ -27,11 +27,15 @@ export interface TimeLocation {
 /** The largest backward step in time that counts as ordinary clock skew between two members, and causes no warning. */
 const skewMsMax = 1_000;
 
-/** Returns the part of a timeline that precedes `timeMs`. Lists only nearby segments, unless the checkpoints show a wrong clock. */
+/**
+ * Returns the part of a timeline that precedes `timeMs`. Lists only nearby segments, unless the checkpoints show a
+ * wrong clock.
+ */
 export async function locateTime(overview: TimelineOverview, timeMs: number): Promise<TimeLocation> {
   const { timeline, checkpoints } = overview;
   let points = await pointsAround(overview, timeMs);
-  // A segment's name has only the time of its last entry, so download the segments at the target and at each clock step.
+  // A segment's name has only the time of its last entry, so download the segments at the target and at each clock
+  // step.
   const rough = cutAt(points, timeMs);
 
   const positions = [rough.count, ...rough.episodes.flatMap(({ first, last }) => [first, last + 1])];
@@ -59,7 +63,10 @@ function isSegment(point: ArchivePoint | undefined): point is SegmentInfo {
   return point !== undefined && "firstIndex" in point;
 }
 
-/** Returns, in log order, the checkpoints and segment ends that are needed to decide where `timeMs` falls in the timeline. */
+/**
+ * Returns, in log order, the checkpoints and segment ends that are needed to decide where `timeMs` falls in the
+ * timeline.
+ */
 async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, timeMs: number): Promise<ArchivePoint[]> {
   const isOrdered = checkpoints.every((one, at) => one.timeMs <= (checkpoints[at + 1] ?? end).timeMs);
   const before = checkpoints.findLastIndex((checkpoint) => checkpoint.timeMs <= timeMs);
@@ -95,9 +102,9 @@ export function cutAt(
 }
 
 /**
- * Returns the period of clock error that explains why `times[at]` is earlier than `times[at - 1]`. Either the clock was ahead, and
- * there is a forward jump before `at`; or it fell behind, and there is a forward jump after `at`. If both jumps are found, the
- * explanation with the shorter period of uncertainty is chosen.
+ * Returns the period of clock error that explains why `times[at]` is earlier than `times[at - 1]`. Either the clock was
+ * ahead, and there is a forward jump before `at`; or it fell behind, and there is a forward jump after `at`. If both
+ * jumps are found, the explanation with the shorter period of uncertainty is chosen.
  */
 function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeMs: number }): ClockEpisode {
   const stepMs = times[at - 1]! - times[at]!;
@@ -108,8 +115,8 @@ function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeM
   const aheadMs = times[at]! - (times[first - 1] ?? Number.NEGATIVE_INFINITY);
   const behindMs = (times[last + 1] ?? Number.POSITIVE_INFINITY) - times[at - 1]!;
 
-  // If there is no forward jump, the clock was wrong from the start or until the end. In that case, trust the side of the backward
-  // step that contains the target.
+  // If there is no forward jump, the clock was wrong from the start or until the end. In that case, trust the side of
+  // the backward step that contains the target.
   const hasJump = first > 0 || last + 1 < times.length;
   const wasAhead = hasJump ? aheadMs <= behindMs : timeMs < times[0]! || timeMs >= times[at - 1]!;
   return wasAhead ? { first, last: at - 1, offsetMs: stepMs } : { first: at, last, offsetMs: -stepMs };

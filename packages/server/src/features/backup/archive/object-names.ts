@@ -5,8 +5,8 @@
  *   parts/<index>-r<revision>-<time>/<number>.part
  *   segments/<9 digits>/<4 digits>/<last index>-<first index>-r<revision>-<time>.segment
  *
- * Indexes have 16 digits, so names sort by index. Segments sort by their last index, which lets a listing start at the first one
- * that is needed. They are filed under the leading digits of that index, which bounds the size of a folder.
+ * Indexes have 16 digits, so names sort by index. Segments sort by their last index, which lets a listing start at the
+ * first one that is needed. They are filed under the leading digits of that index, which bounds the size of a folder.
  */
 
 /** A position in the history: the state after one log entry. */

@@ -1,6 +1,7 @@
 /**
- * Retention. A timeline keeps the newest usable checkpoint from before the retention window and everything after it, so every point
- * in the window stays restorable, and at least one chain always remains. Manifests are deleted before their parts.
+ * Retention. A timeline keeps the newest usable checkpoint from before the retention window and everything after it, so
+ * every point in the window stays restorable, and at least one chain always remains. Manifests are deleted before their
+ * parts.
  */
 import type { ObjectStore } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
@@ -30,7 +31,10 @@ export interface Pruning {
   readonly failedCheckpoints: readonly string[];
 }
 
-/** Deletes what the retention window does not need, and the parts of failed uploads. Returns the number of deleted objects. */
+/**
+ * Deletes what the retention window does not need, and the parts of failed uploads. Returns the number of deleted
+ * objects.
+ */
 export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promise<number> {
   const { nowMs, failedCheckpoints } = pruning;
   const { store, path } = timeline;
@@ -45,8 +49,8 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
 
   for (const upload of uploads.map((folder) => parseCheckpointName(`${path}/checkpoints/${folder}.checkpoint`))) {
     if (upload === undefined || kept.some(({ name }) => name === upload.name)) continue;
-    // Delete only the parts of expired, very old or failed uploads. Any other upload may be in progress on another member, which would
-    // then write a manifest for deleted parts.
+    // Delete only the parts of expired, very old or failed uploads. Any other upload may be in progress on another
+    // member, which would then write a manifest for deleted parts.
     const isExpired = expired.some(({ name }) => name === upload.name);
     if (isExpired || upload.timeMs < nowMs - uploadMsMax || failedCheckpoints.includes(upload.name)) {
       count += await deleteFolder(store, partsFolder(upload.name));
@@ -64,9 +68,9 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
 }
 
 /**
- * Returns the checkpoints that are certainly older than the retention window. The wall clock may have been wrong when a checkpoint
- * got its timestamp, or be wrong now. So the time between two checkpoints counts for at most the snapshot interval, and one
- * interval is subtracted from the resulting age as a safety margin.
+ * Returns the checkpoints that are certainly older than the retention window. The wall clock may have been wrong when a
+ * checkpoint got its timestamp, or be wrong now. So the time between two checkpoints counts for at most the snapshot
+ * interval, and one interval is subtracted from the resulting age as a safety margin.
  */
 function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning): CheckpointInfo[] {
   const { nowMs, retentionMs, snapshotIntervalMs, knownForMs } = pruning;
@@ -85,8 +89,9 @@ function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning):
 }
 
 /**
- * Returns the timelines that may be deleted, in a safe order: superseded ones and side branches that ended at least `ageMs` before
- * both `nowMs` and the newest current timeline. A timeline is kept if deleting it would make another timeline current.
+ * Returns the timelines that may be deleted, in a safe order: superseded ones and side branches that ended at least
+ * `ageMs` before both `nowMs` and the newest current timeline. A timeline is kept if deleting it would make another
+ * timeline current.
  */
 export function obsoleteTimelines(
   all: readonly TimelineOverview[],
@@ -111,8 +116,8 @@ export function obsoleteTimelines(
 }
 
 /**
- * Deletes a whole timeline, and returns the number of objects deleted. Heartbeats are deleted last, so that the timeline's
- * relations to other timelines survive an interruption.
+ * Deletes a whole timeline, and returns the number of objects deleted. Heartbeats are deleted last, so that the
+ * timeline's relations to other timelines survive an interruption.
  */
 export async function deleteTimeline({ store, path }: Timeline): Promise<number> {
   let count = 0;

@@ -6,7 +6,10 @@ export interface Started<Item, Result> {
   readonly result: Promise<Result>;
 }
 
-/** Yields the items in order, each with the promise of its `read`. Starts `read` for up to `count` items ahead of the consumer. */
+/**
+ * Yields the items in order, each with the promise of its `read`. Starts `read` for up to `count` items ahead of the
+ * consumer.
+ */
 export async function* readAhead<Item, Result>(
   items: AsyncIterable<Item> | Iterable<Item>,
   { read, count }: { readonly read: (item: Item) => Promise<Result>; readonly count: number },

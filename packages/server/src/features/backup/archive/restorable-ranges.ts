@@ -1,4 +1,6 @@
-/** Derives from a listing which points of a timeline can be restored. No object is downloaded, so damage goes unnoticed. */
+/**
+ * Derives from a listing which points of a timeline can be restored. No object is downloaded, so damage goes unnoticed.
+ */
 import type { TimelineOverview } from "./lineage.ts";
 import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
 

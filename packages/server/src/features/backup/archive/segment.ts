@@ -46,8 +46,8 @@ const lengthBytes = 4;
 export const entryHeaderBytes = 13;
 
 /**
- * Identifies an entry by its term and request ID, to tell diverged histories apart. A hash of the data would not do: members of
- * different releases hold different encodings of the same entry (`state/apply/entry-forms.ts`).
+ * Identifies an entry by its term and request ID, to tell diverged histories apart. A hash of the data would not do:
+ * members of different releases hold different encodings of the same entry (`state/apply/entry-forms.ts`).
  */
 export function fingerprintOf({ term, type, data }: Entry): string {
   if (type !== EntryType.normal || data.length === 0) return `${term}`;
@@ -121,7 +121,9 @@ export function readEntries(bytes: Uint8Array, firstIndex: number): Entry[] | un
   return entries;
 }
 
-/** Decodes a segment. The entries are views of `bytes`. Throws `ArchiveError` unless its index range matches its name. */
+/**
+ * Decodes a segment. The entries are views of `bytes`. Throws `ArchiveError` unless its index range matches its name.
+ */
 export function decodeSegment({ name, firstIndex, index }: SegmentInfo, bytes: Uint8Array): Segment {
   const damaged = () =>
     new ArchiveError(`object ${name} is damaged: it does not hold entries ${firstIndex} to ${index}`);

@@ -1,7 +1,7 @@
 /**
- * A timeline: the checkpoints and segments of one uninterrupted history, in the folder `<cluster ID>/<timeline ID>`. Segments may
- * overlap, because two members can upload at the same time during a leader change. Their common entries are equal, unless
- * the cluster was split (see `assess-point.ts`).
+ * A timeline: the checkpoints and segments of one uninterrupted history, in the folder `<cluster ID>/<timeline ID>`.
+ * Segments may overlap, because two members can upload at the same time during a leader change. Their common entries
+ * are equal, unless the cluster was split (see `assess-point.ts`).
  */
 
 import type { Entry } from "@etcd-ts/raft";
@@ -29,7 +29,9 @@ export interface EntryRun {
   readonly stamps: readonly Stamp[];
 }
 
-/** The last entry that a reader has. If `fingerprint` is set, the reader also detects segments of a diverged history. */
+/**
+ * The last entry that a reader has. If `fingerprint` is set, the reader also detects segments of a diverged history.
+ */
 export interface ReadPosition {
   readonly index: number;
   readonly fingerprint?: string | undefined;
@@ -99,7 +101,9 @@ export class Timeline {
     return last;
   }
 
-  /** Returns the newest archived point, without checking that it can be restored; undefined if the timeline is empty. */
+  /**
+   * Returns the newest archived point, without checking that it can be restored; undefined if the timeline is empty.
+   */
   async end(): Promise<ArchivePoint | undefined> {
     const checkpoint = (await this.checkpoints()).at(-1);
     return (await this.lastSegment((checkpoint?.index ?? 0) + 1)) ?? checkpoint;
@@ -120,8 +124,9 @@ export class Timeline {
   }
 
   /**
-   * Yields every entry after `position` exactly once, in order, up to the present end of the timeline. To follow a growing timeline,
-   * call it again. At a gap, or at an object that is missing or damaged, it throws an error for which `isArchiveDamage` holds.
+   * Yields every entry after `position` exactly once, in order, up to the present end of the timeline. To follow a
+   * growing timeline, call it again. At a gap, or at an object that is missing or damaged, it throws an error for which
+   * `isArchiveDamage` holds.
    */
   async *entriesAfter(position: ReadPosition): AsyncGenerator<EntryRun> {
     let at = position;

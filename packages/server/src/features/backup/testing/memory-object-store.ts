@@ -12,7 +12,9 @@ export interface ObjectOperation {
 /** Map from each stored array to the ID of the key that the store pretends to have encrypted it with. */
 const sealedWith = new WeakMap<Uint8Array, string>();
 
-/** Returns the ID of the key that a `MemoryObjectStore` stored these bytes with; undefined if they count as plain text. */
+/**
+ * Returns the ID of the key that a `MemoryObjectStore` stored these bytes with; undefined if they count as plain text.
+ */
 export function keyIdOfObject(bytes: Uint8Array): string | undefined {
   return sealedWith.get(bytes);
 }
@@ -23,7 +25,10 @@ export class MemoryObjectStore implements ObjectStore {
   readonly objects: Map<string, Uint8Array>;
   /** Runs around each operation, to delay it or to fail it before or after it takes effect. */
   intercept: <Result>(operation: ObjectOperation, act: () => Result) => Promise<Result> = async (_, act) => act();
-  /** Returns the IDs of the keys in this simulated client's key files. Objects are only marked with a key ID, not really encrypted. */
+  /**
+   * Returns the IDs of the keys in this simulated client's key files. Objects are only marked with a key ID, not really
+   * encrypted.
+   */
   readKeys: () => readonly string[] = () => [];
   #keyIds: readonly string[] | undefined;
   #isClosed = false;

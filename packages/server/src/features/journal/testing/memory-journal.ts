@@ -27,8 +27,8 @@ type Hint = Parameters<Parameters<JournalDatabase["onHint"]>[0]>[0];
 /** One server's connection to the database. */
 export interface JournalLink {
   /**
-   * Simulates the transport of an operation: runs it at most once, at any time, and resolves with its result or rejects with
-   * `JournalUnavailableError`.
+   * Simulates the transport of an operation: runs it at most once, at any time, and resolves with its result or rejects
+   * with `JournalUnavailableError`.
    */
   carry<T>(operation: () => T): Promise<T>;
   /** Delivers a hint by calling `deliver`, or drops it. Absent for a server that has to poll. */
@@ -46,7 +46,10 @@ export interface JournalTables {
 
 /** The database that all servers of a simulation share. */
 export class MemoryJournal {
-  /** The database's content. Assign an earlier `structuredClone` to simulate the lost commits of a failover to an asynchronous standby. */
+  /**
+   * The database's content. Assign an earlier `structuredClone` to simulate the lost commits of a failover to an
+   * asynchronous standby.
+   */
   tables: JournalTables = { head: undefined, draftId: 0, batches: [], chunks: [], servers: [] };
   /** The database's identity. Change it together with `tables` to simulate a switch to a copy or a standby. */
   origin: Omit<JournalOrigin, "instance"> = { tables: "original", timeline: 1, startedMs: 0 };

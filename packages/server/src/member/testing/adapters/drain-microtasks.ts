@@ -1,4 +1,7 @@
-/** Lets promise chains on fakes run to their end, without a turn of the event loop, so that no real timer or I/O can interleave. */
+/**
+ * Lets promise chains on fakes run to their end, without a turn of the event loop, so that no real timer or I/O can
+ * interleave.
+ */
 
 /** Resolves once the microtask queue is empty. */
 export async function drainMicrotasks(): Promise<void> {

@@ -1,9 +1,12 @@
 /**
- * Log entries recorded from the WALs of Go etcd. Each member was a single-member cluster, named `default`, and served clients at
- * http://127.0.0.1:22011.
+ * Log entries recorded from the WALs of Go etcd. Each member was a single-member cluster, named `default`, and served
+ * clients at http://127.0.0.1:22011.
  */
 
-/** The entries in hexadecimal, by release and then by InternalRaftRequest field. Names that start with `v2` are bare v2 requests. */
+/**
+ * The entries in hexadecimal, by release and then by InternalRaftRequest field. Names that start with `v2` are bare v2
+ * requests.
+ */
 export const recordedEntries = {
   "3.4.23": {
     v2Attributes:

@@ -15,7 +15,10 @@ export type Node = Branch | Leaf;
 /** An inner node of the B+ tree. Not for use outside this folder. */
 export class Branch {
   readonly children: Node[];
-  /** The separator keys: `bounds[i]` is at most the first key of child i, and above all keys of child i-1. `bounds[0]` is unused. */
+  /**
+   * The separator keys: `bounds[i]` is at most the first key of child i, and above all keys of child i-1. `bounds[0]`
+   * is unused.
+   */
   readonly bounds: Uint8Array[];
   /** Number of live keys below each child. */
   readonly live: number[];
@@ -52,7 +55,10 @@ export class Branch {
     return index;
   }
 
-  /** Returns the index of the last bound that is at most `key`, or 0 if there is none. `key` must start with the bounds' common prefix. */
+  /**
+   * Returns the index of the last bound that is at most `key`, or 0 if there is none. `key` must start with the bounds'
+   * common prefix.
+   */
   #lastNotAbove(key: Uint8Array): number {
     const heads = this.#heads;
     const head = headOf(key, this.#prefix, key.length);
@@ -95,8 +101,8 @@ export class Branch {
   }
 
   /**
-   * Splits the branch in two, and returns the right half and its lower bound. If `appending` is true, only the last child moves,
-   * so this branch stays nearly full.
+   * Splits the branch in two, and returns the right half and its lower bound. If `appending` is true, only the last
+   * child moves, so this branch stays nearly full.
    */
   split(appending: boolean): { bound: Uint8Array; right: Branch } {
     const at = appending ? this.children.length - 1 : this.children.length >> 1;

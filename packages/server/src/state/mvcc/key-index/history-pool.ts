@@ -1,14 +1,15 @@
 /**
- * Stores the older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript heap. This
- * takes 16 bytes per revision and no object per key. A block holds the revisions of one key in ascending order, as pairs (main,
- * mark), and its capacity is a power of two. It works as a queue: writes append to its end, and compaction removes pairs from its
- * start. The pairs move to a block of another size when theirs is full or mostly empty, so each change costs O(1) amortized.
+ * Stores the older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript
+ * heap. This takes 16 bytes per revision and no object per key. A block holds the revisions of one key in ascending
+ * order, as pairs (main, mark), and its capacity is a power of two. It works as a queue: writes append to its end, and
+ * compaction removes pairs from its start. The pairs move to a block of another size when theirs is full or mostly
+ * empty, so each change costs O(1) amortized.
  *
- * A mark is `sub * 2`, plus 1 for a tombstone. A pair's second number holds the mark in its low 31 bits, and the version's size in
- * the next 22 bits. The size is in bytes if it is below 2 MiB, and otherwise in KiB.
+ * A mark is `sub * 2`, plus 1 for a tombstone. A pair's second number holds the mark in its low 31 bits, and the
+ * version's size in the next 22 bits. The size is in bytes if it is below 2 MiB, and otherwise in KiB.
  *
- * A handle identifies a block. It is `class + 32 * index`, where the block's capacity is `2 ** class`. Handle 0 is the empty
- * history.
+ * A handle identifies a block. It is `class + 32 * index`, where the block's capacity is `2 ** class`. Handle 0 is the
+ * empty history.
  */
 import { assert } from "../../../lib/assert.ts";
 
@@ -19,7 +20,10 @@ const indexMax = 2 ** (32 - classBits) - 1;
 const markScale = 2 ** 31;
 const exactBytesMax = 2 ** 21;
 
-/** Packs a change's mark (`sub * 2 + tombstone`) and the size of its key-value into one number, to be passed to `append`. */
+/**
+ * Packs a change's mark (`sub * 2 + tombstone`) and the size of its key-value into one number, to be passed to
+ * `append`.
+ */
 export function withSize(mark: number, bytes: number): number {
   const size = bytes < exactBytesMax ? bytes : exactBytesMax + Math.min(Math.ceil(bytes / 1024), exactBytesMax - 1);
   return mark + size * markScale;
@@ -31,8 +35,8 @@ function sizeIn(sizedMark: number): number {
 }
 
 /**
- * Offsets of the fields in a block's header: the position of the first used pair, the number of used pairs, and the total size of
- * their versions.
+ * Offsets of the fields in a block's header: the position of the first used pair, the number of used pairs, and the
+ * total size of their versions.
  */
 const startField = 0;
 const countField = 1;
@@ -112,8 +116,8 @@ class SizeClass {
 }
 
 /**
- * Stores the history (the older revisions) of each key under a numeric handle. A handle is invalid once `append` or `dropFirst`
- * has returned a different one for that history.
+ * Stores the history (the older revisions) of each key under a numeric handle. A handle is invalid once `append` or
+ * `dropFirst` has returned a different one for that history.
  */
 export class HistoryPool {
   readonly #classes: SizeClass[] = [];
@@ -157,8 +161,8 @@ export class HistoryPool {
   }
 
   /**
-   * Appends a revision to the history with this handle, and returns the history's new handle. `mark` may include a size (see
-   * `withSize`).
+   * Appends a revision to the history with this handle, and returns the history's new handle. `mark` may include a size
+   * (see `withSize`).
    */
   append(handle: number, main: number, mark: number): number {
     const target = this.#withRoom(handle);
@@ -199,8 +203,8 @@ export class HistoryPool {
     const index = handle >>> classBits;
     const count = blocks.countOf(index);
     if (blocks.get(index, startField) + count < blocks.capacity) return handle;
-    // Moving the used pairs to the front is worthwhile only if it frees half of the block. Otherwise, move them to the next size
-    // class.
+    // Moving the used pairs to the front is worthwhile only if it frees half of the block. Otherwise, move them to the
+    // next size class.
     if (count > blocks.capacity / 2) return this.#move(handle, count * 2);
     blocks.pack(index);
     return handle;

@@ -1,14 +1,16 @@
 /**
- * The equivalent of etcd's treeIndex: every key that the store knows, in byte order, with the revisions at which it changed. It is
- * a B+ tree that counts live keys per subtree, so counting the keys of an interval and finding the n-th key cost O(log n) at the
- * current revision. The newest revision of a key is stored in its leaf, and older ones in the `HistoryPool`.
+ * The equivalent of etcd's treeIndex: every key that the store knows, in byte order, with the revisions at which it
+ * changed. It is a B+ tree that counts live keys per subtree, so counting the keys of an interval and finding the n-th
+ * key cost O(log n) at the current revision. The newest revision of a key is stored in its leaf, and older ones in the
+ * `HistoryPool`.
  *
- * For older versions, the index keeps the main and sub revision but not the create revision and version, which are in the record.
+ * For older versions, the index keeps the main and sub revision but not the create revision and version, which are in
+ * the record.
  *
  * Invariant: the revisions of a key ascend, and a tombstone is followed by a put or by nothing.
  *
- * Scans and compaction proceed leaf by leaf. They can be interrupted anywhere, because they resume from a key, not from a position
- * in the tree.
+ * Scans and compaction proceed leaf by leaf. They can be interrupted anywhere, because they resume from a key, not from
+ * a position in the tree.
  */
 import { assert } from "../../../lib/assert.ts";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -51,7 +53,10 @@ export interface CompactOptions {
 
 const nothingShared = new SharedPrefix();
 
-/** The in-memory index from each key to its revisions. All methods are synchronous, and later changes do not alter a returned key. */
+/**
+ * The in-memory index from each key to its revisions. All methods are synchronous, and later changes do not alter a
+ * returned key.
+ */
 export class KeyIndex {
   #root: Node = new Leaf();
   readonly #histories = new HistoryPool();
@@ -88,7 +93,10 @@ export class KeyIndex {
     return position < 0 ? undefined : leaf.state(leaf.order[position]!);
   }
 
-  /** Returns the revision that wrote the version of `key` that was visible at `revision`; `undefined` if the key did not exist then. */
+  /**
+   * Returns the revision that wrote the version of `key` that was visible at `revision`; `undefined` if the key did not
+   * exist then.
+   */
   get(key: Uint8Array, revision: number): Revision | undefined {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
@@ -99,7 +107,10 @@ export class KeyIndex {
     return mark < 0 || mark % 2 === 1 ? undefined : { main: this.#foundMain, sub: mark / 2 };
   }
 
-  /** Records a put in the index, with a copy of the key. Returns the metadata of the new version, whose record the caller must store. */
+  /**
+   * Records a put in the index, with a copy of the key. Returns the metadata of the new version, whose record the
+   * caller must store.
+   */
   put(key: Uint8Array, { main, sub, leased, bytes }: Revision & Pick<KeyState, "leased" | "bytes">): PutOutcome {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
@@ -130,12 +141,16 @@ export class KeyIndex {
     return { wasLeased: leased, bytesBefore: bytes };
   }
 
-  /** Adds a batch of stored changes to the index after a restart, and empties the batch. Batches must be passed in revision order. */
+  /**
+   * Adds a batch of stored changes to the index after a restart, and empties the batch. Batches must be passed in
+   * revision order.
+   */
   restore(batch: RestoreBatch): void {
     let leaf: Leaf | undefined;
     let bound: Uint8Array | undefined;
     batch.drain((key, state) => {
-      // Consecutive keys usually belong to the same leaf, to which `#path` still leads, so descend only for a key beyond it.
+      // Consecutive keys usually belong to the same leaf, to which `#path` still leads, so descend only for a key
+      // beyond it.
       if (leaf === undefined || (bound !== undefined && compareBytes(key, bound) >= 0)) {
         leaf = this.#descend(key, new SharedPrefix());
         bound = this.#path.boundAfter();
@@ -214,9 +229,9 @@ export class KeyIndex {
   }
 
   /**
-   * Compacts the leaves, starting at the key `from`. For each key, it drops every change at or before `revision` except the newest
-   * such change, which is dropped too if it is a tombstone from before `revision`. It stops after about `workMax` keys and dropped
-   * changes, and returns the key to resume from, or `undefined` at the end.
+   * Compacts the leaves, starting at the key `from`. For each key, it drops every change at or before `revision` except
+   * the newest such change, which is dropped too if it is a tombstone from before `revision`. It stops after about
+   * `workMax` keys and dropped changes, and returns the key to resume from, or `undefined` at the end.
    */
   compact(from: Uint8Array, options: CompactOptions): Uint8Array | undefined {
     let next: Uint8Array | undefined = from;
@@ -251,8 +266,8 @@ export class KeyIndex {
   }
 
   /**
-   * Returns the first leaf of an interval, the range of positions that the interval covers in that leaf, and the key to resume
-   * from if the interval continues. For use only in this folder.
+   * Returns the first leaf of an interval, the range of positions that the interval covers in that leaf, and the key to
+   * resume from if the interval continues. For use only in this folder.
    */
   runAt({ start, end }: KeyInterval): { leaf: Leaf; first: number; end: number; next: Uint8Array | undefined } {
     const leaf = this.#descend(start, new SharedPrefix());
@@ -320,7 +335,9 @@ export class KeyIndex {
     return this.#histories.markAt(handle, position);
   }
 
-  /** Moves the newest change of the key in `slot` into its history, and sets the new state. `#path` must lead to `leaf`. */
+  /**
+   * Moves the newest change of the key in `slot` into its history, and sets the new state. `#path` must lead to `leaf`.
+   */
   #replace(leaf: Leaf, slot: number, state: KeyState): void {
     const main = leaf.modRevision(slot);
     const mark = leaf.sub(slot) * 2 + (leaf.isDead(slot) ? 1 : 0);
@@ -351,8 +368,8 @@ export class KeyIndex {
   /** Inserts a key into the leaf that the last search found. */
   #insert(leaf: Leaf, position: number, { key, state }: { key: Uint8Array; state: KeyState }): void {
     if (leaf.isFull(this.#leafKeysMax)) {
-      // When the key is appended at the end of the index, move only one key to the new leaf, so that inserts in key order fill the
-      // leaves.
+      // When the key is appended at the end of the index, move only one key to the new leaf, so that inserts in key
+      // order fill the leaves.
       const appending = position === leaf.count && this.#path.boundAfter() === undefined;
       const right = new Leaf();
       leaf.moveTail(appending ? leaf.count - 1 : leaf.count >> 1, right);
@@ -422,7 +439,10 @@ export class KeyIndex {
     return isTombstone && this.#histories.mainAt(handle, newest) < revision ? newest + 1 : newest;
   }
 
-  /** Removes a leaf from the tree if it is empty, or merges it with a neighbour if it is nearly empty. `#path` must lead to `leaf`. */
+  /**
+   * Removes a leaf from the tree if it is empty, or merges it with a neighbour if it is nearly empty. `#path` must lead
+   * to `leaf`.
+   */
   #rebalance(leaf: Leaf): void {
     const path = this.#path;
     if (path.length === 0 || leaf.count > this.#leafKeysMax / 4) return;

@@ -1,4 +1,7 @@
-/** Reads the sizes that the key index holds, without touching any record. The size of a version is the length of its key and value. */
+/**
+ * Reads the sizes that the key index holds, without touching any record. The size of a version is the length of its key
+ * and value.
+ */
 import type { KeyInterval } from "../key-interval.ts";
 import { Branch, type Node } from "./branch.ts";
 import type { KeyIndex } from "./key-index.ts";
@@ -6,7 +9,8 @@ import type { Leaf } from "./leaf.ts";
 import { SharedPrefix } from "./shared-prefix.ts";
 
 /**
- * Called for each key. The argument object is reused, because allocating one per key would cause garbage collections that delay writes.
+ * Called for each key. The argument object is reused, because allocating one per key would cause garbage collections
+ * that delay writes.
  */
 export type VisitSizes = (key: Readonly<SizedKey>) => void;
 
@@ -22,8 +26,8 @@ export interface SizedKey {
 }
 
 /**
- * Visits the keys of an interval in order, one whole leaf at a time, until about `keysMax` keys have been visited. Returns the key
- * to resume from, or undefined at the end.
+ * Visits the keys of an interval in order, one whole leaf at a time, until about `keysMax` keys have been visited.
+ * Returns the key to resume from, or undefined at the end.
  */
 export function scanSizes(
   index: KeyIndex,
@@ -50,16 +54,16 @@ export function scanSizes(
 }
 
 /**
- * Returns the total size in bytes of the live keys and values in an interval. It compares keys only at the interval's two ends, so
- * a million keys take a few milliseconds.
+ * Returns the total size in bytes of the live keys and values in an interval. It compares keys only at the interval's
+ * two ends, so a million keys take a few milliseconds.
  */
 export function liveBytesIn(index: KeyIndex, { start, end }: KeyInterval): number {
   return liveBytesBelow(index.root, start, end);
 }
 
 /**
- * Returns the total size in bytes of the live keys and values under a node, in the interval [`start`, `end`). An undefined bound
- * does not limit that side.
+ * Returns the total size in bytes of the live keys and values under a node, in the interval [`start`, `end`). An
+ * undefined bound does not limit that side.
  */
 function liveBytesBelow(node: Node, start: Uint8Array | undefined, end: Uint8Array | undefined): number {
   if (!(node instanceof Branch))

@@ -1,6 +1,6 @@
 /**
- * A leaf of the key index: up to 1,024 keys with the state each has now, in typed arrays, so that a million keys are about
- * 1,500 leaves. Keys occupy slots in insertion order; `order` lists the slots in key order, so an insertion moves
+ * A leaf of the key index: up to 1,024 keys with the state each has now, in typed arrays, so that a million keys are
+ * about 1,500 leaves. Keys occupy slots in insertion order; `order` lists the slots in key order, so an insertion moves
  * bytes, not records. Key bytes lie in one arena.
  *
  *   numbers (3 per slot)   create revision, mod revision, version
@@ -19,7 +19,10 @@ import { headOf, SharedPrefix } from "./shared-prefix.ts";
  * of values that are written, and each collection marks the dozen objects of every leaf.
  */
 export const leafKeysMax = 1024;
-/** Limit on the total size of a leaf's keys, in bytes. A leaf above it splits on the next insertion, unless it has only one key. */
+/**
+ * Limit on the total size of a leaf's keys, in bytes. A leaf above it splits on the next insertion, unless it has only
+ * one key.
+ */
 export const leafArenaBytesMax = 256 * 1024;
 
 const firstArenaBytes = 1024;
@@ -39,7 +42,10 @@ export interface KeyState {
   readonly version: number;
   readonly dead: boolean;
   readonly leased: boolean;
-  /** The size in bytes of the key plus the uncompressed value or, for a tombstone, of the key alone. Prefix quotas depend on this size. */
+  /**
+   * The size in bytes of the key plus the uncompressed value or, for a tombstone, of the key alone. Prefix quotas
+   * depend on this size.
+   */
   readonly bytes: number;
 }
 
@@ -91,7 +97,10 @@ export class Leaf {
     return this.#searchAlike(key, low, head);
   }
 
-  /** Continues `search` among the keys whose head equals `head`, starting at position `from`, by comparing the full keys. */
+  /**
+   * Continues `search` among the keys whose head equals `head`, starting at position `from`, by comparing the full
+   * keys.
+   */
   #searchAlike(key: Uint8Array, from: number, head: number): number {
     let low = from;
     let high = this.count;
@@ -105,7 +114,10 @@ export class Leaf {
     return ~low;
   }
 
-  /** Returns how many leading bytes of `key` match the leaf's common prefix. The first `known` bytes are assumed to match. */
+  /**
+   * Returns how many leading bytes of `key` match the leaf's common prefix. The first `known` bytes are assumed to
+   * match.
+   */
   #sharedWith(key: Uint8Array, known: number): number {
     const { arena, prefix } = this;
     const start = this.words[this.order[0]! * 4]!;
@@ -129,7 +141,10 @@ export class Leaf {
     return live;
   }
 
-  /** Compares the slot's key with `key`, skipping `alike` bytes that are known to be equal. Negative if the slot's key sorts first. */
+  /**
+   * Compares the slot's key with `key`, skipping `alike` bytes that are known to be equal. Negative if the slot's key
+   * sorts first.
+   */
   compare(slot: number, key: Uint8Array, alike = 0): number {
     const start = this.words[slot * 4]!;
     const length = this.words[slot * 4 + 1]!;
@@ -172,8 +187,8 @@ export class Leaf {
 
   state(slot: number): KeyState {
     const flags = this.words[slot * 4 + 2]!;
-    // `Math.trunc` does not change these integers. Without it, V8 would treat them as floats, and would box these fields in every
-    // later `KeyState` and KeyValue.
+    // `Math.trunc` does not change these integers. Without it, V8 would treat them as floats, and would box these
+    // fields in every later `KeyState` and KeyValue.
     return {
       createRevision: Math.trunc(this.numbers[slot * 3]!),
       modRevision: Math.trunc(this.numbers[slot * 3 + 1]!),
@@ -210,8 +225,8 @@ export class Leaf {
   }
 
   /**
-   * Inserts a key at `position` in `order`, and returns its slot. The key has no history, and counts as deleted until `setState`
-   * is called.
+   * Inserts a key at `position` in `order`, and returns its slot. The key has no history, and counts as deleted until
+   * `setState` is called.
    */
   insert(position: number, key: Uint8Array): number {
     const slot = this.count;
@@ -233,8 +248,8 @@ export class Leaf {
   }
 
   /**
-   * Sets the head of a newly inserted key. If the key does not begin with the leaf's common prefix, shortens the prefix and
-   * recomputes all heads.
+   * Sets the head of a newly inserted key. If the key does not begin with the leaf's common prefix, shortens the prefix
+   * and recomputes all heads.
    */
   #narrow(position: number, key: Uint8Array): void {
     if (this.count === 1 && this.prefix === 0) this.prefix = key.length;
@@ -293,8 +308,8 @@ export class Leaf {
   }
 
   /**
-   * Returns the length of the prefix that all keys from position `from` to `to` share. They are sorted, so it compares only the
-   * first and the last.
+   * Returns the length of the prefix that all keys from position `from` to `to` share. They are sorted, so it compares
+   * only the first and the last.
    */
   #commonBytes(from: number, to: number): number {
     const first = this.order[from]!;
@@ -307,7 +322,9 @@ export class Leaf {
     return alike;
   }
 
-  /** Appends the keys at positions `from` to `end` (exclusive) of `source`. They must all sort after this leaf's keys. */
+  /**
+   * Appends the keys at positions `from` to `end` (exclusive) of `source`. They must all sort after this leaf's keys.
+   */
   #append(source: Leaf, from: number, end: number): void {
     if (from === end) return;
     let bytes = 0;
@@ -333,7 +350,10 @@ export class Leaf {
     this.#setPrefix(this.#commonBytes(0, this.count - 1));
   }
 
-  /** Makes room in the arena for `keys` more keys of `bytes` bytes in total. It grows toward the estimated size of a full leaf. */
+  /**
+   * Makes room in the arena for `keys` more keys of `bytes` bytes in total. It grows toward the estimated size of a
+   * full leaf.
+   */
   #reserve(bytes: number, keys: number): void {
     const needed = this.arenaUsed + bytes;
     if (needed <= this.arena.length) return;

@@ -12,7 +12,9 @@ export class Path {
     this.indexes[this.length++] = index;
   }
 
-  /** Returns the lower bound of the leaf that follows the one at the end of this path, or `undefined` for the last leaf. */
+  /**
+   * Returns the lower bound of the leaf that follows the one at the end of this path, or `undefined` for the last leaf.
+   */
   boundAfter(): Uint8Array | undefined {
     for (let level = this.length - 1; level >= 0; level--) {
       const bounds = this.branches[level]!.bounds;

@@ -1,7 +1,8 @@
 /**
  * A batch of changes for rebuilding the key index after a restart. They are added in revision order, and drained in the
- * order of their keys, those of one key still by revision. Sorting visits them at random, so each change is one run of bytes in an arena,
- * which costs one or two cache misses. Each run is aligned to eight bytes, and its offset divided by eight is its position:
+ * order of their keys, those of one key still by revision. Sorting visits them at random, so each change is one run of
+ * bytes in an arena, which costs one or two cache misses. Each run is aligned to eight bytes, and its offset divided by
+ * eight is its position:
  *
  *   | create revision 8 | mod revision 8 | version 8 | sub * 4 + flags 4 | size 4 | key length 4 | key |
  *
@@ -18,13 +19,15 @@ const changesMax = 2 ** 17;
 const positions = 2 ** 21;
 const keyOffset = 36;
 /**
- * Maximum number of changes in a group that is sorted by insertion sort on whole keys. A larger group is first sorted by heads,
- * which are `headBytes` bytes of each key.
+ * Maximum number of changes in a group that is sorted by insertion sort on whole keys. A larger group is first sorted
+ * by heads, which are `headBytes` bytes of each key.
  */
 const fewChanges = 12;
 const headBytes = 4;
 
-/** A range of `#marks` that is still to be sorted by key. Its keys, padded with zeros, share their first `alike` bytes. */
+/**
+ * A range of `#marks` that is still to be sorted by key. Its keys, padded with zeros, share their first `alike` bytes.
+ */
 interface Group {
   readonly from: number;
   readonly to: number;
@@ -64,7 +67,10 @@ export class RestoreBatch {
     this.#arena.set(key, startOf(at));
   }
 
-  /** Visits the changes by key, then by revision, and empties the batch. Key and state are valid only until `visit` returns. */
+  /**
+   * Visits the changes by key, then by revision, and empties the batch. Key and state are valid only until `visit`
+   * returns.
+   */
   drain(visit: (key: Uint8Array, state: KeyState) => void): void {
     const marks = this.#sorted();
     const state = { createRevision: 0, modRevision: 0, sub: 0, version: 0, dead: false, leased: false, bytes: 0 };
@@ -105,7 +111,8 @@ export class RestoreBatch {
       longest = Math.max(longest, this.#endOf(at) - start);
       marks[i] = headOf(this.#arena, start + alike, this.#endOf(at)) * positions + at;
     }
-    // If no key in the group has more bytes to compare, the keys differ only in their number of trailing zeros, so sort by length.
+    // If no key in the group has more bytes to compare, the keys differ only in their number of trailing zeros, so sort
+    // by length.
     const isLast = longest <= alike;
     if (isLast) {
       for (let i = group.from; i < group.to; i++) {
@@ -192,8 +199,8 @@ function startOf(at: number): number {
 }
 
 /**
- * Returns the arena position that is packed into a mark. It avoids the `%` operator, which would cost more than the key comparison
- * that needs the position.
+ * Returns the arena position that is packed into a mark. It avoids the `%` operator, which would cost more than the key
+ * comparison that needs the position.
  */
 function positionOf(mark: number): number {
   return mark - Math.floor(mark / positions) * positions;

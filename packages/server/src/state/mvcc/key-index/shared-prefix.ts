@@ -1,17 +1,23 @@
 /**
- * Speeds up key searches by skipping shared prefixes, which are most of the bytes in keys like `/registry/pods/…`. During the
- * descent through the tree, a `SharedPrefix` tracks how much of the searched key has already matched. The keys within one node
- * share an even longer prefix, so a node compares only the four bytes after that prefix (the key's head) where it can.
+ * Speeds up key searches by skipping shared prefixes, which are most of the bytes in keys like `/registry/pods/…`.
+ * During the descent through the tree, a `SharedPrefix` tracks how much of the searched key has already matched. The
+ * keys within one node share an even longer prefix, so a node compares only the four bytes after that prefix (the key's
+ * head) where it can.
  */
 
 /**
- * Tracks, during one key search, how many leading bytes the searched key shares with the lower and the upper bound. Every key
- * between the bounds starts with the shorter of these prefixes, so comparisons can skip those bytes. Both lengths start at 0.
+ * Tracks, during one key search, how many leading bytes the searched key shares with the lower and the upper bound.
+ * Every key between the bounds starts with the shorter of these prefixes, so comparisons can skip those bytes. Both
+ * lengths start at 0.
  */
 export class SharedPrefix {
-  /** The number of leading bytes that the search key is known to share with the lower bound of the remaining interval. */
+  /**
+   * The number of leading bytes that the search key is known to share with the lower bound of the remaining interval.
+   */
   low = 0;
-  /** The number of leading bytes that the search key is known to share with the upper bound of the remaining interval. */
+  /**
+   * The number of leading bytes that the search key is known to share with the upper bound of the remaining interval.
+   */
   high = 0;
 
   raiseLow(bytes: number): void {

@@ -29,8 +29,8 @@ export class CompactionHashes {
   }
 
   /**
-   * Adds a hash, and drops the oldest one if there are more than `hashesMax`. The new hash must be for a later revision than all
-   * earlier hashes.
+   * Adds a hash, and drops the oldest one if there are more than `hashesMax`. The new hash must be for a later revision
+   * than all earlier hashes.
    */
   keep(taken: HashKv): void {
     const { hash, hashRevision: revision, compactRevision } = taken;

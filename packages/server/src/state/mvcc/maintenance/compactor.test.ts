@@ -154,7 +154,10 @@ test("the 20,000 versions of a single key are compacted in many slices, with pau
   assert.ok(metrics.value("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds")! >= 20);
 });
 
-/** Starts compacting 4,000 changes with 1 s pauses. Returns the clock, which has a pending timer until the compaction ends. */
+/**
+ * Starts compacting 4,000 changes with 1 s pauses. Returns the clock, which has a pending timer until the compaction
+ * ends.
+ */
 function compacting(compactionBatchMax: number) {
   const { clock, store } = openOn(new MemoryDisk(), { compactionPauseMs: 1000, compactionBatchMax });
   for (let n = 0; n < 4000; n++) put(store, "a", `${n}`);

@@ -1,12 +1,13 @@
 /**
  * Compaction: removing old versions, in the background and in slices. What a compaction at revision R drops is decided
- * by the index alone: for each key, all changes at or before R except the newest, which is dropped too if it is a tombstone from
- * before R. A tombstone at exactly R stays for watchers that start at R (etcd-io/etcd#18089, #19179).
+ * by the index alone: for each key, all changes at or before R except the newest, which is dropped too if it is a
+ * tombstone from before R. A tombstone at exactly R stays for watchers that start at R (etcd-io/etcd#18089, #19179).
  *
- *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R → commit → done
+ *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R →
+ *   commit → done
  *
- * After a restart between "scheduled" and "finished", the index is rebuilt and the compaction runs again. The hash covers all
- * records since the last compaction, so a repeated one computes none: some of them may be gone.
+ * After a restart between "scheduled" and "finished", the index is rebuilt and the compaction runs again. The hash
+ * covers all records since the last compaction, so a repeated one computes none: some of them may be gone.
  */
 import { etcdError } from "@etcd-ts/proto";
 import { assert } from "../../../lib/assert.ts";
@@ -28,7 +29,10 @@ export interface CompactorParts {
   readonly meta: MetaBucket;
   readonly pins: Pins;
   readonly metrics: StoreMetrics;
-  /** Receives a hash from every compaction that is not interrupted, deferred or part of a backlog (see `hashedBacklogMax`). */
+  /**
+   * Receives a hash from every compaction that is not interrupted, deferred or part of a backlog (see
+   * `hashedBacklogMax`).
+   */
   readonly hashes: CompactionHashes;
 }
 
@@ -42,29 +46,43 @@ export interface CompactionThrottle {
   readonly isDeferred?: boolean | undefined;
 }
 
-/** Maximum number of keys scanned plus changes dropped before compaction yields. That much work takes well below two milliseconds. */
+/**
+ * Maximum number of keys scanned plus changes dropped before compaction yields. That much work takes well below two
+ * milliseconds.
+ */
 const sliceWork = 500;
 /**
- * Maximum delay before a compaction's first batch, and between checks while it waits for readers or the disk. In these cases it
- * caps `pauseMs`, which may be hours.
+ * Maximum delay before a compaction's first batch, and between checks while it waits for readers or the disk. In these
+ * cases it caps `pauseMs`, which may be hours.
  */
 const waitMsMax = 10;
-/** Maximum size of the backend's uncommitted writes, in bytes. Above it, compaction waits before it deletes more records. */
+/**
+ * Maximum size of the backend's uncommitted writes, in bytes. Above it, compaction waits before it deletes more
+ * records.
+ */
 const stagedBytesMax = 64 * 1024 * 1024;
-/** Number of deletions after which compaction waits for a commit. A commit blocks the event loop for a few microseconds per deletion. */
+/**
+ * Number of deletions after which compaction waits for a commit. A commit blocks the event loop for a few microseconds
+ * per deletion.
+ */
 const commitRecords = 4096;
 /**
- * Maximum number of queued compactions for which the compaction hash is still computed. Hashing reads the whole store, so it would
- * make a longer backlog grow further.
+ * Maximum number of queued compactions for which the compaction hash is still computed. Hashing reads the whole store,
+ * so it would make a longer backlog grow further.
  */
 const hashedBacklogMax = 3;
 
 interface Job {
   readonly revision: number;
-  /** The revision of the previous compaction; undefined if `runScheduled` started this compaction, as after a restart. */
+  /**
+   * The revision of the previous compaction; undefined if `runScheduled` started this compaction, as after a restart.
+   */
   readonly previous: number | undefined;
   readonly startedMs: number;
-  /** The key at which compaction of the key index resumes; undefined once the index is done and only the records are left to delete. */
+  /**
+   * The key at which compaction of the key index resumes; undefined once the index is done and only the records are
+   * left to delete.
+   */
   from: Uint8Array | undefined;
   readonly dropped: DroppedRevisions;
   /** The hash of all records up to `revision` before the compaction; undefined until it is computed. */
@@ -114,15 +132,17 @@ export class Compactor {
     void this.runScheduled();
   }
 
-  /** Runs the scheduled compaction, if it is unfinished, without computing a hash. No other compaction may be running. */
+  /**
+   * Runs the scheduled compaction, if it is unfinished, without computing a hash. No other compaction may be running.
+   */
   runScheduled(): Promise<void> {
     const { scheduledCompaction, finishedCompaction } = this.#parts.meta;
     return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
   }
 
   /**
-   * Starts a compaction. Resolves when the dropped records are durably deleted, and rejects if it is stopped earlier. With
-   * `isDeferred`, it only schedules the compaction, and resolves at once.
+   * Starts a compaction. Resolves when the dropped records are durably deleted, and rejects if it is stopped earlier.
+   * With `isDeferred`, it only schedules the compaction, and resolves at once.
    */
   compact(revision: number): Promise<void> {
     assert(revision > this.#compactRevision, "a compaction does not go forward");
@@ -133,8 +153,8 @@ export class Compactor {
   }
 
   /**
-   * Stops at once, and rejects the promise of every unfinished compaction. The scheduled compaction resumes when the store is next
-   * opened.
+   * Stops at once, and rejects the promise of every unfinished compaction. The scheduled compaction resumes when the
+   * store is next opened.
    */
   stop(): void {
     if (this.#isStopped) return;
@@ -170,7 +190,10 @@ export class Compactor {
     this.#timer = this.#parts.clock.setTimer(0, () => this.#hash());
   }
 
-  /** Computes one slice of the hash and schedules the next. Hashing is not throttled, because it only reads and deletions wait for it. */
+  /**
+   * Computes one slice of the hash and schedules the next. Hashing is not throttled, because it only reads and
+   * deletions wait for it.
+   */
   #hash(): void {
     const { done, value } = this.#hashing!.next();
     if (done !== true) {

@@ -1,14 +1,14 @@
 /**
- * Deletes the old revisions and tombstones of an offline store, so that a restore needs memory only for its live keys. Unlike a
- * compaction, it does not change the compacted revision, because that decides whether a replayed transaction may read an old
- * revision.
+ * Deletes the old revisions and tombstones of an offline store, so that a restore needs memory only for its live keys.
+ * Unlike a compaction, it does not change the compacted revision, because that decides whether a replayed transaction
+ * may read an old revision.
  *
- * It works in two steps. The first drops revisions from the index, which is fast, and reduces the memory per revision from about
- * ninety bytes to eight. The second deletes their records. That is slow, so it waits until there are more dropped revisions than
- * live keys. The member deletes the remaining records when it starts.
+ * It works in two steps. The first drops revisions from the index, which is fast, and reduces the memory per revision
+ * from about ninety bytes to eight. The second deletes their records. That is slow, so it waits until there are more
+ * dropped revisions than live keys. The member deletes the remaining records when it starts.
  *
- * Afterwards, reads of old revisions return wrong results. The caller must bump the revision and mark it compacted before the
- * store serves any read.
+ * Afterwards, reads of old revisions return wrong results. The caller must bump the revision and mark it compacted
+ * before the store serves any read.
  */
 import { successor } from "../../../lib/bytes.ts";
 import { type Backend, buckets } from "../../../ports/index.ts";
@@ -19,8 +19,8 @@ import { DroppedRevisions } from "./dropped-revisions.ts";
 /** Maximum number of records deleted per backend commit. It limits the memory used for staged writes. */
 const commitRecords = 8192;
 /**
- * The number of live keys per old revision at which history is dropped: there must be more than one old revision for every this
- * many live keys. Dropping visits every key, so this ratio keeps the cost per dropped revision constant.
+ * The number of live keys per old revision at which history is dropped: there must be more than one old revision for
+ * every this many live keys. Dropping visits every key, so this ratio keeps the cost per dropped revision constant.
  */
 const keysPerDroppedRevision = 16;
 
@@ -30,15 +30,18 @@ export class HistoryDropper {
   readonly #historyMax: number;
   #dropped = new DroppedRevisions();
 
-  /** `historyMax` is the number of old revisions that may accumulate before they are dropped. Pass infinity to keep all history. */
+  /**
+   * `historyMax` is the number of old revisions that may accumulate before they are dropped. Pass infinity to keep all
+   * history.
+   */
   constructor(index: KeyIndex, historyMax: number) {
     this.#index = index;
     this.#historyMax = historyMax;
   }
 
   /**
-   * Drops all old revisions from the index if there are too many. Returns whether enough have been dropped that the caller should
-   * call `deleteRecords`.
+   * Drops all old revisions from the index if there are too many. Returns whether enough have been dropped that the
+   * caller should call `deleteRecords`.
    */
   trimIndex(): boolean {
     const { changeCount, liveCount } = this.#index;
@@ -53,8 +56,8 @@ export class HistoryDropper {
   }
 
   /**
-   * Deletes the records of all dropped revisions. Call it before every compaction. Otherwise the compaction could delete a
-   * tombstone while an older version of the key is still stored, and the key would reappear after a restart.
+   * Deletes the records of all dropped revisions. Call it before every compaction. Otherwise the compaction could
+   * delete a tombstone while an older version of the key is still stored, and the key would reappear after a restart.
    */
   async deleteRecords(backend: Backend): Promise<void> {
     const dropped = this.#dropped;
@@ -66,12 +69,15 @@ export class HistoryDropper {
 }
 
 /**
- * Builds the key index of a store while that store is being written, which avoids reading the store again. Records cannot be
- * deleted during the write. So once old revisions need to be deleted, `add` stops indexing, and `finish` indexes the remaining
- * records.
+ * Builds the key index of a store while that store is being written, which avoids reading the store again. Records
+ * cannot be deleted during the write. So once old revisions need to be deleted, `add` stops indexing, and `finish`
+ * indexes the remaining records.
  */
 export class BoundedIndexBuilder {
-  /** The dropper that holds the revisions dropped during the build. The owner of the index must keep using this instance. */
+  /**
+   * The dropper that holds the revisions dropped during the build. The owner of the index must keep using this
+   * instance.
+   */
   readonly dropper: HistoryDropper;
   readonly #builder = new IndexBuilder();
   readonly #historyMax: number;
@@ -92,8 +98,8 @@ export class BoundedIndexBuilder {
   }
 
   /**
-   * Indexes the records that `add` skipped, dropping old revisions as needed, and returns the complete index. `backend` must
-   * already hold all added records.
+   * Indexes the records that `add` skipped, dropping old revisions as needed, and returns the complete index. `backend`
+   * must already hold all added records.
    */
   async finish(backend: Backend): Promise<RestoredIndex> {
     for (let start = this.#firstSkipped; start !== undefined; ) {

@@ -1,7 +1,7 @@
 /**
- * Collects the changes that a compaction drops from the index in key order, so that they can be deleted from the backend in
- * revision order. Records are stored by revision, so each page is then rewritten once, instead of once for every record in it.
- * Each collected change takes eight bytes.
+ * Collects the changes that a compaction drops from the index in key order, so that they can be deleted from the
+ * backend in revision order. Records are stored by revision, so each page is then rewritten once, instead of once for
+ * every record in it. Each collected change takes eight bytes.
  */
 
 import { assert } from "../../../lib/assert.ts";
@@ -10,7 +10,9 @@ import { encodeRevisionKey, type RevisionKey } from "../records/revision-key.ts"
 
 /** Number of consecutive main revisions per group. Each group is sorted separately. */
 const groupRevisions = 4096;
-/** The factor that packs a change into one number: `(main revision within the group) * markScale + sub * 2 + tombstone`. */
+/**
+ * The factor that packs a change into one number: `(main revision within the group) * markScale + sub * 2 + tombstone`.
+ */
 const markScale = 2 ** 33;
 
 /** Collects dropped revisions in any order, and deletes their records in revision order. */
@@ -30,8 +32,8 @@ export class DroppedRevisions {
   }
 
   /**
-   * Stages the deletion of up to `countMax` records, oldest first. Returns true if fewer than `countMax` were left, which means
-   * that all are deleted.
+   * Stages the deletion of up to `countMax` records, oldest first. Returns true if fewer than `countMax` were left,
+   * which means that all are deleted.
    */
   deleteRecords(backend: Backend, countMax: number): boolean {
     this.#undeleted ??= this.#drain();

@@ -87,7 +87,10 @@ async function* contentOf(backend: MemoryBackend): AsyncGenerator<BackendPair> {
   view.close();
 }
 
-/** A model that keeps every change ever made, and computes the HashKV that etcd returns once its compactions are complete. */
+/**
+ * A model that keeps every change ever made, and computes the HashKV that etcd returns once its compactions are
+ * complete.
+ */
 class NaiveHash {
   readonly #changes: { main: number; sub: number; key: string; record: KeyValue | undefined }[] = [];
   revision = 1;
@@ -148,7 +151,10 @@ const entry: fc.Arbitrary<Entry> = fc.oneof(
   { weight: 5, arbitrary: fc.array(change, { minLength: 1, maxLength: 4 }) },
   { weight: 1, arbitrary: fc.record({ compactBack: fc.nat(3) }) },
 );
-/** Generates what happens to a member after it applies an entry: nothing, time passes, it restarts, or it gets a snapshot. */
+/**
+ * Generates what happens to a member after it applies an entry: nothing, time passes, it restarts, or it gets a
+ * snapshot.
+ */
 const fate = fc.constantFrom("nothing", "nothing", "time", "much time", "restart", "snapshot");
 const step = fc.record({ entry, fates: fc.tuple(fate, fate) });
 

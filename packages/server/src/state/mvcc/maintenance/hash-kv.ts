@@ -1,9 +1,9 @@
 /**
- * Computes HashKV, with which members compare their stores: a CRC32C over the name of bucket "key" and every record up to a
- * revision. The result equals etcd's for the same changes and compacted revision, regardless of the background compaction's
- * progress. Of the records up to the compacted revision, it includes only those visible at the hashed revision, and never
- * tombstones. If no key is visible at the hashed revision, it follows etcd and hashes what the compaction leaves: the records
- * visible at the compacted revision.
+ * Computes HashKV, with which members compare their stores: a CRC32C over the name of bucket "key" and every record up
+ * to a revision. The result equals etcd's for the same changes and compacted revision, regardless of the background
+ * compaction's progress. Of the records up to the compacted revision, it includes only those visible at the hashed
+ * revision, and never tombstones. If no key is visible at the hashed revision, it follows etcd and hashes what the
+ * compaction leaves: the records visible at the compacted revision.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { endOfTurn } from "../../../lib/wait.ts";
@@ -38,7 +38,10 @@ const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
 const sliceKeys = 5_000;
 
-/** The inputs of a hash: the revision to hash up to, the store's current revision, and the revision of the last compaction. */
+/**
+ * The inputs of a hash: the revision to hash up to, the store's current revision, and the revision of the last
+ * compaction.
+ */
 export interface HashedRevisions {
   readonly revision: number;
   readonly current: number;
@@ -63,7 +66,10 @@ export async function hashKv(parts: HashParts, revisions: HashedRevisions): Prom
   }
 }
 
-/** Hashes the records up to a revision, yields after every slice, and returns the hash. Compactions wait until it has finished. */
+/**
+ * Hashes the records up to a revision, yields after every slice, and returns the hash. Compactions wait until it has
+ * finished.
+ */
 export function* hashInSlices(
   { backend, index, pins }: HashParts,
   { revision, current, compacted }: HashedRevisions,
@@ -83,15 +89,15 @@ export function* hashInSlices(
     const add: VisitEntry = (key, value) => {
       last = decodeRevisionKey(key);
       const { main, sub, tombstone } = last;
-      // A running compaction may or may not have deleted records up to the compacted revision yet, so skip every record that it could
-      // drop.
+      // A running compaction may or may not have deleted records up to the compacted revision yet, so skip every record
+      // that it could drop.
       const visible = main > compacted || tombstone ? undefined : index.get(KeyValue.decode(value).key, seenAt);
       if (main <= compacted && (visible?.main !== main || visible.sub !== sub)) return;
       hash.add(key);
       hash.add(value);
     };
-    // First scan the committed records, without copying them. New records are only ever appended, so the second loop picks up the
-    // newer ones where this scan ends.
+    // First scan the committed records, without copying them. New records are only ever appended, so the second loop
+    // picks up the newer ones where this scan ends.
     for (let start: Uint8Array = new Uint8Array(0); ; yield) {
       const next = view.scan(buckets.key, { start, ...slice }, add);
       if (next === undefined) break;

@@ -1,7 +1,8 @@
 /**
- * Computes the result of the Hash RPC: a CRC32C over the whole backend as of one commit. It covers each bucket in name order,
- * first the bucket's name and then its keys and values. It skips the applied log position and the other keys in `unhashed`. As in
- * etcd, the hash depends on the compaction's progress, and includes leases, users and roles, members, alarms and the v2 tree.
+ * Computes the result of the Hash RPC: a CRC32C over the whole backend as of one commit. It covers each bucket in name
+ * order, first the bucket's name and then its keys and values. It skips the applied log position and the other keys in
+ * `unhashed`. As in etcd, the hash depends on the compaction's progress, and includes leases, users and roles, members,
+ * alarms and the v2 tree.
  */
 
 import { equalBytes } from "../../../lib/bytes.ts";
@@ -14,7 +15,10 @@ import { GatheredCrc } from "./gathered-crc.ts";
 const encoder = new TextEncoder();
 /** The keys in bucket "meta" that the hash skips, because their values can differ between members with equal data. */
 const unhashed = [...placeInLog, importedSizeKey];
-/** Maximum number of records, and of bytes, that are hashed before yielding. Hashing that much takes less than a millisecond. */
+/**
+ * Maximum number of records, and of bytes, that are hashed before yielding. Hashing that much takes less than a
+ * millisecond.
+ */
 const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
 

@@ -28,8 +28,8 @@ export class Pins {
   }
 
   /**
-   * Pins a revision for a read, and returns a function that unpins it. The function must be called only once. `onWait` is called
-   * repeatedly while a compaction waits for the read; no two reads may share it.
+   * Pins a revision for a read, and returns a function that unpins it. The function must be called only once. `onWait`
+   * is called repeatedly while a compaction waits for the read; no two reads may share it.
    */
   pin(revision: number, onWait?: (waitedMs: number) => void): () => void {
     this.#counts.set(revision, (this.#counts.get(revision) ?? 0) + 1);

@@ -11,7 +11,10 @@ export class KeyScan {
   readonly #index: KeyIndex;
   readonly #plan: RangePlan;
   readonly #start: Uint8Array;
-  /** Whether the scan starts in the middle of the interval, because a descending range with a limit needs only the last keys. */
+  /**
+   * Whether the scan starts in the middle of the interval, because a descending range with a limit needs only the last
+   * keys.
+   */
   readonly skipsKeys: boolean;
   /** Number of keys in the interval; `undefined` until the index or a complete walk has counted them. */
   #count: number | undefined;
@@ -67,7 +70,10 @@ export class KeyScan {
     return found;
   }
 
-  /** Returns the smallest key that a descending range with a limit returns, or undefined if the whole interval must be scanned. */
+  /**
+   * Returns the smallest key that a descending range with a limit returns, or undefined if the whole interval must be
+   * scanned.
+   */
   #startOfPage(): Uint8Array | undefined {
     const { descending, countOnly, keep, limit, interval } = this.#plan;
     if (!descending || countOnly || keep !== undefined || this.#count === undefined || this.#count <= limit)

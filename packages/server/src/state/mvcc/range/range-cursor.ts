@@ -84,12 +84,18 @@ export class RangeCursor {
     return this.#scan.count;
   }
 
-  /** The number of keys known so far to be in the interval, up to the limit. For a read at an earlier revision, it may still grow. */
+  /**
+   * The number of keys known so far to be in the interval, up to the limit. For a read at an earlier revision, it may
+   * still grow.
+   */
   get expectedCount(): number {
     return Math.min(this.#scan.count, this.#plan.limit);
   }
 
-  /** Returns the next encoded key-values; the result may be empty even if more follow. Reaching the end closes the cursor. */
+  /**
+   * Returns the next encoded key-values; the result may be empty even if more follow. Reaching the end closes the
+   * cursor.
+   */
   next(budget: SliceBudget): Uint8Array[] {
     const found: Uint8Array[] = [];
     const read = (revision: Revision) => this.#records.oneOfMany(revision);
@@ -100,23 +106,26 @@ export class RangeCursor {
   }
 
   /**
-   * Calls `visit` for each of the next key-values, within `budget`. Each key-value is valid only during its call. Reaching the end
-   * does not close the cursor.
+   * Calls `visit` for each of the next key-values, within `budget`. Each key-value is valid only during its call.
+   * Reaching the end does not close the cursor.
    */
   visit(budget: SliceBudget, visit: (kv: Uint8Array) => void): void {
     const emit = this.#plan.keysOnly ? (record: Uint8Array) => visit(keyPart(record)) : visit;
     this.#read(budget, { read: (revision) => this.#records.peek(revision), emit });
   }
 
-  /** Whether `locate` may be used. That needs a store with a file, and a range in key order without filters or `keysOnly`. */
+  /**
+   * Whether `locate` may be used. That needs a store with a file, and a range in key order without filters or
+   * `keysOnly`.
+   */
   get isLocatable(): boolean {
     const { keep, order, keysOnly } = this.#plan;
     return this.#records.sharing !== undefined && keep === undefined && order === undefined && !keysOnly;
   }
 
   /**
-   * Like `next`, but for a record that is not in memory, it returns the backend key instead of the record. Reaching the end does
-   * not close the cursor.
+   * Like `next`, but for a record that is not in memory, it returns the backend key instead of the record. Reaching the
+   * end does not close the cursor.
    */
   locate(budget: SliceBudget): LocatedRecord[] {
     const found: LocatedRecord[] = [];
@@ -188,7 +197,10 @@ export class RangeCursor {
     }
   }
 
-  /** Stops returning key-values, because the limit is reached. The scan continues only if it must still count the remaining keys. */
+  /**
+   * Stops returning key-values, because the limit is reached. The scan continues only if it must still count the
+   * remaining keys.
+   */
   #cutOff(): void {
     this.more = true;
     this.#at = this.#versions.length;

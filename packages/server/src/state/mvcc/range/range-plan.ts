@@ -1,12 +1,13 @@
 /**
- * Plans a range request: determines its key interval and revision, whether the keys can be returned in index order, and if not,
- * how to filter and sort them. The rules, including their oddities, are etcd's:
+ * Plans a range request: determines its key interval and revision, whether the keys can be returned in index order, and
+ * if not, how to filter and sort them. The rules, including their oddities, are etcd's:
  *
  * - a revision of 0 or less means the current revision; a future or compacted revision is an error;
- * - filters and sorting come before the limit, but without an order or a filter, a target other than KEY sorts (ascending) only the
- *   first `limit + 1` keys in key order;
+ * - filters and sorting come before the limit, but without an order or a filter, a target other than KEY sorts
+ *   (ascending) only the first `limit + 1` keys in key order;
  * - an unknown order, which 3.4 accepts, means key order for every target;
- * - the count is the number of keys in the interval, ignoring filters and limit; with `count_only`, nothing else is computed.
+ * - the count is the number of keys in the interval, ignoring filters and limit; with `count_only`, nothing else is
+ *   computed.
  */
 import { type KeyValue, type RangeRequest, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -20,7 +21,10 @@ export interface ReadRevisions {
   readonly current: number;
   /** The revision of the last compaction, which is the oldest readable revision; 0 before the first compaction. */
   readonly compacted: number;
-  /** Whether the key index already holds some changes of the revision after `current`, because a sliced write is suspended. */
+  /**
+   * Whether the key index already holds some changes of the revision after `current`, because a sliced write is
+   * suspended.
+   */
   readonly isIndexAhead?: boolean;
 }
 

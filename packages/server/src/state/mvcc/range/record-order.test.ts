@@ -5,7 +5,9 @@ import fc from "fast-check";
 import { compareBytes } from "../../../lib/bytes.ts";
 import { type Candidate, candidateComparison, recordOrder } from "./record-order.ts";
 
-/** Generates values whose common prefix is about as long as the leading bytes that a sort `Candidate` keeps in memory. */
+/**
+ * Generates values whose common prefix is about as long as the leading bytes that a sort `Candidate` keeps in memory.
+ */
 const value = fc
   .tuple(fc.integer({ min: 120, max: 136 }), fc.uint8Array({ maxLength: 3 }))
   .map(([length, end]) => Uint8Array.from([...new Uint8Array(length), ...end]));

@@ -1,13 +1,16 @@
 /**
- * Implements the sort orders of a range other than by key. A version to be sorted (a `Candidate`) keeps only its sort key in
- * memory, not its record. The sort key is a number, or the first bytes of the value. Records are read again only to compare values
- * with the same first bytes.
+ * Implements the sort orders of a range other than by key. A version to be sorted (a `Candidate`) keeps only its sort
+ * key in memory, not its record. The sort key is a number, or the first bytes of the value. Records are read again only
+ * to compare values with the same first bytes.
  */
 import { KeyValue, SortTarget } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
 import type { Revision } from "../key-index/key-index.ts";
 
-/** Number of leading bytes of a value that are kept as its sort key. Values with the same leading bytes are read again to compare them. */
+/**
+ * Number of leading bytes of a value that are kept as its sort key. Values with the same leading bytes are read again
+ * to compare them.
+ */
 const headBytes = 128;
 
 /** A key version to be sorted: its revision, and its sort key (`weight`). */
@@ -37,7 +40,10 @@ export function recordOrder(target: number, descending: boolean): RecordOrder | 
   return weigh === undefined ? undefined : { descending, weigh };
 }
 
-/** Returns the comparator for sorting candidates. `read` loads a record, which needs to stay valid only until `read` is called again. */
+/**
+ * Returns the comparator for sorting candidates. `read` loads a record, which needs to stay valid only until `read` is
+ * called again.
+ */
 export function candidateComparison(
   { descending }: RecordOrder,
   read: (revision: Revision) => Uint8Array,

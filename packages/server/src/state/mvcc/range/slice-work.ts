@@ -1,6 +1,7 @@
 /**
- * Tracks the remaining budget for reading one slice of a range. The byte and key limits bound a slice whose records are in the
- * page cache. The time limit bounds a slice whose records are not, because each record then blocks the event loop for a disk read.
+ * Tracks the remaining budget for reading one slice of a range. The byte and key limits bound a slice whose records are
+ * in the page cache. The time limit bounds a slice whose records are not, because each record then blocks the event
+ * loop for a disk read.
  */
 import type { Clock } from "../../../ports/index.ts";
 
@@ -41,7 +42,9 @@ export class SliceWork {
     this.#endMs = Number.isFinite(bytesMax) ? (this.#clock?.nowMs() ?? 0) + sliceMsMax : Number.POSITIVE_INFINITY;
   }
 
-  /** Deducts a record's size from the budget. Once the slice's time limit has passed, the whole budget counts as spent. */
+  /**
+   * Deducts a record's size from the budget. Once the slice's time limit has passed, the whole budget counts as spent.
+   */
   spend(bytes: number): void {
     this.#bytesLeft -= bytes;
     if (++this.#records % recordsPerClockRead === 0 && (this.#clock?.nowMs() ?? 0) > this.#endMs) this.#bytesLeft = 0;

@@ -1,13 +1,13 @@
 /**
- * A stable merge sort that yields between slices, so that sorting a million key-values does not block the event loop. It sorts
- * runs of a few hundred items in one step each, and then merges the runs in pairs until one is left.
+ * A stable merge sort that yields between slices, so that sorting a million key-values does not block the event loop.
+ * It sorts runs of a few hundred items in one step each, and then merges the runs in pairs until one is left.
  */
 
 const runLength = 512;
 
 /**
- * Returns the items sorted, and may modify the given array. Yields after moving about `work.keysMax` items. That limit is
- * read again after each yield.
+ * Returns the items sorted, and may modify the given array. Yields after moving about `work.keysMax` items. That limit
+ * is read again after each yield.
  */
 export function* sortInSlices<T>(
   items: T[],

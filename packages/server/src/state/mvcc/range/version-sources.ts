@@ -1,6 +1,7 @@
 /**
- * Generators that produce the versions of a range, one for each sort order. Each works until the slice's budget is spent, and
- * then yields the versions that are ready, if any. Its return value is the last batch. The memory that each needs:
+ * Generators that produce the versions of a range, one for each sort order. Each works until the slice's budget is
+ * spent, and then yields the versions that are ready, if any. Its return value is the last batch. The memory that each
+ * needs:
  *
  *   ascending    none: the index has the keys in this order
  *   descending   16 bytes a key
@@ -41,7 +42,10 @@ export function* descendingVersions(scan: KeyScan, work: SliceWork): VersionSour
   return found.reversed();
 }
 
-/** Scans and sorts a range in slices, and then returns all versions that pass its filter, ordered by a field of their records. */
+/**
+ * Scans and sorts a range in slices, and then returns all versions that pass its filter, ordered by a field of their
+ * records.
+ */
 export function* sortedVersions(
   scan: KeyScan,
   work: SliceWork,

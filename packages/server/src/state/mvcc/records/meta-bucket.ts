@@ -1,7 +1,7 @@
 /**
- * Reads and writes bucket "meta", with the same keys as etcd. It holds the Raft index and term of the last applied entry, and the
- * revisions of the scheduled and the finished compaction. Each is staged together with the changes that it describes, so that a
- * crash never separates them (etcd-io/etcd#13766).
+ * Reads and writes bucket "meta", with the same keys as etcd. It holds the Raft index and term of the last applied
+ * entry, and the revisions of the scheduled and the finished compaction. Each is staged together with the changes that
+ * it describes, so that a crash never separates them (etcd-io/etcd#13766).
  */
 import { type Backend, type BackendPair, buckets } from "../../../ports/index.ts";
 import { decodeRevisionKey, decodeUint64, encodeRevisionKey, encodeUint64 } from "./revision-key.ts";
@@ -27,7 +27,10 @@ export function readAppliedTerm(backend: Pick<Backend, "get">): number {
   return stored === undefined ? 0 : decodeUint64(stored);
 }
 
-/** Returns the revision of the last compaction, finished or not, that a backend or a backend view records. Returns 0 if there is none. */
+/**
+ * Returns the revision of the last compaction, finished or not, that a backend or a backend view records. Returns 0 if
+ * there is none.
+ */
 export function readCompactRevision(backend: Pick<Backend, "get">): number {
   const stored = [scheduledCompactionName, finishedCompactionName].map((name) => backend.get(buckets.meta, name));
   return Math.max(...stored.map((bytes) => (bytes === undefined ? 0 : decodeRevisionKey(bytes).main)));
@@ -41,7 +44,10 @@ export function writeApplied(
   new MetaBucket(backend).setApplied(index, term);
 }
 
-/** Returns the backend key-value pairs that record the index and term of the last applied entry, for code that replaces a store. */
+/**
+ * Returns the backend key-value pairs that record the index and term of the last applied entry, for code that replaces
+ * a store.
+ */
 export function appliedPairs({ index, term }: { readonly index: number; readonly term: number }): BackendPair[] {
   return [
     { bucket: buckets.meta, key: consistentIndexName.slice(), value: encodeUint64(index) },
@@ -50,8 +56,8 @@ export function appliedPairs({ index, term }: { readonly index: number; readonly
 }
 
 /**
- * Stages the revision of a scheduled compaction, for code that fills a new store. The compaction runs when the store is opened,
- * and later writes get higher revisions.
+ * Stages the revision of a scheduled compaction, for code that fills a new store. The compaction runs when the store is
+ * opened, and later writes get higher revisions.
  */
 export function writeScheduledCompaction(backend: Backend, revision: number): void {
   new MetaBucket(backend).scheduledCompaction = revision;

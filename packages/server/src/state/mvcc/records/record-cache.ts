@@ -1,8 +1,8 @@
 /**
- * A direct-mapped cache of recently read or written records, limited in bytes. A record's slot is its revision modulo the table
- * size, and a new record evicts the one in its slot. Consecutive revisions have different slots, so the newest records rarely
- * collide. There is no LRU list to update, so a miss is as cheap as a hit. The table doubles on a collision, up to its maximum
- * size. At the byte limit, slots are evicted round robin.
+ * A direct-mapped cache of recently read or written records, limited in bytes. A record's slot is its revision modulo
+ * the table size, and a new record evicts the one in its slot. Consecutive revisions have different slots, so the
+ * newest records rarely collide. There is no LRU list to update, so a miss is as cheap as a hit. The table doubles on a
+ * collision, up to its maximum size. At the byte limit, slots are evicted round robin.
  */
 
 /** Estimated memory overhead in bytes of each cached record, for its `Uint8Array` object and its slot. */
@@ -12,8 +12,8 @@ const placesFirst = 512;
 /** The number of slots in the table that tracks what scans have read. */
 const scannedPlaces = 8192;
 /**
- * Number of superseded records that stay in the cache. They are kept because watchers read a key's previous version only after a
- * whole batch of writes has been applied.
+ * Number of superseded records that stay in the cache. They are kept because watchers read a key's previous version
+ * only after a whole batch of writes has been applied.
  */
 const expiringMax = 256;
 
@@ -27,11 +27,14 @@ export class RecordCache {
   #records: (Uint8Array | undefined)[];
   #bytes = 0;
   #hand = 0;
-  /** Total size of the uncached records that scans have read. It serves as the clock for how recently a scan read a record. */
+  /**
+   * Total size of the uncached records that scans have read. It serves as the clock for how recently a scan read a
+   * record.
+   */
   #scannedBytes = 0;
   /**
-   * A hash table of the records that scans have read. Each slot is a pair of numbers: a record's revision, and the value of
-   * `#scannedBytes` when it was read.
+   * A hash table of the records that scans have read. Each slot is a pair of numbers: a record's revision, and the
+   * value of `#scannedBytes` when it was read.
    */
   #scanned: Float64Array | undefined;
   /** A ring buffer with the main and sub revision of the last `expiringMax` records that were passed to `expire`. */
@@ -74,8 +77,8 @@ export class RecordCache {
   }
 
   /**
-   * Schedules a superseded record to be evicted after `expiringMax` further calls of this method, so that rewriting a few keys
-   * does not fill the cache with their old versions.
+   * Schedules a superseded record to be evicted after `expiringMax` further calls of this method, so that rewriting a
+   * few keys does not fill the cache with their old versions.
    */
   expire(main: number, sub: number): void {
     const at = this.#expiringAt;
@@ -89,16 +92,17 @@ export class RecordCache {
   }
 
   /**
-   * Handles a scan's cache miss: caches a copy of the record if a scan has also read it recently (see `isScannedAgain`).
-   * Ranges that clients request repeatedly are therefore cached, while a scan that is too large to fit evicts nothing.
+   * Handles a scan's cache miss: caches a copy of the record if a scan has also read it recently (see
+   * `isScannedAgain`). Ranges that clients request repeatedly are therefore cached, while a scan that is too large to
+   * fit evicts nothing.
    */
   offer(main: number, sub: number, record: Uint8Array): void {
     if (this.isScannedAgain(main, sub, record.length)) this.set(main, sub, record.slice());
   }
 
   /**
-   * Notes that a scan is reading a record. Returns true if a scan has read the same record recently, meaning that scans have read
-   * at most a quarter of the cache's size since then.
+   * Notes that a scan is reading a record. Returns true if a scan has read the same record recently, meaning that scans
+   * have read at most a quarter of the cache's size since then.
    */
   isScannedAgain(main: number, sub: number, sizeBytes: number): boolean {
     this.#scanned ??= new Float64Array(2 * scannedPlaces);

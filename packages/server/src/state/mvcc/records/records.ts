@@ -1,6 +1,6 @@
 /**
- * The stored versions of keys: bucket "key", which maps each revision to an encoded mvccpb.KeyValue, with a cache in front.
- * Records are returned in their stored form. The caller may keep them, but must not modify them.
+ * The stored versions of keys: bucket "key", which maps each revision to an encoded mvccpb.KeyValue, with a cache in
+ * front. Records are returned in their stored form. The caller may keep them, but must not modify them.
  */
 import { etcdError, KeyValue } from "@etcd-ts/proto";
 import { retainable } from "@etcd-ts/wire";
@@ -47,8 +47,8 @@ export class Records {
   readonly #cache: RecordCache;
   readonly #slab = new RecordSlab();
   /**
-   * A separate slab for keys and tombstones, which are not cached. If they shared a slab with cached records, those records would
-   * keep their memory alive.
+   * A separate slab for keys and tombstones, which are not cached. If they shared a slab with cached records, those
+   * records would keep their memory alive.
    */
   readonly #uncachedSlab = new RecordSlab();
   /** A reusable buffer for the backend key of the record to read. Each read overwrites it. */
@@ -61,28 +61,32 @@ export class Records {
   }
 
   /**
-   * Notes that a snapshot has replaced the backend's content with a newer state. Reads in progress may continue, because a version
-   * is identical in every store that has it. Reading a version that the new store has compacted throws `compacted`.
+   * Notes that a snapshot has replaced the backend's content with a newer state. Reads in progress may continue,
+   * because a version is identical in every store that has it. Reading a version that the new store has compacted
+   * throws `compacted`.
    */
   retire(): void {
     this.#isRetired = true;
   }
 
-  /** Returns the record of a version that is in the index, and caches it. Use it for records that are likely to be read again. */
+  /**
+   * Returns the record of a version that is in the index, and caches it. Use it for records that are likely to be read
+   * again.
+   */
   at(revision: Revision): Uint8Array {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;
 
-    // Cache a copy if necessary: a view of one of the backend's slabs would keep the whole slab alive, including records that only
-    // scans read.
+    // Cache a copy if necessary: a view of one of the backend's slabs would keep the whole slab alive, including
+    // records that only scans read.
     const record = retainable(this.#read(revision));
     this.#cache.set(revision.main, revision.sub, record);
     return record;
   }
 
   /**
-   * Returns a record from the cache or the backend, without adding it to the cache. Use it for large ranges, which would otherwise
-   * evict everything else.
+   * Returns a record from the cache or the backend, without adding it to the cache. Use it for large ranges, which
+   * would otherwise evict everything else.
    */
   oneOfMany(revision: Revision): Uint8Array {
     return this.#cache.get(revision.main, revision.sub) ?? this.#read(revision);
@@ -103,8 +107,9 @@ export class Records {
   }
 
   /**
-   * Returns the record of a version if it is in memory, and otherwise its backend key, so that another thread can read it. As an
-   * exception, a record that scans request repeatedly is read on this thread and cached. Requires a backend with `sharing`.
+   * Returns the record of a version if it is in memory, and otherwise its backend key, so that another thread can read
+   * it. As an exception, a record that scans request repeatedly is read on this thread and cached. Requires a backend
+   * with `sharing`.
    */
   locate(revision: Revision): LocatedRecord {
     const { main, sub } = revision;
@@ -125,8 +130,8 @@ export class Records {
   }
 
   /**
-   * Notes that a put has replaced the version at this revision, so that the cache can drop it soon. `bytes` is the size of that
-   * version's key and value.
+   * Notes that a put has replaced the version at this revision, so that the cache can drop it soon. `bytes` is the size
+   * of that version's key and value.
    */
   superseded({ main, sub }: Revision, bytes: number): void {
     // Evict only large records. A small one shares a slab with others, so evicting it would free no memory.

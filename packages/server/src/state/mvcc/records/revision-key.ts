@@ -1,5 +1,6 @@
 /**
- * Revisions as keys of bucket "key", in etcd's form, so that the bucket sorts by revision and hashes equal those of etcd:
+ * Revisions as keys of bucket "key", in etcd's form, so that the bucket sorts by revision and hashes equal those of
+ * etcd:
  *
  *   | main, 8 bytes big endian | '_' | sub, 8 bytes big endian | 't' for a tombstone, else nothing |
  */
@@ -24,7 +25,10 @@ export function encodeRevisionKey({ main, sub, tombstone }: RevisionKey): Uint8A
   return key;
 }
 
-/** Writes the 17-byte backend key of a revision, without the tombstone mark, into `key`. This lets lookups reuse one array. */
+/**
+ * Writes the 17-byte backend key of a revision, without the tombstone mark, into `key`. This lets lookups reuse one
+ * array.
+ */
 export function writeRevision(key: Uint8Array, main: number, sub: number): void {
   writeUint64(key, 0, main);
   key[8] = underscore;

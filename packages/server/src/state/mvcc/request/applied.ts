@@ -11,8 +11,8 @@ export interface ApplyContext {
 }
 
 /**
- * The result of an applied request. Only the revision is set in the response's header; the member that sends the response fills in
- * the rest.
+ * The result of an applied request. Only the revision is set in the response's header; the member that sends the
+ * response fills in the rest.
  */
 export interface Applied<Response> {
   readonly response: Response;

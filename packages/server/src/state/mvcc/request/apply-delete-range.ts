@@ -15,7 +15,10 @@ export function applyDeleteRange(
   return atOnce(applyDeleteRangeInSlices(store, request, ctx));
 }
 
-/** Like `applyDeleteRange`, but yields between slices of a large deletion. See `MvccStore.writeInSlices` for the caller's duties. */
+/**
+ * Like `applyDeleteRange`, but yields between slices of a large deletion. See `MvccStore.writeInSlices` for the
+ * caller's duties.
+ */
 export function* applyDeleteRangeInSlices(
   store: MvccStore,
   request: DeleteRangeRequest,

@@ -24,8 +24,8 @@ export function applyPut(
 }
 
 /**
- * Checks a put in a transaction against the state before the transaction. Returns the reason for rejecting it, or undefined if it
- * can be applied.
+ * Checks a put in a transaction against the state before the transaction. Returns the reason for rejecting it, or
+ * undefined if it can be applied.
  */
 export function refusedPut(store: MvccStore, request: PutRequest, leases: LeaseAttachments): Failure | undefined {
   return refusedIgnore(store, request) ?? refusedLease(request, leases);

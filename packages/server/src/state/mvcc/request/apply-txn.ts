@@ -1,7 +1,8 @@
 /**
- * Applies a Txn request. The compares select the branch, whose operations then run in order at one revision. Everything that could
- * fail (missing leases and keys, reads at compacted or future revisions) is checked along the selected branches before the first
- * write, so that a transaction is atomic and has the same result on every member (etcd-io/etcd#18667, #21432).
+ * Applies a Txn request. The compares select the branch, whose operations then run in order at one revision. Everything
+ * that could fail (missing leases and keys, reads at compacted or future revisions) is checked along the selected
+ * branches before the first write, so that a transaction is atomic and has the same result on every member
+ * (etcd-io/etcd#18667, #21432).
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { assert } from "../../../lib/assert.ts";
@@ -26,7 +27,10 @@ const inlineBytesMax = 256 * 1024;
 export interface TxnContext extends ApplyContext {
   /** Whether the response may contain ranges that have not been read yet (see `txn-parts.ts`). */
   readonly defersRanges?: boolean;
-  /** Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to reject it. */
+  /**
+   * Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to
+   * reject it.
+   */
   readonly checkOperations?: ((operations: readonly RequestOp[]) => void) | undefined;
 }
 
@@ -35,7 +39,10 @@ export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext)
   return atOnce(applyTxnInSlices(store, request, ctx));
 }
 
-/** Like `applyTxn`, but yields between slices of a large deletion. See `MvccStore.writeInSlices` for the caller's duties. */
+/**
+ * Like `applyTxn`, but yields between slices of a large deletion. See `MvccStore.writeInSlices` for the caller's
+ * duties.
+ */
 export function* applyTxnInSlices(
   store: MvccStore,
   request: TxnRequest,
@@ -81,10 +88,10 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 }
 
 /**
- * Runs the operations of a transaction's branch, and collects their encoded ResponseOps. Every member does this for every
- * transaction, including during WAL replay, so a response that exhausted memory would crash all members repeatedly. Therefore, no
- * more ranges are read or key-values kept once the response exceeds `responseBytesMax`. The remaining writes still run, and, as in etcd,
- * the client gets an error that the response is too large.
+ * Runs the operations of a transaction's branch, and collects their encoded ResponseOps. Every member does this for
+ * every transaction, including during WAL replay, so a response that exhausted memory would crash all members
+ * repeatedly. Therefore, no more ranges are read or key-values kept once the response exceeds `responseBytesMax`. The
+ * remaining writes still run, and, as in etcd, the client gets an error that the response is too large.
  */
 class TxnReply {
   readonly #store: MvccStore;
@@ -153,18 +160,22 @@ class TxnReply {
   }
 
   /**
-   * Returns the range request to run after the transaction, or undefined if the range must be read now. A single key is deferred only
-   * once the response has reached `inlineBytesMax`.
+   * Returns the range request to run after the transaction, or undefined if the range must be read now. A single key is
+   * deferred only once the response has reached `inlineBytesMax`.
    */
   #deferred(request: RangeRequest): RangeRequest | undefined {
     if (this.#deferredPath === undefined) return undefined;
     if (isSingleKey(request.rangeEnd) && this.#bytes < inlineBytesMax) return undefined;
-    // `currentRevision` is still the revision before the transaction, because it advances only when the transaction ends.
+    // `currentRevision` is still the revision before the transaction, because it advances only when the transaction
+    // ends.
     this.#deferral ??= new RangeDeferral(this.#deferredPath, this.#store.currentRevision);
     return this.#deferral.equivalentOf(request);
   }
 
-  /** Returns whether adding these key-values would make the response too large. If so, it also marks the response as too large. */
+  /**
+   * Returns whether adding these key-values would make the response too large. If so, it also marks the response as too
+   * large.
+   */
   #isBeyond(kvs: readonly Uint8Array[]): boolean {
     let bytes = this.#bytes;
     for (const kv of kvs) bytes += kv.length;

@@ -1,10 +1,10 @@
 /**
- * No key may be written twice in a transaction: not put twice, nor put and deleted. Deletes may overlap each other, and the
- * two branches of one nested transaction may write the same key, since only one is taken. As in etcd, the puts of a nested
- * transaction are checked against the deletes of the enclosing level and of earlier nested transactions.
+ * No key may be written twice in a transaction: not put twice, nor put and deleted. Deletes may overlap each other, and
+ * the two branches of one nested transaction may write the same key, since only one is taken. As in etcd, the puts of a
+ * nested transaction are checked against the deletes of the enclosing level and of earlier nested transactions.
  *
- * Unlike in etcd, an open-ended delete is checked over its whole range. `lenientFromKey` reproduces etcd's bug, which lets
- * the same transaction put keys in that range, and which can crash Go etcd.
+ * Unlike in etcd, an open-ended delete is checked over its whole range. `lenientFromKey` reproduces etcd's bug, which
+ * lets the same transaction put keys in that range, and which can crash Go etcd.
  */
 import type { RequestOp } from "@etcd-ts/proto";
 import { SortedBytesMap } from "../../../lib/sorted-bytes-map.ts";
@@ -49,7 +49,10 @@ function collect(operations: readonly RequestOp[], options: CheckOptions): Writt
   return written;
 }
 
-/** Adds the keys that either branch of a nested transaction writes to `written`. Returns false if a key would be written twice. */
+/**
+ * Adds the keys that either branch of a nested transaction writes to `written`. Returns false if a key would be written
+ * twice.
+ */
 function addNested(written: Written, success: Written, otherwise: Written): boolean {
   let free = true;
   success.puts.scan({ start: firstKey }, (key) => {

@@ -7,13 +7,15 @@ const sortTargets = new Set<number>(Object.values(SortTarget));
 
 /** Validation settings: a limit, and the rules that differ between etcd releases. */
 export interface CheckOptions {
-  /** Maximum number of compares, and of operations per branch, in one transaction. etcd's `--max-txn-ops`, default 128. */
+  /**
+   * Maximum number of compares, and of operations per branch, in one transaction. etcd's `--max-txn-ops`, default 128.
+   */
   readonly maxTxnOps?: number;
   /** Treats unknown sort orders and targets as no sorting, as releases before 3.6 do. */
   readonly lenientSort?: boolean;
   /**
-   * If true, a transaction may put a key inside the range of an open-ended delete, which etcd 3.4 allows by mistake. The
-   * operations then run in order, which is safe in this server.
+   * If true, a transaction may put a key inside the range of an open-ended delete, which etcd 3.4 allows by mistake.
+   * The operations then run in order, which is safe in this server.
    */
   readonly lenientFromKey?: boolean;
 }

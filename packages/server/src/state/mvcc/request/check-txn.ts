@@ -1,7 +1,7 @@
 /**
- * Validates a transaction before it is proposed. It checks the number of compares and operations, then every operation of both
- * branches, and then that no key is written twice. A nested transaction's limit on operations is its parent's limit, minus the
- * length of the parent's longest list (`compare`, `success` or `failure`).
+ * Validates a transaction before it is proposed. It checks the number of compares and operations, then every operation
+ * of both branches, and then that no key is written twice. A nested transaction's limit on operations is its parent's
+ * limit, minus the length of the parent's longest list (`compare`, `success` or `failure`).
  */
 import type { TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -10,8 +10,8 @@ import { type CheckOptions, checkDeleteRange, checkPut, checkRange } from "./che
 
 const maxTxnOps = 128;
 /**
- * Maximum cost of validating a transaction. Each operation costs its nesting depth, because it is examined once per level.
- * A costlier transaction is rejected. The limit allows 10,000 operations six levels deep.
+ * Maximum cost of validating a transaction. Each operation costs its nesting depth, because it is examined once per
+ * level. A costlier transaction is rejected. The limit allows 10,000 operations six levels deep.
  */
 const costMax = 65_536;
 

@@ -1,8 +1,8 @@
 /**
- * Evaluates the compares of a transaction. A missing key compares as if its version, revisions and lease were 0, but a value
- * compare of a missing key is false whatever the operator. A range compare must hold for every key in the range, and a range
- * without keys counts as a missing key. An operand that does not match the compare's target counts as unset, and a compare with an
- * unknown operator is true.
+ * Evaluates the compares of a transaction. A missing key compares as if its version, revisions and lease were 0, but a
+ * value compare of a missing key is false whatever the operator. A range compare must hold for every key in the range,
+ * and a range without keys counts as a missing key. An operand that does not match the compare's target counts as
+ * unset, and a compare with an unknown operator is true.
  */
 import { type Compare, CompareResult, CompareTarget, KeyValue } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -21,7 +21,8 @@ export function holds(store: MvccStore, compare: Compare): boolean {
     const found = store.every(intervalOf(key, rangeEnd), (record) => holdsFor(KeyValue.decode(record), compare));
     return found.count === 0 ? holdsFor(undefined, compare) : found.holds;
   }
-  // Revisions and versions are in the key index, so comparing them, as distributed locks do, needs no read of the record.
+  // Revisions and versions are in the key index, so comparing them, as distributed locks do, needs no read of the
+  // record.
   if (target !== CompareTarget.VALUE && target !== CompareTarget.LEASE) return holdsFor(store.newest(key), compare);
   const record = store.get(key);
   return holdsFor(record && KeyValue.decode(record), compare);
@@ -45,7 +46,10 @@ function holdsFor(kv: Compared | undefined, compare: Compare): boolean {
   }
 }
 
-/** Returns a negative number, zero or a positive number if the target field of `kv` is below, equal to or above the operand. */
+/**
+ * Returns a negative number, zero or a positive number if the target field of `kv` is below, equal to or above the
+ * operand.
+ */
 function differenceOf(kv: Compared, compare: Compare): number {
   switch (compare.target) {
     case CompareTarget.VALUE:

@@ -11,7 +11,9 @@ export class IntervalSet {
     return this.#intervals;
   }
 
-  /** Adds an interval, merging it with any that it overlaps or touches. An empty interval (`end <= start`) is ignored. */
+  /**
+   * Adds an interval, merging it with any that it overlaps or touches. An empty interval (`end <= start`) is ignored.
+   */
   add(interval: KeyInterval): void {
     if (interval.end !== undefined && compareBytes(interval.end, interval.start) <= 0) return;
     const from = this.#firstEndingFrom(interval.start);
@@ -40,7 +42,8 @@ export class IntervalSet {
   #holding(key: Uint8Array): KeyInterval | undefined {
     const interval = this.#intervals[this.#firstEndingFrom(key)];
     if (interval === undefined || compareBytes(interval.start, key) > 0) return undefined;
-    // An interval that ends at the key does not contain it. No other interval starts there, because the two would have been merged.
+    // An interval that ends at the key does not contain it. No other interval starts there, because the two would have
+    // been merged.
     return interval.end === undefined || compareBytes(key, interval.end) < 0 ? interval : undefined;
   }
 

@@ -1,7 +1,7 @@
 /**
- * Represents the response of a transaction whose ranges have not been read yet. Reading them while the entry is applied would
- * block every member for the whole read. Instead, only the member that responds to the client reads them, later and in slices
- * (`txn-stream.ts`).
+ * Represents the response of a transaction whose ranges have not been read yet. Reading them while the entry is applied
+ * would block every member for the whole read. Instead, only the member that responds to the client reads them, later
+ * and in slices (`txn-stream.ts`).
  */
 import type { RangeRequest, RequestOp, raw, TxnRequest } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -20,7 +20,9 @@ export interface DeferredRange {
   readonly headerRevision: number;
 }
 
-/** The responses of a transaction's operations, in order: encoded ResponseOps, deferred ranges and nested transactions. */
+/**
+ * The responses of a transaction's operations, in order: encoded ResponseOps, deferred ranges and nested transactions.
+ */
 export interface TxnParts {
   readonly succeeded: boolean;
   readonly parts: readonly (Uint8Array | DeferredRange | TxnParts)[];
@@ -29,13 +31,16 @@ export interface TxnParts {
 /** The response of an applied transaction. If `deferred` is set, it takes the place of `responses`. */
 export interface AppliedTxn extends raw.TxnResponseRaw {
   deferred?: TxnParts;
-  /** Whether key-values are missing because the response would be too large. The writes still apply, but the response must not be sent. */
+  /**
+   * Whether key-values are missing because the response would be too large. The writes still apply, but the response
+   * must not be sent.
+   */
   isTooLarge?: boolean;
 }
 
 /**
- * Evaluates the compares of a read-only transaction, and returns its response with all ranges left to be read later. Returns a
- * failure if a range requests an unavailable revision.
+ * Evaluates the compares of a read-only transaction, and returns its response with all ranges left to be read later.
+ * Returns a failure if a range requests an unavailable revision.
  */
 export function deferReads(store: MvccStore, request: TxnRequest): TxnParts | Failure {
   const tally = store.tally();
@@ -53,7 +58,10 @@ function partsOf(path: TxnPath, headerRevision: number): TxnParts {
   return { succeeded: path.succeeded, parts };
 }
 
-/** Finds, for a range in a transaction that also writes, a revision at which it can be read afterwards with the same result. */
+/**
+ * Finds, for a range in a transaction that also writes, a revision at which it can be read afterwards with the same
+ * result.
+ */
 export class RangeDeferral {
   readonly #writes: KeyInterval[] = [];
   /** A map from each range request to the number of writes that precede it in the transaction. */

@@ -1,6 +1,6 @@
 /**
- * Determines which branches a transaction and its nested transactions take. The compares are evaluated once, against the state
- * before any write, so that all operations can be validated before any is executed.
+ * Determines which branches a transaction and its nested transactions take. The compares are evaluated once, against
+ * the state before any write, so that all operations can be validated before any is executed.
  */
 import type { RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -16,7 +16,10 @@ export interface TxnPath {
   readonly nested: readonly TxnPath[];
 }
 
-/** Evaluates the compares and returns the branches taken, including nested ones. Each evaluated compare counts as a range in `tally`. */
+/**
+ * Evaluates the compares and returns the branches taken, including nested ones. Each evaluated compare counts as a
+ * range in `tally`.
+ */
 export function takePath(store: MvccStore, request: TxnRequest, tally: OperationTally): TxnPath {
   const succeeded = request.compare.every((compare) => {
     tally.range();
@@ -29,7 +32,9 @@ export function takePath(store: MvccStore, request: TxnRequest, tally: Operation
   return { succeeded, operations, nested };
 }
 
-/** Calls `check` for each operation that will be executed, in order, and returns its first result that is not undefined. */
+/**
+ * Calls `check` for each operation that will be executed, in order, and returns its first result that is not undefined.
+ */
 export function findOnPath<T>(path: TxnPath, check: (operation: RequestOp) => T | undefined): T | undefined {
   let depth = 0;
   for (const operation of path.operations) {
@@ -46,7 +51,10 @@ export function operationsOn(path: TxnPath): RequestOp[] {
   return operations;
 }
 
-/** Returns `futureRevision` or `compacted` if a range in a transaction requests an unavailable revision, and otherwise undefined. */
+/**
+ * Returns `futureRevision` or `compacted` if a range in a transaction requests an unavailable revision, and otherwise
+ * undefined.
+ */
 export function refusedRange(store: MvccStore, { revision }: RangeRequest): Failure | undefined {
   if (revision > store.currentRevision) return failure("futureRevision");
   return revision > 0 && revision < store.compactRevision ? failure("compacted") : undefined;

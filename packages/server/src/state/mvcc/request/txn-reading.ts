@@ -1,9 +1,10 @@
 /**
- * A transaction that only reads, carried out in slices at one revision: its compares are evaluated and its ranges opened at once, so
- * that all of them see the same revision. The ranges are then read incrementally. Nothing is proposed or changed.
+ * A transaction that only reads, carried out in slices at one revision: its compares are evaluated and its ranges
+ * opened at once, so that all of them see the same revision. The ranges are then read incrementally. Nothing is
+ * proposed or changed.
  *
- * Bounds: reading fails when the total size of the key-values exceeds `responseBytesMax`. Until the transaction is done or closed,
- * it blocks the compaction of the revisions that it reads.
+ * Bounds: reading fails when the total size of the key-values exceeds `responseBytesMax`. Until the transaction is done
+ * or closed, it blocks the compaction of the revisions that it reads.
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure, isFailure } from "../failure.ts";
@@ -86,7 +87,10 @@ export class TxnReading {
     }
   }
 
-  /** Returns the transaction's response. Call it after all ranges have been read. Only the revision is set in its header. */
+  /**
+   * Returns the transaction's response. Call it after all ranges have been read. Only the revision is set in its
+   * header.
+   */
   response(): raw.TxnResponseRaw {
     return { ...this.#responseOf(this.#path, this.#reads.values()), header: revisionHeader(this.#revision) };
   }

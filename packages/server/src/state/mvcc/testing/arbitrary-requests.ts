@@ -30,15 +30,18 @@ const span = fc.oneof(
   fc.constant({ key: fromKey, rangeEnd: fromKey }),
 );
 /**
- * Generates a revision as a distance before the current revision; a negative distance is in the future. It is converted to a
- * revision when the request runs.
+ * Generates a revision as a distance before the current revision; a negative distance is in the future. It is converted
+ * to a revision when the request runs.
  */
 const back = fc.oneof({ weight: 4, arbitrary: fc.nat(12) }, { weight: 1, arbitrary: fc.integer({ min: -2, max: -1 }) });
 const maybe = <T>(arbitrary: fc.Arbitrary<T>, otherwise: T) =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(otherwise) }, { weight: 1, arbitrary });
 const sometimes = fc.integer({ min: 0, max: 4 }).map((n) => n === 0);
 
-/** A function that builds a request from the store's current revision, so that generated revisions can be relative to it. */
+/**
+ * A function that builds a request from the store's current revision, so that generated revisions can be relative to
+ * it.
+ */
 export type AtRevision<T> = (current: number) => T;
 
 const revision = maybe(

@@ -40,7 +40,10 @@ export type NaiveOutcome =
 
 type Failed = { readonly error: string };
 
-/** The reference model of the MVCC store. It tracks leases only as a set of IDs, and each key-value holds the ID of its lease. */
+/**
+ * The reference model of the MVCC store. It tracks leases only as a set of IDs, and each key-value holds the ID of its
+ * lease.
+ */
 export class NaiveStore {
   revision = 1;
   compacted = 0;

@@ -1,16 +1,17 @@
 /**
  * Brings lagging watchers up to date from the history, in bounded slices between other work.
  *
- * A slice is read from one watcher's position and serves every watcher whose position is inside it, so a thousand watchers that
- * resume together cost one read. Streams, and the watchers within each stream, are served round-robin. A stream that has received
- * more than its fair share from slices read for other streams waits for its next turn (deficit round robin), so no stream can
- * starve another (etcd-io/etcd#15402, #17529). A watcher whose position was compacted is cancelled, never skipped ahead.
+ * A slice is read from one watcher's position and serves every watcher whose position is inside it, so a thousand
+ * watchers that resume together cost one read. Streams, and the watchers within each stream, are served round-robin. A
+ * stream that has received more than its fair share from slices read for other streams waits for its next turn (deficit
+ * round robin), so no stream can starve another (etcd-io/etcd#15402, #17529). A watcher whose position was compacted is
+ * cancelled, never skipped ahead.
  *
- * A replay of revisions from before a watch was created counts as a long read, and gives way to writes. Watchers that fell behind
- * after their creation do not give way to writes, because they must catch up.
+ * A replay of revisions from before a watch was created counts as a long read, and gives way to writes. Watchers that
+ * fell behind after their creation do not give way to writes, because they must catch up.
  *
- * A large revision takes many turns: one scan measures it for all watchers at that revision, and then each watcher is sent its
- * part.
+ * A large revision takes many turns: one scan measures it for all watchers at that revision, and then each watcher is
+ * sent its part.
  */
 import { keyString } from "../../../lib/key-string.ts";
 import type { Clock, Timer } from "../../../ports/index.ts";
@@ -30,8 +31,8 @@ const runEvents = 4096;
 /** Number of bytes that each stream may be sent per round: the quantum of deficit round robin. */
 const quantumBytes = 256 * 1024;
 /**
- * Maximum number of bytes sent to all streams together from one slice of history. Streams that are left out read the slice again
- * in their own turn.
+ * Maximum number of bytes sent to all streams together from one slice of history. Streams that are left out read the
+ * slice again in their own turn.
  */
 const fanOutBytes = 1024 * 1024;
 
@@ -57,8 +58,8 @@ export class CatchUp {
   /** Streams that have lagging watchers and a sink that accepts events, in round-robin order. */
   readonly #turns = new Set<WatcherStream>();
   /**
-   * The streams whose next watcher is replaying old revisions. These streams wait in the queue of long reads (`queueReplay`), not
-   * in `#turns`.
+   * The streams whose next watcher is replaying old revisions. These streams wait in the queue of long reads
+   * (`queueReplay`), not in `#turns`.
    */
   readonly #replays = new Set<WatcherStream>();
   readonly #pins: HistoryPins;
@@ -74,7 +75,10 @@ export class CatchUp {
     return this.#index.size;
   }
 
-  /** Adds a watcher as lagging, and schedules its stream to be served. The watcher's position must not be a future revision. */
+  /**
+   * Adds a watcher as lagging, and schedules its stream to be served. The watcher's position must not be a future
+   * revision.
+   */
   add(watcher: Watcher): void {
     watcher.state = watcherStates.lagging;
     this.#index.add(watcher);
@@ -102,8 +106,8 @@ export class CatchUp {
   }
 
   /**
-   * Schedules a stream's lagging watchers to be served. Call it when the stream accepts events again, or when another of its
-   * watchers has fallen behind.
+   * Schedules a stream's lagging watchers to be served. Call it when the stream accepts events again, or when another
+   * of its watchers has fallen behind.
    */
   wake(stream: WatcherStream): void {
     if (stream.lagging.size === 0 || !stream.hasRoom || this.#replays.has(stream)) return;
@@ -148,7 +152,9 @@ export class CatchUp {
     return cost;
   }
 
-  /** Sends or scans one slice of history for a lagging watcher. Returns the cost of that work, measured in small events. */
+  /**
+   * Sends or scans one slice of history for a lagging watcher. Returns the cost of that work, measured in small events.
+   */
   #serve(watcher: Watcher): number {
     const { history, revision } = this.#parts;
     const { stream, large, position } = watcher;
@@ -166,8 +172,8 @@ export class CatchUp {
   #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
     const from = first.position;
     const floor = this.#pins.floorOf(first);
-    // A watcher shares this slice only if it gets the same previous values as from a slice of its own. At the first revision, those
-    // depend on the oldest revision that the watcher may read.
+    // A watcher shares this slice only if it gets the same previous values as from a slice of its own. At the first
+    // revision, those depend on the oldest revision that the watcher may read.
     const joins = (watcher: Watcher) =>
       watcher.large === undefined &&
       (watcher.position > from ||
@@ -187,8 +193,9 @@ export class CatchUp {
   }
 
   /**
-   * Queues the events of whole revisions for the watchers for which `takes` returns true. Stops before a large revision, or when
-   * the cost reaches `runEvents`. Returns the last revision covered, and the cost in units of one small event.
+   * Queues the events of whole revisions for the watchers for which `takes` returns true. Stops before a large
+   * revision, or when the cost reaches `runEvents`. Returns the last revision covered, and the cost in units of one
+   * small event.
    */
   #enqueue(
     batches: readonly RevisionEvents[],
@@ -241,8 +248,8 @@ export class CatchUp {
   }
 
   /**
-   * Measures the next slice of a large revision, and returns the cost. After the last slice, each watcher is assigned the events
-   * to be sent to it, or skips the revision if it has none.
+   * Measures the next slice of a large revision, and returns the cost. After the last slice, each watcher is assigned
+   * the events to be sent to it, or skips the revision if it has none.
    */
   #scan(scan: PendingScan): number {
     const cost = scan.measure();
@@ -269,7 +276,9 @@ export class CatchUp {
     watcher.large = undefined;
   }
 
-  /** Handles the loss of a watcher's pin. The watcher is cancelled in its next turn if its position has been compacted. */
+  /**
+   * Handles the loss of a watcher's pin. The watcher is cancelled in its next turn if its position has been compacted.
+   */
   #unpinned(watcher: Watcher): void {
     if (watcher.stream.sendingTo === watcher) watcher.stream.abortShare();
     else this.#leaveLarge(watcher);

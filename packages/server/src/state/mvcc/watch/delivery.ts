@@ -15,13 +15,15 @@ export interface DeliveryParts {
   readonly headers: HeaderCache;
   /** The size in bytes at which a response is split into fragments, for watchers that request fragments. */
   readonly fragmentBytes: number;
-  /** Maximum size in bytes of the events in a response that combines several revisions. A single revision may exceed it. */
+  /**
+   * Maximum size in bytes of the events in a response that combines several revisions. A single revision may exceed it.
+   */
   readonly answerBytes: number;
 }
 
 /**
- * Writes one response (or one series of fragments) with the watcher's oldest pending events, and returns how many events it wrote.
- * None of the pending events may have been evicted.
+ * Writes one response (or one series of fragments) with the watcher's oldest pending events, and returns how many
+ * events it wrote. None of the pending events may have been evicted.
  */
 export function deliver(
   watcher: Watcher,
@@ -57,7 +59,10 @@ export function deliver(
   return count;
 }
 
-/** Splits encoded events into fragments that are smaller than `bytesMax`. An event that is too large gets a fragment of its own. */
+/**
+ * Splits encoded events into fragments that are smaller than `bytesMax`. An event that is too large gets a fragment of
+ * its own.
+ */
 function* fragments(
   eventFields: readonly Uint8Array[],
   bytesMax: number,

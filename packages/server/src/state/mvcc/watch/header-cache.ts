@@ -1,6 +1,6 @@
 /**
- * Caches the encoded `header` field of a WatchResponse, so that all responses for a revision share one encoding. The cluster ID
- * and member ID never change, so the revision, term and leader identify a header.
+ * Caches the encoded `header` field of a WatchResponse, so that all responses for a revision share one encoding. The
+ * cluster ID and member ID never change, so the revision, term and leader identify a header.
  */
 import { ResponseHeader } from "@etcd-ts/proto";
 
@@ -10,7 +10,10 @@ export interface HeaderSource {
 }
 
 const tagHeader = 0x0a;
-/** The number of cached headers. More than one is needed, because the same batch of revisions is sent to many streams in turn. */
+/**
+ * The number of cached headers. More than one is needed, because the same batch of revisions is sent to many streams in
+ * turn.
+ */
 const slotCount = 64;
 
 interface Slot {
@@ -34,7 +37,10 @@ export class HeaderCache {
     return this.#source.at(revision);
   }
 
-  /** Returns the encoded `header` field for a revision, including its tag and length. The caller must not modify the bytes. */
+  /**
+   * Returns the encoded `header` field for a revision, including its tag and length. The caller must not modify the
+   * bytes.
+   */
   field(revision: number): Uint8Array {
     const header = this.#source.at(revision);
     const slot = this.#slots[revision % slotCount];

@@ -1,7 +1,8 @@
 /**
- * Protects the history from compaction for watchers that are behind because of a large revision, until they have caught up. A
- * compaction takes effect at once for all other reads, but deletes its records only after these watchers have read them. A watcher
- * loses its pin if a compaction has waited for it for a minute, or is waiting while its client has read nothing for a few seconds.
+ * Protects the history from compaction for watchers that are behind because of a large revision, until they have caught
+ * up. A compaction takes effect at once for all other reads, but deletes its records only after these watchers have
+ * read them. A watcher loses its pin if a compaction has waited for it for a minute, or is waiting while its client has
+ * read nothing for a few seconds.
  */
 import type { Clock, Timer } from "../../../ports/index.ts";
 import type { WatchHistory } from "./watch-history.ts";
@@ -43,8 +44,8 @@ export class HistoryPins {
   }
 
   /**
-   * Pins the revision before the watcher's position, which holds the previous values of its next events, and all later revisions.
-   * If that revision is already compacted, pins the compacted revision instead.
+   * Pins the revision before the watcher's position, which holds the previous values of its next events, and all later
+   * revisions. If that revision is already compacted, pins the compacted revision instead.
    */
   add(watcher: Watcher): void {
     if (this.#pins.has(watcher)) return;
@@ -72,7 +73,9 @@ export class HistoryPins {
     this.#timer = undefined;
   }
 
-  /** Drops the pins below the compacted revision. Call it after a snapshot has replaced the history that they protected. */
+  /**
+   * Drops the pins below the compacted revision. Call it after a snapshot has replaced the history that they protected.
+   */
   dropCompacted(): void {
     for (const [watcher, { revision }] of this.#pins) if (revision < this.#history.compactRevision) this.#drop(watcher);
   }

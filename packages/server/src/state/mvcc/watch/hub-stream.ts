@@ -1,9 +1,10 @@
 /**
- * One watch stream of a client: its watchers by ID, the responses to its requests, and the queue of watchers with events to send.
+ * One watch stream of a client: its watchers by ID, the responses to its requests, and the queue of watchers with
+ * events to send.
  *
- * Responses are ordered: "created" precedes the first event, a watcher's events are in revision order, and a progress notification
- * follows every event up to its revision (etcd-io/etcd#15220). While the sink is paused, each watcher queues a limited number of
- * events. A watcher that exceeds the limit falls behind, and reads the history later.
+ * Responses are ordered: "created" precedes the first event, a watcher's events are in revision order, and a progress
+ * notification follows every event up to its revision (etcd-io/etcd#15220). While the sink is paused, each watcher
+ * queues a limited number of events. A watcher that exceeds the limit falls behind, and reads the history later.
  */
 import { assert } from "../../../lib/assert.ts";
 import type { SampledTimer } from "../../../lib/sampled-timer.ts";
@@ -77,8 +78,8 @@ export class HubStream implements WatchStream, WatcherStream {
   #closed = false;
   #sender: RevisionSender | undefined;
   /**
-   * Whether the client has cancelled the watcher that is receiving a large revision. The cancellation is delayed until the
-   * revision has been sent.
+   * Whether the client has cancelled the watcher that is receiving a large revision. The cancellation is delayed until
+   * the revision has been sent.
    */
   #isCancelDue = false;
   resumeCount = 0;
@@ -203,8 +204,8 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   enqueue(watcher: Watcher, event: SharedEvent): void {
-    // Create an array of exactly one item, because a push onto an empty array allocates room for 17. Most watchers do not get a
-    // second pending event.
+    // Create an array of exactly one item, because a push onto an empty array allocates room for 17. Most watchers do
+    // not get a second pending event.
     if (watcher.pending.length === 0) watcher.pending = [event];
     else watcher.pending.push(event);
     this.pendingEvents++;
@@ -255,8 +256,8 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   /**
-   * Finishes sending a large revision. Sends the responses and events that were queued behind it, and carries out any deferred
-   * cancellation.
+   * Finishes sending a large revision. Sends the responses and events that were queued behind it, and carries out any
+   * deferred cancellation.
    */
   #endShare(watcher: Watcher): void {
     this.#sender = undefined;
@@ -315,7 +316,9 @@ export class HubStream implements WatchStream, WatcherStream {
     assert(this.pendingEvents >= 0, "more events left than waited");
   }
 
-  /** Sends a response without events, such as "created", "canceled" or a progress notification, and records its latency. */
+  /**
+   * Sends a response without events, such as "created", "canceled" or a progress notification, and records its latency.
+   */
   #control(response: Parameters<Outbox["control"]>[0]): void {
     const { controlTimer, metrics } = this.#parts;
     const begunMs = controlTimer.begin();

@@ -1,9 +1,10 @@
 /**
  * Maps key intervals to sets of values (their "members"), and finds the intervals that contain a key in O(log n) each.
  *
- * It is a treap ordered by (start, end), in which every node stores the highest end in its subtree. Priorities come from a fixed
- * pseudo-random sequence, not from the keys, so that no insertion order makes the tree deep. Members of equal intervals share one
- * node. Invariants: no node has a higher priority than its parent; `highestEnd` is correct; no node is empty.
+ * It is a treap ordered by (start, end), in which every node stores the highest end in its subtree. Priorities come
+ * from a fixed pseudo-random sequence, not from the keys, so that no insertion order makes the tree deep. Members of
+ * equal intervals share one node. Invariants: no node has a higher priority than its parent; `highestEnd` is correct;
+ * no node is empty.
  */
 import { assert } from "../../../lib/assert.ts";
 
@@ -38,7 +39,8 @@ export class IntervalTree<T> {
       return;
     }
     const { start, end } = interval;
-    // Draw the node's priority with Marsaglia's xorshift. Any pseudo-random sequence that keeps the tree shallow would do.
+    // Draw the node's priority with Marsaglia's xorshift. Any pseudo-random sequence that keeps the tree shallow would
+    // do.
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;
     this.#random ^= this.#random << 5;

@@ -1,28 +1,33 @@
 /**
- * The output side of one watch stream. Responses with events go through the shared writer or `pieces`, and all others are passed to
- * the sink directly. While the sink is paused, no events are written. The few responses to requests are still sent, in order,
- * except that they wait while a large revision is being sent.
+ * The output side of one watch stream. Responses with events go through the shared writer or `pieces`, and all others
+ * are passed to the sink directly. While the sink is paused, no events are written. The few responses to requests are
+ * still sent, in order, except that they wait while a large revision is being sent.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import { joined } from "../../../lib/bytes.ts";
 import { messagesOf, type ResponseParts, type ResponseWriter, sizeOfResponse } from "./response-writer.ts";
 
 /**
- * Receives the responses of a watch stream. If the sink returns `false`, it has accepted the response, but the stream pauses until
- * the stream's `writable()` is called. The sink must not call `writable()` while it is receiving a response, but it may close any
- * stream then, to free memory. A paused stream sends only responses that are already encoded, and responses to new requests. The
- * sink owns the bytes that it receives, which never change.
+ * Receives the responses of a watch stream. If the sink returns `false`, it has accepted the response, but the stream
+ * pauses until the stream's `writable()` is called. The sink must not call `writable()` while it is receiving a
+ * response, but it may close any stream then, to free memory. A paused stream sends only responses that are already
+ * encoded, and responses to new requests. The sink owns the bytes that it receives, which never change.
  */
 export interface WatchSink {
   /** Sends one encoded WatchResponse, which has no gRPC frame prefix. */
   send(message: Uint8Array): boolean;
-  /** Sends several messages at once, each with gRPC's 5-byte prefix. A sink without this method gets them one by one. */
+  /**
+   * Sends several messages at once, each with gRPC's 5-byte prefix. A sink without this method gets them one by one.
+   */
   sendFramed?(frames: Uint8Array, count: number): boolean;
-  /** The sink for the responses of large revisions, which are written in pieces. If absent, each such response goes to `send` whole. */
+  /**
+   * The sink for the responses of large revisions, which are written in pieces. If absent, each such response goes to
+   * `send` whole.
+   */
   readonly pieces?: PieceSink;
   /**
-   * Schedules one slice of a history replay, in the queue that it shares with other long reads. If this is absent, a replay is
-   * served like any other lagging watcher.
+   * Schedules one slice of a history replay, in the queue that it shares with other long reads. If this is absent, a
+   * replay is served like any other lagging watcher.
    */
   readonly queueReplay?: (slice: () => void) => void;
 }
@@ -31,7 +36,10 @@ export interface WatchSink {
 export interface PieceSink {
   /** Starts a response of this size. */
   begin(sizeBytes: number): void;
-  /** Writes the next bytes of the response, which must not be modified afterwards. Like `send`, returns false to pause the stream. */
+  /**
+   * Writes the next bytes of the response, which must not be modified afterwards. Like `send`, returns false to pause
+   * the stream.
+   */
   write(bytes: Uint8Array): boolean;
   /** Reports that a large revision has been sent completely, so the stream's `paused` may have become false. */
   done(): void;
@@ -60,8 +68,8 @@ function gathering(sink: WatchSink): PieceSink {
 }
 
 /**
- * The size in bytes at which buffered responses are passed to the sink. The sink may request a pause after each batch, and the events
- * that queue up during the pause are combined into fewer responses.
+ * The size in bytes at which buffered responses are passed to the sink. The sink may request a pause after each batch,
+ * and the events that queue up during the pause are combined into fewer responses.
  */
 const handoverBytes = 8 * 1024;
 
@@ -70,7 +78,9 @@ export class Outbox {
   readonly #sink: WatchSink;
   readonly #writer: ResponseWriter;
   #pieces: PieceSink | undefined;
-  /** The control responses that are held back until a large revision has been sent; undefined while none is being sent. */
+  /**
+   * The control responses that are held back until a large revision has been sent; undefined while none is being sent.
+   */
   #held: Uint8Array[] | undefined;
   /** Whether the sink asked for a pause. */
   paused = false;
@@ -102,8 +112,8 @@ export class Outbox {
   }
 
   /**
-   * Holds back all other responses until `release` is called. They must not be sent even between two fragments, because etcd's
-   * client drops a fragmented response that is interrupted.
+   * Holds back all other responses until `release` is called. They must not be sent even between two fragments, because
+   * etcd's client drops a fragmented response that is interrupted.
    */
   reserve(): void {
     this.#held = [];

@@ -98,7 +98,9 @@ export class ResponseWriter {
   }
 }
 
-/** Maximum number of bytes that are copied in a loop. Up to this size, a loop is faster than a call to the native `set`. */
+/**
+ * Maximum number of bytes that are copied in a loop. Up to this size, a loop is faster than a call to the native `set`.
+ */
 const loopBytesMax = 24;
 
 function put(slab: Uint8Array, at: number, piece: Uint8Array): number {

@@ -1,7 +1,7 @@
 /**
- * The first pass over a large revision, which measures its events before they are sent, because a gRPC message starts with its
- * length. One scan serves all watchers that are at this revision, and finds the part of the revision that each watcher must read
- * in the second pass.
+ * The first pass over a large revision, which measures its events before they are sent, because a gRPC message starts
+ * with its length. One scan serves all watchers that are at this revision, and finds the part of the revision that each
+ * watcher must read in the second pass.
  */
 import { keyString } from "../../../lib/key-string.ts";
 import type { PlacedEvent } from "../stored-event.ts";
@@ -25,7 +25,10 @@ export interface ScanOptions {
   readonly fragmentBytes: number;
 }
 
-/** Computes, in slices, the size of the responses that each watcher gets for a revision. The watchers must have pinned the revision. */
+/**
+ * Computes, in slices, the size of the responses that each watcher gets for a revision. The watchers must have pinned
+ * the revision.
+ */
 export class RevisionScan implements PendingScan {
   readonly #options: ScanOptions;
   readonly #index = new WatcherIndex();
@@ -47,7 +50,10 @@ export class RevisionScan implements PendingScan {
     this.#index.remove(watcher);
   }
 
-  /** Returns a watcher's part of the revision, or undefined if the watcher gets no event from it. Call it after the scan is done. */
+  /**
+   * Returns a watcher's part of the revision, or undefined if the watcher gets no event from it. Call it after the scan
+   * is done.
+   */
   shareOf(watcher: Watcher): RevisionShare | undefined {
     return this.#shares.get(watcher);
   }

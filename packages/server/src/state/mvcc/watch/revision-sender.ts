@@ -1,7 +1,7 @@
 /**
- * The second pass over a large revision, which writes a watcher's part of it in small pieces, with backpressure. Between two
- * slices, a sender keeps only its position. The encoded events are in a bounded cache, so stalled clients hold no memory, and
- * watchers that want the same events share the work of reading and encoding them.
+ * The second pass over a large revision, which writes a watcher's part of it in small pieces, with backpressure.
+ * Between two slices, a sender keeps only its position. The encoded events are in a bounded cache, so stalled clients
+ * hold no memory, and watchers that want the same events share the work of reading and encoding them.
  */
 import { assert } from "../../../lib/assert.ts";
 import { joined } from "../../../lib/bytes.ts";
@@ -22,8 +22,8 @@ const cacheBytesMax = 8 * 1024 * 1024;
 const chunkOverheadBytes = 256;
 
 /**
- * Consecutive encoded events from one watcher's part of a large revision. `bytes` is empty if the watcher wants none of the events
- * that were read.
+ * Consecutive encoded events from one watcher's part of a large revision. `bytes` is empty if the watcher wants none of
+ * the events that were read.
  */
 interface Chunk {
   readonly bytes: Uint8Array;
@@ -42,7 +42,10 @@ export class EventChunks {
     this.#history = history;
   }
 
-  /** Returns the chunk of a watcher's events that starts at sub revision `sub`. A chunk that is read again has the same content. */
+  /**
+   * Returns the chunk of a watcher's events that starts at sub revision `sub`. A chunk that is read again has the same
+   * content.
+   */
   get(watcher: Watcher, share: RevisionShare, sub: number): Chunk {
     const { position, noPut, noDelete, range } = watcher;
     const key = JSON.stringify([position, sub, share.withPrev, noPut, noDelete, range.start, range.end]);
@@ -115,8 +118,8 @@ export class RevisionSender {
   }
 
   /**
-   * Sends events until the current chunk ends, the sink pauses, or the budget of one slice is used up. Returns the cost of that
-   * work, in units of one small event.
+   * Sends events until the current chunk ends, the sink pauses, or the budget of one slice is used up. Returns the cost
+   * of that work, in units of one small event.
    */
   send(outbox: Outbox): number {
     const costBefore = this.#chunks.cost;

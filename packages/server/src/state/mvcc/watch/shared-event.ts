@@ -34,7 +34,10 @@ export class SharedEvent {
     this.#kv = event.kvRaw;
   }
 
-  /** Whether the event's data has been freed. A watcher that still waits for the event must then read it from the history. */
+  /**
+   * Whether the event's data has been freed. A watcher that still waits for the event must then read it from the
+   * history.
+   */
   get evicted(): boolean {
     return this.#evicted;
   }
@@ -45,8 +48,8 @@ export class SharedEvent {
   }
 
   /**
-   * Looks up the event's previous value. It must be called early, because a compaction may remove that value later. `floor` is the
-   * oldest revision that can be read.
+   * Looks up the event's previous value. It must be called early, because a compaction may remove that value later.
+   * `floor` is the oldest revision that can be read.
    */
   loadPrev(event: StoredEvent, history: WatchHistory, floor: number): void {
     if (this.#prevKv !== undefined) return;
@@ -55,7 +58,9 @@ export class SharedEvent {
     this.#prevKv = (created ? undefined : history.prevKv(event.key, event.modRevision, floor)) ?? null;
   }
 
-  /** Returns the event encoded as the `events` field of a WatchResponse. If `withPrev` is true, call `loadPrev` first. */
+  /**
+   * Returns the event encoded as the `events` field of a WatchResponse. If `withPrev` is true, call `loadPrev` first.
+   */
   field(withPrev: boolean): Uint8Array {
     assert(!this.#evicted, "the event was dropped");
     if (!withPrev || this.#prevKv === null) {
@@ -73,7 +78,10 @@ export class SharedEvent {
     return 1 + sizeOfVarint32(size) + size;
   }
 
-  /** Copies the event's records out of their shared slabs, so that the slabs can be freed. Call it if the event must stay queued. */
+  /**
+   * Copies the event's records out of their shared slabs, so that the slabs can be freed. Call it if the event must
+   * stay queued.
+   */
   detach(): void {
     this.#kv = retainable(this.#kv);
     if (this.#prevKv) this.#prevKv = retainable(this.#prevKv);
@@ -89,7 +97,10 @@ export class SharedEvent {
   }
 }
 
-/** Encodes an event as one `events` field of a WatchResponse. It writes backwards, so that each length is known when it must be written. */
+/**
+ * Encodes an event as one `events` field of a WatchResponse. It writes backwards, so that each length is known when it
+ * must be written.
+ */
 function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): Uint8Array {
   const size = sizeOfEvent(type, kv, prevKv);
   const bytes = new Uint8Array(1 + sizeOfVarint32(size) + size);

@@ -2,7 +2,10 @@
 
 /** The approximate number of events read in one slice. */
 export const sliceEvents = 512;
-/** Number of bytes of an event that add one unit to its cost. This limits one run of the catch-up to about 1 MiB of large events. */
+/**
+ * Number of bytes of an event that add one unit to its cost. This limits one run of the catch-up to about 1 MiB of
+ * large events.
+ */
 export const eventBytes = 256;
 /** The cost, in events, of looking up a previous value in a large revision, where it is rarely cached. */
 export const prevCost = 3;

@@ -1,13 +1,14 @@
 /**
  * Delivers every event of the store to the watchers of its key.
  *
- * `notify` must be called for each write revision, in order and without a gap, and `flush` sends the accumulated events. An event
- * is matched once, encoded once, and shared by its watchers. A watcher whose stream is paused queues a few events, and after that
- * falls behind and reads the history instead. The watchers of a large revision also read the history, so that such a revision is
- * never held in memory.
+ * `notify` must be called for each write revision, in order and without a gap, and `flush` sends the accumulated
+ * events. An event is matched once, encoded once, and shared by its watchers. A watcher whose stream is paused queues a
+ * few events, and after that falls behind and reads the history instead. The watchers of a large revision also read the
+ * history, so that such a revision is never held in memory.
  *
- * Guarantee: each watcher gets every event that matches its range and filters from its start revision on, exactly once, in order,
- * and grouped by revision. Otherwise, it gets an explicit cancellation, with the compacted revision or `revisionTooLarge`.
+ * Guarantee: each watcher gets every event that matches its range and filters from its start revision on, exactly once,
+ * in order, and grouped by revision. Otherwise, it gets an explicit cancellation, with the compacted revision or
+ * `revisionTooLarge`.
  */
 import { assert } from "../../../lib/assert.ts";
 import { keyString } from "../../../lib/key-string.ts";
@@ -37,9 +38,15 @@ export interface WatchHubOptions {
   readonly progressIntervalMs?: number;
   /** The maximum request size. Responses are split into fragments at this size plus 512 KiB. Default 1.5 MiB. */
   readonly maxRequestBytes?: number;
-  /** Maximum size of a response that combines several revisions, and the size of the buffer for encoding responses. Default 64 KiB. */
+  /**
+   * Maximum size of a response that combines several revisions, and the size of the buffer for encoding responses.
+   * Default 64 KiB.
+   */
   readonly answerBytes?: number;
-  /** Maximum size of a revision's watched events that is buffered. A larger revision is streamed from the history. Default 256 KiB. */
+  /**
+   * Maximum size of a revision's watched events that is buffered. A larger revision is streamed from the history.
+   * Default 256 KiB.
+   */
   readonly largeRevisionBytes?: number;
   /** Maximum number of watchers per stream. Default 1,000,000. */
   readonly watchersPerStreamMax?: number;
@@ -60,12 +67,14 @@ export interface WatchHubParts {
 }
 
 const grpcOverheadBytes = 512 * 1024;
-/** Number of queued events above which `notify` sends them at once, instead of waiting for the end of the apply batch. */
+/**
+ * Number of queued events above which `notify` sends them at once, instead of waiting for the end of the apply batch.
+ */
 const flushAtEvents = 16_384;
 /**
- * Limits on the fan-out of large events. An event of at least `eventBytesMin` bytes (the default HTTP/2 window) ends up queued
- * even for a fast client. Therefore at most `bytesMax` bytes of copies of such events are made per revision, and the remaining
- * watchers read the revision from the history.
+ * Limits on the fan-out of large events. An event of at least `eventBytesMin` bytes (the default HTTP/2 window) ends up
+ * queued even for a fast client. Therefore at most `bytesMax` bytes of copies of such events are made per revision, and
+ * the remaining watchers read the revision from the history.
  */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
@@ -152,8 +161,8 @@ export class WatchHub {
   }
 
   /**
-   * Returns the watched ranges with their watcher counts, excluding watchers that are catching up. The result is a live view, so
-   * iterate over it immediately.
+   * Returns the watched ranges with their watcher counts, excluding watchers that are catching up. The result is a live
+   * view, so iterate over it immediately.
    */
   watched(): Iterable<WatchedRange & { readonly count: number }> {
     return this.#synced.ranges();
@@ -167,9 +176,9 @@ export class WatchHub {
   }
 
   /**
-   * Notifies the watchers of the next revision, after the store has applied it. `events` are all its events, in order. If `span`
-   * is set, the revision has too many events to read now, and the watchers whose range overlaps the span read them from the
-   * history instead.
+   * Notifies the watchers of the next revision, after the store has applied it. `events` are all its events, in order.
+   * If `span` is set, the revision has too many events to read now, and the watchers whose range overlaps the span read
+   * them from the history instead.
    */
   notify(revision: number, events: Iterable<StoredEvent>, span?: KeySpan): void {
     assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
@@ -195,8 +204,8 @@ export class WatchHub {
   }
 
   /**
-   * Makes every watcher catch up from its position in the new history. Call it after a newer snapshot has replaced the store
-   * (etcd-io/etcd#15271).
+   * Makes every watcher catch up from its position in the new history. Call it after a newer snapshot has replaced the
+   * store (etcd-io/etcd#15271).
    */
   restored(): void {
     const before = this.#revision;
@@ -216,8 +225,8 @@ export class WatchHub {
   }
 
   /**
-   * Returns up to `groupsMax` watched ranges with their watcher counts. `others` is the number of omitted watchers: those of the
-   * remaining ranges, and all lagging watchers.
+   * Returns up to `groupsMax` watched ranges with their watcher counts. `others` is the number of omitted watchers:
+   * those of the remaining ranges, and all lagging watchers.
    */
   watchedAtMost(groupsMax: number): { readonly groups: readonly WatchedKeys[]; readonly others: number } {
     const groups: WatchedKeys[] = [];
@@ -260,8 +269,8 @@ export class WatchHub {
   }
 
   /**
-   * Returns whether an event of the current revision may be buffered for one more watcher. The copy of a large event is counted in
-   * `#fanOutBytes`.
+   * Returns whether an event of the current revision may be buffered for one more watcher. The copy of a large event is
+   * counted in `#fanOutBytes`.
    */
   #buffers(sizeBytes: number, stream: WatcherStream): boolean {
     if (this.#revisionBytes + sizeBytes > this.#largeBytes) return false;
@@ -281,8 +290,8 @@ export class WatchHub {
   }
 
   /**
-   * Moves the watchers in `#diverted` to `CatchUp`, which serves them from the history. They lag because of a large revision, not
-   * a slow client, so their history is pinned against compaction.
+   * Moves the watchers in `#diverted` to `CatchUp`, which serves them from the history. They lag because of a large
+   * revision, not a slow client, so their history is pinned against compaction.
    */
   #streamFromHistory(): void {
     const watchers = [...this.#diverted];
@@ -292,8 +301,8 @@ export class WatchHub {
       // Marking the watcher as lagging prevents progress notifications during the flush below.
       watcher.stream.lagging.add(watcher);
     }
-    // First send the events of the earlier revisions in this apply batch. The batch may have compacted them, so they could not be read
-    // from the history.
+    // First send the events of the earlier revisions in this apply batch. The batch may have compacted them, so they
+    // could not be read from the history.
     this.flush();
     for (const watcher of watchers) {
       if (watcher.state === watcherStates.synced) this.#fallBehind(watcher);
@@ -324,8 +333,9 @@ export class WatchHub {
 }
 
 /**
- * A queue of the events that watchers may still be waiting for, oldest first. It is limited in both count and bytes, which bounds
- * the memory that all slow watchers together can hold. A watcher whose event was evicted from the queue reads the history instead.
+ * A queue of the events that watchers may still be waiting for, oldest first. It is limited in both count and bytes,
+ * which bounds the memory that all slow watchers together can hold. A watcher whose event was evicted from the queue
+ * reads the history instead.
  */
 class RecentEvents {
   #events: SharedEvent[] = [];
@@ -354,8 +364,8 @@ class RecentEvents {
   }
 
   /**
-   * Makes the events that were added since the last call copy their data out of any larger shared buffer, so that their real
-   * memory use is close to their counted size.
+   * Makes the events that were added since the last call copy their data out of any larger shared buffer, so that their
+   * real memory use is close to their counted size.
    */
   detach(): void {
     const events = this.#events;

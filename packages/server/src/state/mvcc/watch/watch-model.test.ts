@@ -49,7 +49,10 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 type Create = Extract<Step, { do: "create" }>;
 
-/** The model's state of one watch: its request, which determines the events that it must receive, and the events received so far. */
+/**
+ * The model's state of one watch: its request, which determines the events that it must receive, and the events
+ * received so far.
+ */
 interface Expected {
   readonly request: Create;
   readonly start: number;

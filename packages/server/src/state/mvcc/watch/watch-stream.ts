@@ -30,13 +30,17 @@ export const watchRefusals = {
 export interface WatchStream {
   /** Starts a watch, or sends the reason for rejecting it. */
   create(request: WatchRequest): void;
-  /** Sends a response that rejects a watch for a reason that the caller found, such as a missing permission. No watch ID is allocated. */
+  /**
+   * Sends a response that rejects a watch for a reason that the caller found, such as a missing permission. No watch ID
+   * is allocated.
+   */
   refuse(cancelReason: string): void;
   /** Cancels a watch, confirms that to the client, and drops its queued events. An unknown ID is ignored. */
   cancel(watchId: number): void;
   /**
-   * Sends a progress notification for the whole stream, after all earlier events. Several pending requests get one notification.
-   * As in etcd, a watch on a future revision does not delay the notification, because that watch has missed nothing.
+   * Sends a progress notification for the whole stream, after all earlier events. Several pending requests get one
+   * notification. As in etcd, a watch on a future revision does not delay the notification, because that watch has
+   * missed nothing.
    */
   progress(): void;
   /** Notifies the stream that its sink can accept more data. */
@@ -44,8 +48,8 @@ export interface WatchStream {
   /** Closes the stream and ends all its watches, without sending any response. */
   close(): void;
   /**
-   * True while the stream cannot send responses. The caller must then read no further requests, or their responses pile up. Check
-   * it again after `writable` and `PieceSink.done`.
+   * True while the stream cannot send responses. The caller must then read no further requests, or their responses pile
+   * up. Check it again after `writable` and `PieceSink.done`.
    */
   readonly paused: boolean;
   /** Number of watches on the stream. A watch that has ended still counts until it is cancelled. */

@@ -1,6 +1,6 @@
 /**
- * The keys that one watch covers: a single key, or an interval. Keys are represented as `keyString`s, so that they can be used as
- * map keys.
+ * The keys that one watch covers: a single key, or an interval. Keys are represented as `keyString`s, so that they can
+ * be used as map keys.
  */
 import { keyString } from "../../../lib/key-string.ts";
 
@@ -12,8 +12,8 @@ export interface WatchedRange {
 }
 
 /**
- * Returns the range of a watch request, `undefined` when its end is not above its key. An empty key is treated as one zero
- * byte; `rangeEnd` has the three forms that `state/mvcc/key-interval.ts` describes.
+ * Returns the range of a watch request, `undefined` when its end is not above its key. An empty key is treated as one
+ * zero byte; `rangeEnd` has the three forms that `state/mvcc/key-interval.ts` describes.
  */
 export function watchedRangeOf(key: Uint8Array, rangeEnd: Uint8Array): WatchedRange | undefined {
   const start = key.length === 0 ? "\0" : keyString(key);

@@ -1,6 +1,6 @@
 /**
- * Indexes watchers by what they watch: single keys in a map, and intervals in a tree. The cost of matching an event is thus
- * proportional to the number of watchers that it matches.
+ * Indexes watchers by what they watch: single keys in a map, and intervals in a tree. The cost of matching an event is
+ * thus proportional to the number of watchers that it matches.
  */
 import { assert } from "../../../lib/assert.ts";
 import { IntervalTree } from "./interval-tree.ts";
@@ -27,7 +27,10 @@ export class WatcherIndex {
     return this.#all;
   }
 
-  /** Yields the watched ranges, then the single keys, each with its number of watchers. The index must not change during the iteration. */
+  /**
+   * Yields the watched ranges, then the single keys, each with its number of watchers. The index must not change during
+   * the iteration.
+   */
   *ranges(): Generator<WatchedKeys, void, undefined> {
     yield* this.#byRange.intervals();
     for (const [key, group] of this.#byKey) yield { start: key, end: key, count: group.size };

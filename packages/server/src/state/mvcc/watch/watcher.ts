@@ -1,18 +1,21 @@
 /**
  * The state of one watch on one stream. It is plain data, which `HubStream`, `WatchHub` and `CatchUp` change.
  *
- * A watcher is in one of three states. Synced: the hub passes it every new event. Lagging: it has missed events, and reads them
- * from the history. Ended: it was cancelled, or its position was compacted and only its ID is still in use.
+ * A watcher is in one of three states. Synced: the hub passes it every new event. Lagging: it has missed events, and
+ * reads them from the history. Ended: it was cancelled, or its position was compacted and only its ID is still in use.
  *
- * Invariant: every event in the watcher's range from its start revision up to, but excluding, `position` has been delivered. No
- * event from `position` on has been delivered, except to a synced watcher, whose `position` may lag behind its deliveries.
+ * Invariant: every event in the watcher's range from its start revision up to, but excluding, `position` has been
+ * delivered. No event from `position` on has been delivered, except to a synced watcher, whose `position` may lag
+ * behind its deliveries.
  */
 import { sizeOfVarint, writeVarint } from "@etcd-ts/proto";
 import { type EventType, eventTypes } from "../stored-event.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchedRange } from "./watched-range.ts";
 
-/** A watcher is synced (receives new events), lagging (reads the history) or ended (by a compaction or a cancellation). */
+/**
+ * A watcher is synced (receives new events), lagging (reads the history) or ended (by a compaction or a cancellation).
+ */
 export const watcherStates = { synced: "synced", lagging: "lagging", ended: "ended" } as const;
 /** One of the values of `watcherStates`. */
 export type WatcherState = (typeof watcherStates)[keyof typeof watcherStates];
@@ -28,15 +31,18 @@ export interface WatcherStream {
   /** The watchers of this stream that read from the history. The catch-up maintains this set. */
   readonly lagging: Set<Watcher>;
   /**
-   * Number of bytes that `CatchUp` may still send to this stream in the current round. It is negative after the stream has
-   * received more than its fair share.
+   * Number of bytes that `CatchUp` may still send to this stream in the current round. It is negative after the stream
+   * has received more than its fair share.
    */
   deficitBytes: number;
-  /** The sink's `queueReplay`, which schedules a slice of a replay in the queue of long reads; undefined if the sink lacks it. */
+  /**
+   * The sink's `queueReplay`, which schedules a slice of a replay in the queue of long reads; undefined if the sink
+   * lacks it.
+   */
   readonly queueReplay: ((slice: () => void) => void) | undefined;
   /**
-   * Returns whether one more event can be queued for a watcher. A stream that is ready always has room, because it sends its
-   * events right away.
+   * Returns whether one more event can be queued for a watcher. A stream that is ready always has room, because it
+   * sends its events right away.
    */
   hasRoomFor(watcher: Watcher): boolean;
   /** Queues an event for a watcher of this stream; `drain` sends it. */
@@ -54,8 +60,8 @@ export interface WatcherStream {
   /** The watcher to which a large revision is being sent; nothing else is sent meanwhile. */
   readonly sendingTo: Watcher | undefined;
   /**
-   * Sends the next slice of a watcher's part of a large revision, and calls `onSent` after the last slice. Returns the cost of the
-   * work, measured in small events.
+   * Sends the next slice of a watcher's part of a large revision, and calls `onSent` after the last slice. Returns the
+   * cost of the work, measured in small events.
    */
   sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number;
   /** Stops sending the large revision that is in progress, because that revision has been compacted. */
@@ -98,8 +104,8 @@ export class Watcher {
   /** The events that are queued for sending on the stream, oldest first. */
   pending: SharedEvent[] = [];
   /**
-   * The progress through a large revision, while the watcher's position is at one. It is first the scan that measures the
-   * revision, and then the watcher's part of the revision that is being sent.
+   * The progress through a large revision, while the watcher's position is at one. It is first the scan that measures
+   * the revision, and then the watcher's part of the revision that is being sent.
    */
   large: PendingScan | RevisionShare | undefined = undefined;
   /** Whether the watcher is in its stream's queue of watchers that have events to send. */
@@ -122,14 +128,17 @@ export class Watcher {
   }
 
   /**
-   * Whether the watcher is reading revisions from before its creation. Such a replay is a finite amount of work, unlike catching
-   * up with ongoing writes.
+   * Whether the watcher is reading revisions from before its creation. Such a replay is a finite amount of work, unlike
+   * catching up with ongoing writes.
    */
   get isReplaying(): boolean {
     return this.position <= this.#createdAt && this.large === undefined;
   }
 
-  /** Returns whether an event of this revision and type passes the watcher's position and filters. The key is not checked. */
+  /**
+   * Returns whether an event of this revision and type passes the watcher's position and filters. The key is not
+   * checked.
+   */
   wants(revision: number, type: EventType): boolean {
     return revision >= this.position && !(type === eventTypes.put ? this.noPut : this.noDelete);
   }
@@ -153,7 +162,10 @@ export interface RevisionShare {
   readonly firstSub: number;
   lastSub: number;
   eventCount: number;
-  /** The total size of the events in each response. There are several responses only for a watcher that requested fragments. */
+  /**
+   * The total size of the events in each response. There are several responses only for a watcher that requested
+   * fragments.
+   */
   readonly responseBytes: number[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * A backend for tests and the simulation, with fault injection. Committed data lives in a `MemoryDisk`, which outlives the
- * backend, so a test can crash the process and reopen the store. Commits can be delayed or made to fail.
+ * A backend for tests and the simulation, with fault injection. Committed data lives in a `MemoryDisk`, which outlives
+ * the backend, so a test can crash the process and reopen the store. Commits can be delayed or made to fail.
  *
  * It stores data in `RamContent`, as the embedded `RamBackend` does. Unlike that backend, it stages writes in the
  * `BackendOverlay` and invalidates borrowed buffers, as the LMDB backend does, so that tests exercise both.
@@ -58,7 +58,10 @@ export class MemoryDisk {
   }
 }
 
-/** Wraps `visit` so that its key and value are overwritten when it returns. This exposes a caller that keeps a borrowed buffer. */
+/**
+ * Wraps `visit` so that its key and value are overwritten when it returns. This exposes a caller that keeps a borrowed
+ * buffer.
+ */
 function lending(visit: VisitEntry): VisitEntry {
   return (key, value) => {
     const lent = { key: key.slice(), value: value.slice() };
@@ -106,8 +109,8 @@ export class MemoryBackend implements Backend {
   }
 
   /**
-   * Returns a copy of the value, and overwrites the copy that the previous call returned. This exposes a caller that keeps a
-   * borrowed value.
+   * Returns a copy of the value, and overwrites the copy that the previous call returned. This exposes a caller that
+   * keeps a borrowed value.
    */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     this.#peeked.fill(0xee);

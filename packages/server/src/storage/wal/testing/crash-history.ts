@@ -143,8 +143,8 @@ class History {
       : entries.length;
     const count = this.#random.below(4);
     const made = Array.from({ length: count }, (_, i) => this.#entry(kept + 1 + i, term));
-    // Entries after index `kept` belong to a superseded term and stay in the log until they are overwritten, so the commit index must
-    // not pass `kept`.
+    // Entries after index `kept` belong to a superseded term and stay in the log until they are overwritten, so the
+    // commit index must not pass `kept`.
     const reach = count > 0 || !newTerm ? kept : Math.min(kept, entries.length);
     const commit = hardState.commit + this.#random.below(reach - hardState.commit + 1);
     const state = { term, vote: BigInt(term), commit };

@@ -129,7 +129,9 @@ export class DurableWal {
     entries.push(entry);
   }
 
-  /** Puts the committed snapshots into effect. One that contradicts the log came from the leader, and replaces the log. */
+  /**
+   * Puts the committed snapshots into effect. One that contradicts the log came from the leader, and replaces the log.
+   */
   #acceptSnapshots(): void {
     const log = this.#log;
     const { commit } = log.hardState;

@@ -14,7 +14,10 @@ export type ModelRecord =
 export interface LogContents {
   hardState: raftpb.HardState;
   entries: raftpb.Entry[];
-  /** A leader's snapshot that is recorded but not yet committed. It replaces the entries once the commit index reaches it. */
+  /**
+   * A leader's snapshot that is recorded but not yet committed. It replaces the entries once the commit index reaches
+   * it.
+   */
   pending?: walpb.Snapshot | undefined;
 }
 
@@ -37,9 +40,9 @@ export class LogModel {
   }
 
   /**
-   * Returns a model of the shortest prefix of `records` that includes all durable records and matches the recovered state, or
-   * undefined if there is none. If a leader's snapshot record directly follows that prefix, it may or may not be on disk. The
-   * returned model keeps that snapshot as `pending`, because the leader will resend it.
+   * Returns a model of the shortest prefix of `records` that includes all durable records and matches the recovered
+   * state, or undefined if there is none. If a leader's snapshot record directly follows that prefix, it may or may not
+   * be on disk. The returned model keeps that snapshot as `pending`, because the leader will resend it.
    */
   explain(recovered: Recovered): LogModel | undefined {
     const reached = new LogModel();

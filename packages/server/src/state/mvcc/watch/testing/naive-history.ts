@@ -1,7 +1,7 @@
 /**
- * A naive `WatchHistory` for tests, which keeps every change in one list and searches it linearly. Tests can write events, compact
- * it, and simulate a snapshot that replaces the store behind a hub. Set `sliceEvents` below the requested limit to test that
- * callers accept fewer events than they requested.
+ * A naive `WatchHistory` for tests, which keeps every change in one list and searches it linearly. Tests can write
+ * events, compact it, and simulate a snapshot that replaces the store behind a hub. Set `sliceEvents` below the
+ * requested limit to test that callers accept fewer events than they requested.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import {
@@ -35,7 +35,10 @@ export class NaiveHistory implements WatchHistory {
     this.#sliceEvents = sliceEvents;
   }
 
-  /** Writes changes at one new revision, ignoring deletions of missing keys. Returns its events, or undefined if nothing changed. */
+  /**
+   * Writes changes at one new revision, ignoring deletions of missing keys. Returns its events, or undefined if nothing
+   * changed.
+   */
   write(changes: readonly Change[]): RevisionEvents | undefined {
     const revision = this.currentRevision + 1;
     const events: StoredEvent[] = [];

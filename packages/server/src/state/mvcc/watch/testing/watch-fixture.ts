@@ -1,6 +1,6 @@
 /**
- * A test fixture with a watch hub on top of a naive history. Its clients record their responses in a short decoded form, which
- * shows the header as its revision and omits fields with default values.
+ * A test fixture with a watch hub on top of a naive history. Its clients record their responses in a short decoded
+ * form, which shows the header as its revision and omits fields with default values.
  */
 import assert from "node:assert/strict";
 import { WatchResponse } from "@etcd-ts/proto";
@@ -20,7 +20,10 @@ export function changeOf(text: string): Change {
   return { type: eventTypes.put, key, value };
 }
 
-/** A test client of one watch stream. Each message or piece that it receives decrements `room`, and at 0 it pauses the stream. */
+/**
+ * A test client of one watch stream. Each message or piece that it receives decrements `room`, and at 0 it pauses the
+ * stream.
+ */
 export class WatchClient implements WatchSink {
   readonly stream: WatchStream;
   readonly framed: boolean;
@@ -106,7 +109,9 @@ export class WatchClient implements WatchSink {
   }
 }
 
-/** Returns the non-default fields of a response. Events appear as `2:a=1` or `3:-a`, with any previous value after `<`. */
+/**
+ * Returns the non-default fields of a response. Events appear as `2:a=1` or `3:-a`, with any previous value after `<`.
+ */
 export function inShort(message: WatchResponse): object {
   const { header, events, ...fields } = message;
   const set = Object.fromEntries(
