@@ -1,8 +1,21 @@
-import { contractRule, deadCodeRule, openingRule, reminderRule } from "./comment-rules.ts";
+import { columnsRule, contractRule, deadCodeRule, openingRule, reminderRule } from "./comment-rules.ts";
 import { testSamples } from "./rule-samples.ts";
 
 const path = "packages/raft/src/log.ts";
 const word = "TO" + "DO";
+
+const long = "word ".repeat(24).trim();
+
+testSamples("columnsRule() refuses", columnsRule, [
+  { name: "a long line comment", path, text: `a();\n// ${long}`, expected: ["2 122 columns"] },
+  { name: "a long line in a doc comment", path, text: `/**\n * ${long}\n */\na();`, expected: ["2 122 columns"] },
+]);
+
+testSamples("columnsRule() accepts", columnsRule, [
+  { name: "a long string", path, text: `a("// ${long}");`, expected: [] },
+  { name: "a long word", path, text: `// ${"x".repeat(130)}\na();`, expected: [] },
+  { name: "a lint directive", path, text: `// biome-ignore lint: ${long}\na();`, expected: [] },
+]);
 
 testSamples("reminderRule() refuses", reminderRule, [
   { name: "a reminder in a line comment", path, text: `a();\n// ${word}: later`, expected: [`2 ${word}`] },

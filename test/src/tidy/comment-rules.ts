@@ -3,7 +3,7 @@
  * comments may contain code, as examples. A doc comment starts with what the thing does, returns or holds.
  */
 import ts from "typescript";
-import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";
+import { type Finding, findingAt, isGenerated, isTest, lineOf, type Rule, type Source } from "./source.ts";
 
 /** A comment's offset in its file, and its text including the comment markers. */
 export interface Comment {
@@ -56,6 +56,32 @@ export const deadCodeRule: Rule = (source) => {
     }
   }
   return findings;
+};
+
+/** The maximum width of a line with a comment. It equals the `lineWidth` to which Biome formats the code. */
+export const columnsMax = 120;
+const directive = /^\/[/*]\s*(biome-ignore|eslint-|@ts-)/;
+
+/**
+ * Rejects a comment that extends beyond `columnsMax`, because Biome does not wrap comments. A lint directive, a table
+ * row and a single word, such as a URL, cannot be wrapped. Nor are string literals and test titles ever split, so that
+ * a search for a message finds it.
+ */
+export const columnsRule: Rule = (source) => {
+  const lines = source.text.split("\n");
+  if (isGenerated(source.path) || lines.every((line) => line.length <= columnsMax)) return [];
+
+  return commentsOf(source).flatMap(({ offset, text }) => {
+    if (directive.test(text)) return [];
+    const first = lineOf(source, offset);
+
+    return text.split("\n").flatMap((part, index) => {
+      const line = first + index;
+      const columns = [...lines[line - 1]!].length;
+      if (columns <= columnsMax || /^(\|.*|\S*)$/.test(stripMarkers(part))) return [];
+      return [{ rule: "columns", path: source.path, line, message: `${columns} columns, at most ${columnsMax}` }];
+    });
+  });
 };
 
 /** The minimum number of words in a doc comment. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { contractRule, deadCodeRule, openingRule, reminderRule } from "./comment-rules.ts";
+import { columnsRule, contractRule, deadCodeRule, openingRule, reminderRule } from "./comment-rules.ts";
 import { defaultExportRule, documentationFindings } from "./export-rules.ts";
 import { globalRule } from "./global-rules.ts";
 import { circleFindings, importRule } from "./import-rules.ts";
@@ -24,6 +24,7 @@ const rules: readonly { readonly promise: string; readonly rule: Rule }[] = [
   { promise: "no file exceeds its line limit", rule: fileSizeRule },
   { promise: "no spread operator is applied to an object literal", rule: literalSpreadRule },
   { promise: "no declaration destructures an array literal", rule: packedDeclarationRule },
+  { promise: "no comment extends beyond 120 columns", rule: columnsRule },
   { promise: "no comment is a to-do note", rule: reminderRule },
   { promise: "there is no commented-out code", rule: deadCodeRule },
   { promise: "files open with a comment", rule: openingRule },
