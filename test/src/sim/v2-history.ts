@@ -72,7 +72,7 @@ export interface V2WatchLog {
   startedMs: number;
   error: V2ErrorJson | undefined;
   readonly told: { readonly at: number; readonly ms: number; readonly event: V2EventJson }[];
-  /** Whether the server ended the response. */
+  /** Whether the server ended the response, or its process ended as the response began. */
   ended: boolean;
 }
 

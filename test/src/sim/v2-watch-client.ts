@@ -30,6 +30,7 @@ export class V2WatchClient {
   readonly #parts: V2WatchParts;
   #life: Life | undefined;
   #since: number;
+  #log: V2WatchLog | undefined;
   /** The controller that aborts the current request, which notifies the server that the client has disconnected. */
   #abort: AbortController | undefined;
 
@@ -61,6 +62,7 @@ export class V2WatchClient {
       ended: false,
     };
     history.watches.push(log);
+    this.#log = log;
     const abort = new AbortController();
     this.#abort = abort;
     life.clock.enter(() => void this.#run(log, life, abort));
@@ -69,6 +71,9 @@ export class V2WatchClient {
   /** Disconnects the client after the server process has ended. */
   drop(): void {
     this.#life = undefined;
+
+    // A process that ends at the instant of a response's headers may not have sent the past event that follows them.
+    if (this.#log?.startedMs === this.#parts.world.clock.nowMs()) this.#log.ended = true;
   }
 
   async #run(log: V2WatchLog, life: Life, abort: AbortController): Promise<void> {
