@@ -146,6 +146,7 @@ function connect(
       await parts.snapshotter.giveUp();
       raft.stop();
       await network.close();
+      await snapshots.awaitInstall();
     },
     close: () => storage.wal.close(),
   };

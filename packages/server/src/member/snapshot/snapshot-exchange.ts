@@ -65,6 +65,7 @@ export class SnapshotExchange {
   readonly #sending: Sending[] = [];
   /** Index of the newest received snapshot whose content may still exist; 0 if there is none. */
   #receivedIndex = 0;
+  #installing: Promise<void> | undefined;
 
   constructor(parts: SnapshotExchangeParts) {
     this.#parts = parts;
@@ -143,7 +144,17 @@ export class SnapshotExchange {
   }
 
   /** Installs a snapshot that the Raft core has accepted, replacing this member's state. */
-  async install(snapshot: Snapshot, hardState: HardState): Promise<void> {
+  install(snapshot: Snapshot, hardState: HardState): Promise<void> {
+    this.#installing = this.#install(snapshot, hardState);
+    return this.#installing;
+  }
+
+  /** Resolves once the installation in progress, if any, has ended. Until then it needs the WAL and the store. */
+  async awaitInstall(): Promise<void> {
+    await this.#installing?.catch(() => {});
+  }
+
+  async #install(snapshot: Snapshot, hardState: HardState): Promise<void> {
     const { state, storage, inbox, counters, commitScheduler, beforeInstall, onInstalled } = this.#parts;
     counters.snapshotApplying.inc();
     try {

@@ -5,6 +5,7 @@ import { DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";
 import type { Survival } from "../../ports/testing/index.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
+import { SnapshotInbox } from "./snapshot-inbox.ts";
 
 const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
 /**
@@ -84,4 +85,33 @@ test("a member catches up after a power loss while it installs a snapshot in Go 
   cluster.network.join = (self) => Object.assign(join(self), { takesPairs: async () => false });
   const operations = await cutEverywhere(await cluster.found(3), ["none", "mixed"]);
   assert.ok(operations > 18, `only ${operations} operations`);
+});
+
+test("a member that is stopped during a snapshot installation closes its store only afterwards", async (t) => {
+  const cluster = await BareCluster.start(3, options);
+  await cluster.until(() => cluster.leader !== undefined);
+  const host = cluster.hosts.find((one) => one !== cluster.leader)!;
+  await cluster.kill(host);
+  await new Laggards(cluster).write(lag);
+
+  const { install } = SnapshotInbox.prototype;
+  let release: (() => void) | undefined;
+  t.mock.method(
+    SnapshotInbox.prototype,
+    "install",
+    function (this: SnapshotInbox, ...args: Parameters<typeof install>) {
+      return new Promise<void>((resolve) => (release = resolve)).then(() => install.apply(this, args));
+    },
+  );
+  const member = await cluster.run(host);
+  await cluster.until(() => release !== undefined);
+
+  let isStopped = false;
+  const stopping = member.stop().then(() => (isStopped = true));
+  await cluster.pass(1_000);
+  assert.equal(isStopped, false);
+
+  release!();
+  await cluster.finish(stopping);
+  assert.deepEqual(host.ends, []);
 });
