@@ -81,7 +81,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "the applied index is saved before the data (13766)",
     hosts: 1,
-    seed: 12,
+    seed: 13,
     complaint: /acknowledged, but its changes are not there/,
     ports: (ports, store) => withBackend(ports, (backend) => ({ commit: () => commitIndexFirst(backend, store) })),
   },

@@ -107,7 +107,7 @@ const worlds: readonly TestedWorld[] = [
   {
     name: "the journal simulation",
     phases: [...basics, ...joining, "request", "snapshot install", "full disk", "shutdown"],
-    pins: { serving: 2, joining: 2, "catch-up": 2, "snapshot install": 2, "full disk": 2 },
+    pins: { serving: 2, joining: 2, "catch-up": 2, "snapshot install": 3, "full disk": 2 },
     // Double the seed to make it even, because odd seeds would add a long database failover.
     complaintsOf: ({ seed, phase, mutation }) =>
       complaintsOfPlan(planFor(phase, { seed: 2 * seed, journal: true }), mutation),
@@ -155,7 +155,7 @@ const worlds: readonly TestedWorld[] = [
   {
     name: "the joining model",
     phases: [...basics, ...joining, ...snapshots, "removal"],
-    pins: { "catch-up": 2, removal: 22 },
+    pins: { "catch-up": 2, removal: 14 },
     complaintsOf: async ({ seed, mutation }) =>
       (await simulateJoining(seed, (world) => Object.assign(world, { mutation }))).complaints,
   },

@@ -29,7 +29,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "index <= this.committed || !this.matchesTerm(index, term)",
     replace: "index <= this.committed",
     hosts: 3,
-    seed: 1,
+    seed: 8,
     complaint: /by counting its replicas/,
   },
   {
@@ -65,7 +65,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "raft.log.matchesTerm(raft.log.committed, raft.term)",
     replace: "true",
     hosts: 3,
-    seed: 10,
+    seed: 13,
     complaint: /gets the read index \d+, but \d+ was committed/,
   },
   {
@@ -128,7 +128,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "this.#appliedTerm === this.#parts.node.basicStatus().term",
     replace: "true",
     hosts: 3,
-    seed: 1,
+    seed: 8,
     complaint: /a request ID was applied twice/,
   },
 ];
