@@ -3,6 +3,7 @@
  * fail.
  */
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type CheckContext, EtcdClient, ProcessCluster, readTlsFiles, tlsFilesIn } from "../harness/index.ts";
 import { makeCert } from "../process/index.ts";
 import { memberBehind, startProxy } from "../proxy/index.ts";
@@ -16,6 +17,11 @@ const listedCount = 200;
 const listCount = 101;
 /** How many times longer the median list may take behind the proxy. */
 const slowdownMax = 1.2;
+/**
+ * kube-apiserver requests watch progress at most once in this period. Lists that follow each other more closely wait
+ * for its timer, which hides the latency of etcd and of the proxy.
+ */
+const progressPeriodMs = 100;
 
 /** Kills, and then freezes, the member that the proxy uses, `count` times each. It leads in every other event. */
 export async function failBehindProxy(context: CheckContext, count: number): Promise<string> {
@@ -56,6 +62,7 @@ export async function compareLists(context: CheckContext): Promise<string> {
     for (const [index, server] of servers.entries()) {
       // After a write to another resource, the cache learns that it is current only from a watch progress request.
       await cluster.members[0]!.client.call("KV.Put", { key: Buffer.from("elsewhere") });
+      await sleep(progressPeriodMs);
 
       const startedMs = performance.now();
       const { body } = await server.request({ path: configMaps });
