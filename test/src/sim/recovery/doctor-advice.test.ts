@@ -59,7 +59,7 @@ test("doctor is critical if a recovered member serves, while members that cannot
   await allWait(site, majority);
 
   const { code, output } = await new Terminal(site.world).etcdctlAt(site.world.machines, ["doctor"]);
-  assert.match(output, /^CRITICAL: The cluster tolerates 0 failures/);
+  assert.match(output, /^CRITICAL: A waiting member may have writes that the others lack\. .* 0 failures/);
   assert.equal(code, 2);
 });
 

@@ -259,6 +259,10 @@ test("restored machines that start one by one elect no leader beside a backup wi
   }
   assert.equal(site.world.leaders.length, 0);
 
+  const { output } = await new Terminal(site.world).etcdctlAt(machines, ["doctor"]);
+  assert.match(output, /^ {4}etcdutl recover --data-dir \/data --keep backup/m);
+  assert.doesNotMatch(output, /^ {4}etcdutl .*--keep this/m);
+
   await site.choose(machines[1]!, "this");
   await site.startAll();
   await awaitDefaultTimeline(site, machines[0]);

@@ -215,6 +215,19 @@ test("the command that verifies a failing backup has the options of its URL, and
   assert.match(finding!.commands[1]!, /^etcdutl snapshot verify 's3:\/\/b\?endpoint=http:\/\/h' --timeline 1\/2 /);
 });
 
+test("a cluster that began empty beside its backup has one finding, which the summary leads with", () => {
+  const error = "This timeline began empty, and 1/2 has data up to revision 7";
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", error });
+  const { summary, findings } = examine(...[1, 2, 3].map((id) => member(id, { backup, dataDir: "/data" })));
+
+  assert.match(summary, /^The cluster began empty, but its backup has data\. /);
+  assert.deepEqual(
+    findings.map(({ message }) => message),
+    [`The backup fails on m1, m2, m3: ${error}`],
+  );
+  assert.match(findings[0]!.commands.at(-1)!, /--keep backup --timeline 1\/2 {2}# on m1/);
+});
+
 test("a member's name cannot inject shell code through the comment of a suggested command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);

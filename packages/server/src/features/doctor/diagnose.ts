@@ -164,9 +164,11 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
   const spareEndpoints = hasFailingEndpoint ? Math.max(0, workingResults(view).length - 1) : Number.POSITIVE_INFINITY;
   const failuresTolerated = Math.min(availability.failuresTolerated, spareEndpoints);
 
+  const headlines = new Set(faults.flatMap(({ headline }) => headline ?? []));
+
   return {
     status: findings[0]?.severity ?? (unchecked.length > 0 ? "unknown" : "ok"),
-    summary: summaryOf({ ...availability, failuresTolerated }),
+    summary: [...headlines, summaryOf({ ...availability, failuresTolerated })].join(" "),
     failuresTolerated,
     members: membersOf(view),
     findings,

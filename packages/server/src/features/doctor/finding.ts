@@ -57,6 +57,8 @@ export interface Fault extends Pick<Finding, "check" | "severity" | "message"> {
   readonly alternatives?: readonly Step[];
   /** Whether no client's write commits because of it. It is then reported even if its check is skipped. */
   readonly stopsWrites?: boolean;
+  /** A sentence for the summary, if the availability of the cluster alone would hide the problem. */
+  readonly headline?: string;
 }
 
 /** A member's line in a diagnosis. Values that it did not report are empty. */

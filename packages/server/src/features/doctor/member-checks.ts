@@ -14,6 +14,7 @@ import { waitingAdvice } from "./waiting-advice.ts";
 type Member = doctorpb.ExaminedMember;
 
 const warning = { check: "members", severity: "warning" } as const;
+const choiceHeadline = "A waiting member may have writes that the others lack.";
 
 /** Finds voters that are unreachable or lagging. */
 export function* checkVoters(view: ClusterView): Iterable<Fault> {
@@ -77,7 +78,8 @@ export function* checkWaiting({ members, results }: Pick<ClusterView, "members" 
     if (waiting === undefined) continue;
 
     const advice = waitingAdvice(waiting, { host: name, quarantine, suggested: stepOf(waiting, name) });
-    yield { ...faultOf(waiting, name), ...advice, message: `${name} waits for an operator: ${waiting.message}` };
+    const message = `${name} waits for an operator: ${waiting.message}`;
+    yield { ...faultOf(waiting, name), ...advice, message, ...(waiting.isCritical && { headline: choiceHeadline }) };
   }
 }
 

@@ -6,6 +6,7 @@ import { type Access, inspect, type Step } from "./advice.ts";
 import { availabilityOf, witnessOf } from "./availability.ts";
 import { type ClusterView, endpointsOf, givenEndpointOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
+import { historiesIn } from "./waiting-advice.ts";
 
 const critical = { check: "quorum", severity: "critical", stopsWrites: true } as const;
 const fencedRisk =
@@ -143,6 +144,12 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   // A holder of the witness, or a recovered cluster, has committed writes on its own. Advise only the dry run, which
   // describes them.
   if (isWitnessHeld(view) || isWitnessFenced(view)) return [plan];
+
+  if (historiesIn(view).some(({ hosts }) => hosts.length === 0)) {
+    const loses = "any write that the members have and the backup lacks";
+    const condition = "all members are stopped or wait. The backup has later writes than they do";
+    return [plan, { action: { kind: "restoreBackup", dataDir, loses, flags: [] }, host, condition }];
+  }
 
   const backup = survivor.report.backupUrl ? "the previous command shows no later writes in the backup, " : "";
   const condition = `it is stopped, ${backup}and ${lost} will never return`;

@@ -107,13 +107,17 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
 
   const failing = backups.filter(({ error }) => error !== "");
   const restorer = failing.find(({ error }) => timelineToRestore(error) !== undefined);
-  for (const { member, url, error } of failing) {
-    const message = `The backup fails on ${nameOf(member)}: ${error}`;
+  for (const error of new Set(failing.map((backup) => backup.error))) {
+    const affected = failing.filter((backup) => backup.error === error);
+    const { member, url } = affected[0]!;
+    const restores = member === restorer?.member;
+
     yield {
       check: "backup",
       severity: isWorking ? "warning" : "critical",
-      message,
-      steps: [...backupSteps(view, member, url), ...(member === restorer?.member ? restoreSteps(member, error) : [])],
+      message: `The backup fails on ${namesOf(affected.map((backup) => backup.member))}: ${error}`,
+      steps: [...backupSteps(view, member, url), ...(restores ? restoreSteps(member, error) : [])],
+      ...(restores && { headline: "The cluster began empty, but its backup has data." }),
     };
   }
 

@@ -36,7 +36,7 @@ test("a member waits for an operator if its generation and the peer's are rivals
 test("a member leaves for a later generation only if that has all its writes, or their loss was accepted", () => {
   const unknown = formatLineage([generation(0xan)]);
   const reason =
-    "a quorum recovery began generation a at commit index 10, and this member has client writes that it lacks";
+    "a quorum recovery began generation a at commit index 10, and this member has client writes that the recovered cluster lacks";
 
   assert.deepEqual(judgeRemoval(history([]), unknown), { action: "leave" });
   assert.deepEqual(judgeRemoval(history([put]), unknown), { action: "wait", reason });
@@ -48,7 +48,7 @@ test("an accepted loss no longer counts once an operator has overruled any of th
   const verdict = judgeRemoval(history([put]), lineage, [3n]);
 
   assert.ok(verdict.action === "wait");
-  assert.match(verdict.reason, /it lacks; an operator has kept this member's history before/);
+  assert.match(verdict.reason, /lacks; an operator has kept this member's history before/);
   assert.equal(judgeRemoval(history([put]), lineage, [4n]).action, "leave");
 });
 

@@ -74,7 +74,10 @@ export function judgeRemoval(
   const choice = wasOverruled
     ? "; an operator has kept this member's history before, but the recovered cluster is running"
     : "";
-  return { action: "wait", reason: `${recovery}, and this member has client writes that it lacks${choice}` };
+  return {
+    action: "wait",
+    reason: `${recovery}, and this member has client writes that the recovered cluster lacks${choice}`,
+  };
 }
 
 /** Returns the generations of a member, including those in its log that it has not applied yet. */
