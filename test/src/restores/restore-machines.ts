@@ -58,7 +58,12 @@ export async function restoreMachines(cell: Cell, { dir, defer }: CheckContext):
   await Promise.all(restored.map(({ process }) => process!.kill("SIGKILL")));
   for (const { name, dataDir } of restored)
     await restore(copyTools[cell.tool], { saved: join(dir, `saved-${name}`), dir: dataDir });
-  await Promise.all(restored.map((member) => cluster.spawn(member)));
+
+  // A majority that elects a leader before the newest copy runs cannot know of its writes, with any etcd.
+  for (const member of restored.toReversed()) {
+    await cluster.spawn(member);
+    if (member === last) await eventually("the newest copy listens", () => fetch(`${member.peerUrl}/version`));
+  }
 
   const chosen = await serveOrChoose(cell, members);
   for (const member of members) await put(member, `later at ${member.name}`);
