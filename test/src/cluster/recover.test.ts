@@ -87,6 +87,10 @@ test("doctor prints the one command that replaces a cluster which began empty wi
   const advice = /^ +etcdutl recover --data-dir \S+ (--keep backup --timeline \S+)/m;
   const flags = await eventually("doctor advises it", async () => advice.exec((await etcdctl("doctor")).stdout)?.[1]);
   await member.process!.stop();
+  const listing = await recover(member);
+  assert.match(listing, /in the backup: revision 1,.*in the backup: revision 2,.*HAS ANOTHER HISTORY/s);
+  assert.ok(listing.includes(`${member.dataDir} ${flags}\n`), listing);
+
   await recover(member, ...flags.split(" "));
   await cluster.run(member);
 

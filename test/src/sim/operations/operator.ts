@@ -32,6 +32,9 @@ export async function followAdvice(
     // `doctor` advises to list the choices, and then a recovery. This operator chooses right after the list.
     if (readOnlyKinds.includes(action.kind) || action.kind === "recoverQuorum") continue;
 
+    // `repair.ts` chooses the timeline, and counts that as an excuse.
+    if (command.includes(" set-default ")) continue;
+
     const [program, ...words] = command.replace(/\s+#.*/, "").split(" ");
     const machine = terminal.machines.find(({ name, clientUrl }) => host === name || host === clientUrl);
     if (program === "etcdctl") {

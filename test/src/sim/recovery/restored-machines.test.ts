@@ -222,8 +222,8 @@ test("a second cluster goes on once every member of the first has been emptied",
 });
 
 /** Returns stopped machines that were restored from snapshots of one instant. Only the backup has the key `lost`. */
-async function restoredAtOnce(size: number) {
-  const { site, leader } = await RecoverySite.start({ joins: false, size, hasBackup: true });
+async function restoredAtOnce(size: number, { joins = false } = {}) {
+  const { site, leader } = await RecoverySite.start({ joins, size, hasBackup: true });
   const { machines } = site.world;
   const images = machines.map(({ volume }) => volume.copy());
   await site.put(leader, "lost");
@@ -250,6 +250,33 @@ for (const size of [1, 3]) {
     await awaitDefaultTimeline(site, first);
   });
 }
+
+test("--keep backup on a second waiting member is refused, also right after the first", async () => {
+  const { site, machines } = await restoredAtOnce(3);
+  for (const machine of machines) machine.start();
+  await allWait(site, machines, "reverted");
+  await site.pass(3_000);
+
+  assert.match(await site.choose(machines[0]), /--keep backup\n.*\n +Choose it on one member/);
+  await site.choose(machines[0], "backup");
+  await assert.rejects(site.choose(machines[1]!, "backup"), /a cluster serves on m0: join it with --keep cluster/);
+});
+
+test("a second member that has restored the backup waits if --join leads to the first", async () => {
+  const { site, machines } = await restoredAtOnce(3, { joins: true });
+  const [first, second] = machines as [Machine, Machine];
+  for (const machine of [first, second]) await site.choose(machine, "backup");
+
+  await site.startAlone(first);
+  second.start();
+  await site.waits(second, "second-cluster");
+
+  await site.choose(second, "cluster");
+  await site.until(() => first.member?.membership.voters.length === 2);
+  await site.put(first, "later");
+  assert.ok(site.has(second, "lost"));
+  assert.equal(second.member!.clusterId, first.member!.clusterId);
+});
 
 test("restored machines that start one by one elect no leader beside a backup with more, until --keep this", async () => {
   const { site, machines } = await restoredAtOnce(3);

@@ -68,7 +68,8 @@ export async function restoreInPlace(
   const aside = await moveAside(disk, { dataDir, walDir }, `member-${Math.floor(clock.wallMs())}`);
   await install(disk, { scratch, dataDir, walDir });
   const restored = `Restored revision ${point.revision} (${new Date(point.timeMs).toISOString()}).`;
-  return [...lines, `${restored} The old data is in ${aside}.`];
+  const bump = `Revisions continue ${revisionBump} higher, so that clients notice the restore.`;
+  return [...lines, `${restored} ${bump} The old data is in ${aside}.`];
 }
 
 interface Directories {

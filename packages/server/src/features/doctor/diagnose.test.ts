@@ -228,6 +228,15 @@ test("a cluster that began empty beside its backup has one finding, which the su
   assert.match(findings[0]!.commands.at(-1)!, /--keep backup --timeline 1\/2 {2}# on m1/);
 });
 
+test("a backup without a default timeline is named in the summary, and set-default is among the commands", () => {
+  const error = `the archive holds more than one history. If this timeline is production's, run "..."`;
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/2", error });
+  const { summary, findings } = examine(member(1, { backup }));
+
+  assert.match(summary, /^The backup fails\. /);
+  assert.match(findings[0]!.commands.at(-1)!, /^etcdutl snapshot set-default s3:\/\/b --timeline 1\/2 .*only if/);
+});
+
 test("a member's name cannot inject shell code through the comment of a suggested command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);

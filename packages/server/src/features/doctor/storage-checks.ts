@@ -1,7 +1,8 @@
 /** The doctor's checks of storage: alarms, space, fsync latency and the backup. */
 import { formatGoDuration } from "@etcd-ts/proto";
+import { shellWord } from "../../lib/shell-word.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { timelineToRestore } from "../backup/archive/index.ts";
+import { advisesDefault, timelineToRestore } from "../backup/archive/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
@@ -111,13 +112,15 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
     const affected = failing.filter((backup) => backup.error === error);
     const { member, url } = affected[0]!;
     const restores = member === restorer?.member;
+    const remedy = restores ? restoreSteps(member, error) : defaultSteps(member, error);
+    const headline = restores ? "The cluster began empty, but its backup has data." : "The backup fails.";
 
     yield {
       check: "backup",
       severity: isWorking ? "warning" : "critical",
       message: `The backup fails on ${namesOf(affected.map((backup) => backup.member))}: ${error}`,
-      steps: [...backupSteps(view, member, url), ...(restores ? restoreSteps(member, error) : [])],
-      ...(restores && { headline: "The cluster began empty, but its backup has data." }),
+      steps: [...backupSteps(view, member, url), ...remedy],
+      ...((restores || !isWorking) && { headline }),
     };
   }
 
@@ -158,6 +161,17 @@ function restoreSteps(member: Reporting, error: string): Step[] {
   const action = { kind: "restoreBackup", dataDir, flags, loses: "every write of this new cluster" } as const;
   const condition = "this cluster is to replace the one in the backup, and all its members are stopped";
   return [{ action, host: nameOf(member), condition }];
+}
+
+/** Returns the step that makes a cluster's timeline the default, if another one is in the way. */
+function defaultSteps(member: Reporting, error: string): Step[] {
+  const { backup, backupUrl } = member.report;
+  if (!advisesDefault(error) || !backup?.timeline) return [];
+
+  const words = ["etcdutl", "snapshot", "set-default", backupUrl || backup.url, "--timeline", backup.timeline];
+  const loses = "the other histories in the backup, once it is pruned";
+  const action = { kind: "reported", line: words.map(shellWord).join(" "), loses } as const;
+  return [{ action, host: nameOf(member), condition: "this cluster is production" }];
 }
 
 function reclaimSteps(view: ClusterView): Step[] {

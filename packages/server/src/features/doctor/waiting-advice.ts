@@ -34,12 +34,17 @@ export function waitingAdvice(
     .filter(({ isSuggested }) => !isSuggested)
     .flatMap((choice): Step[] => {
       const action = actionOf(choice, quarantine);
-      return action === undefined ? [] : [{ action, host, ...(choice.condition && { condition: choice.condition }) }];
+      const isExclusive = choice.isAlone && choice.keep !== "copy";
+      const condition = joined([choice.condition, isExclusive && "you choose it on no other member"]);
+      return action === undefined ? [] : [{ action, host, ...(condition && { condition }) }];
     });
   const chosen = choices.find(({ isSuggested }) => isSuggested);
-  const conditions = [chosen?.loses && "you keep the history of the other members", chosen?.condition].filter(Boolean);
-  const step = conditions.length === 0 ? suggested : { ...suggested, condition: conditions.join(", and ") };
-  return { steps: [...saving, step], alternatives };
+  const condition = joined([chosen?.loses && "you keep the history of the other members", chosen?.condition]);
+  return { steps: [...saving, condition === "" ? suggested : { ...suggested, condition }], alternatives };
+}
+
+function joined(conditions: readonly (string | false | undefined)[]): string {
+  return conditions.filter(Boolean).join(", and ");
 }
 
 /** Returns the action that makes a choice; undefined for a choice of a later release. */

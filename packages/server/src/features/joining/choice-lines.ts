@@ -1,4 +1,5 @@
 /** The text that `etcdutl recover` prints without a choice: the histories, and what each choice loses. */
+import { shellWord } from "../../lib/shell-word.ts";
 import { type RecoveryOptions, type RequestPorts, requestRecovery } from "../recovery/index.ts";
 import { type Choice, describeHistory, type History, recoverCommand } from "./choices.ts";
 import { readLastWrite } from "./last-write.ts";
@@ -54,8 +55,9 @@ export async function stoppedLines(ports: RequestPorts, { dataDir, walDir, backu
     histories.push({ hosts, revision: survivor.revision, isServing: false, lastWriteMs });
   }
   const end = backup instanceof Error ? undefined : backup;
-  if (end !== undefined)
-    histories.push({ hosts: [], revision: end.revision, isServing: false, lastWriteMs: end.timeMs });
+  for (const point of [end, end?.otherHistory])
+    if (point !== undefined)
+      histories.push({ hosts: [], revision: point.revision, isServing: false, lastWriteMs: point.timeMs });
 
   const loses = plan?.loss === "none" ? "" : "every write that this member lacks";
   const own: Choice = { keep: "this", loses, condition: "half or more of the voters are lost for good", isAlone: true };
@@ -72,7 +74,7 @@ export async function stoppedLines(ports: RequestPorts, { dataDir, walDir, backu
 
   const report = [...lines, ...(plan?.refusal === undefined ? [] : [`That is refused: ${plan.refusal}.`])];
   const recovery = ["", "With --keep this:", ...report.map((line) => `  ${line}`)];
-  return [...historyLines(histories), ...recovery, ...choiceLines(dataDir, choices)];
+  return [...historyLines(histories), ...recovery, ...choiceLines(dataDir, choices, end?.otherHistory?.timeline)];
 }
 
 function historyLines(histories: readonly History[]): string[] {
@@ -80,11 +82,13 @@ function historyLines(histories: readonly History[]): string[] {
   return lines.length === 0 ? [] : ["Histories:", ...lines];
 }
 
-function choiceLines(dataDir: string, choices: readonly Choice[]): string[] {
+/** `timeline` is the one that `--keep backup` must name, if the backup has no default. */
+function choiceLines(dataDir: string, choices: readonly Choice[], timeline?: string): string[] {
   const lines = choices.flatMap(({ keep, loses, condition, isAlone }) => [
-    `  ${recoverCommand(dataDir, keep)}`,
+    `  ${recoverCommand(dataDir, keep)}${keep === "backup" && timeline ? ` --timeline ${shellWord(timeline)}` : ""}`,
     `      ${effects[keep]}${isAlone ? ", as the only member" : ""}. ${loses ? `Can lose ${loses}` : "Loses no data"}.`,
     ...(condition ? [`      Only if ${condition}.`] : []),
+    ...(isAlone && keep !== "copy" ? ["      Choose it on one member, and then --keep cluster on the others."] : []),
   ]);
   return ["", "Choices:", ...lines];
 }

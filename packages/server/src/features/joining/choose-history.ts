@@ -106,7 +106,7 @@ export async function withdrawDecision(disk: Disk, dataDir: string): Promise<boo
 /**
  * Returns the quarantine of the directory, with a comparison only if its server is running. Before `--keep this` is
  * refused or removes the other members, it awaits the next comparison, because the operator may have just stopped or
- * started some.
+ * started some. It does the same for `--keep backup`, which the operator may have just chosen on another member.
  */
 async function readWaiting(
   { disk, clock }: ChoicePorts,
@@ -123,7 +123,8 @@ async function readWaiting(
 
     const choice = keep === "this" ? stored.comparison?.choices.find((one) => one.keep === keep) : undefined;
     const mayRestart = choice?.isAlone === true && causeOf(stored.code).keptBy === "majority";
-    if (!(choice?.condition || mayRestart) || clock.nowMs() >= endMs) return stored;
+    const mayBeSecond = keep === "backup" && stored.comparison?.histories.every(({ isServing }) => !isServing);
+    if (!(choice?.condition || mayRestart || mayBeSecond) || clock.nowMs() >= endMs) return stored;
     await waitMs(clock, pollMs);
   }
 }
@@ -143,7 +144,9 @@ function refusalOf(
     case "cluster":
       return undefined;
     case "backup":
-      return serving && `a cluster serves on ${serving.hosts.join(", ")}: stop it first`;
+      return (
+        serving && `a cluster serves on ${serving.hosts.join(", ")}: join it with --keep cluster, or stop it first`
+      );
     case "copy":
       if (!isWithheld) return undefined;
       return "this server has the address of the original member: stop it, and give the copy other URLs";

@@ -77,7 +77,8 @@ async function findOtherHistory(inspection: Inspection, gathering: Gathering): P
   await callers.listen();
   const ignoredIds = [clusterId, ...incarnations.ignoredClusters];
   const urls = [...new Set([...join.urls, ...callers.urlsOutside(ignoredIds)])];
-  const rival = await findRival(client, { urls, voters: [self], ignoredIds, isLoneBootstrap: false });
+  const search = { urls, peerUrls: join.urls, voters: [self], ignoredIds, isLoneBootstrap: false };
+  const rival = await findRival(client, search);
   return rival && rivalQuarantine(rival);
 }
 

@@ -129,7 +129,8 @@ export class QuorumRecovery {
     const { dataDir, walDir } = options;
 
     if (await removeRequest(disk, dataDir)) {
-      if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
+      if (this.isRecovering)
+        record({ action: "recover-quorum", reason: "an operator has chosen this data with etcdutl" });
       else await this.#cancel("it was requested during this start: stop the member first");
     }
 

@@ -4,7 +4,8 @@
  *
  * An incoming connection from another cluster proves little, because addresses are reused. The other cluster must also
  * list every voter of the local cluster, by name and URL. And it must have a quorum; otherwise a leftover member could
- * stop the cluster that was restored to replace its own. `isLoneBootstrap` waives the quorum.
+ * stop the cluster that was restored to replace its own. `isLoneBootstrap` waives the quorum, and `peerUrls`
+ * the member list.
  */
 
 import type { PeerClient } from "../../ports/index.ts";
@@ -25,21 +26,24 @@ export interface RivalSearch {
    * quorum.
    */
   readonly isLoneBootstrap: boolean;
+  /** The URLs that the operator has named as this server's peers. A cluster there need not list this server. */
+  readonly peerUrls?: readonly string[];
 }
 
 /** Returns the ID and a peer URL of another cluster that this server should belong to, if there is one. */
 export async function findRival(
   client: PeerClient,
-  { urls, voters, ignoredIds, isLoneBootstrap }: RivalSearch,
+  { urls, voters, ignoredIds, isLoneBootstrap, peerUrls = [] }: RivalSearch,
 ): Promise<{ readonly clusterId: string; readonly url: string } | undefined> {
-  for (const { status } of await surveyPeers(client, { urls, requester: {} })) {
+  for (const { url: askedUrl, status } of await surveyPeers(client, { urls, requester: {} })) {
     const url = status?.self?.peerUrls[0];
     if (status?.state !== "member" || url === undefined || ignoredIds.includes(status.clusterId)) continue;
     if (!status.isLeader && !isLoneBootstrap) continue;
+    if (peerUrls.includes(askedUrl)) return { clusterId: status.clusterId, url };
 
     const members = await requestMembers(client, url);
-    const isListed = ({ name, peerUrls }: Omit<Participant, "id">) =>
-      members.some((one) => one.name === name && one.peerUrls.some((peerUrl) => peerUrls.includes(peerUrl)));
+    const isListed = (voter: Omit<Participant, "id">) =>
+      members.some((one) => one.name === voter.name && one.peerUrls.some((url) => voter.peerUrls.includes(url)));
     if (voters.length > 0 && voters.every(isListed)) return { clusterId: status.clusterId, url };
   }
 

@@ -57,7 +57,7 @@ export const waitCauses = {
     keptBy: "restart",
   },
   "second-cluster": {
-    summary: "It is empty or was restored alone, but another cluster has a member at its address.",
+    summary: "It is empty or was restored alone, but another cluster has a member at its address or at a `--join` URL.",
     endsBy: "otherHistoryGone",
     mayHaveOwnWrites: false,
     keptBy: "restart",

@@ -1,7 +1,7 @@
 /** Finds the newest point in a stopped member's continuous backup. It reads no data, so it needs no encryption key. */
 import { within } from "../../lib/wait.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";
-import { type ArchivePoint, findTimelines, newestHeartbeat, Timeline } from "../backup/archive/index.ts";
+import { type ArchivePoint, findTimelines, historyBefore, newestHeartbeat, Timeline } from "../backup/archive/index.ts";
 import type { Survivor } from "./survivor.ts";
 
 const timeoutMs = 10_000;
@@ -10,6 +10,8 @@ const timeoutMs = 10_000;
 export interface BackupEnd extends ArchivePoint {
   /** Another timeline that ends later, such as that of an earlier recovery on another member. */
   readonly laterTimeline?: string | undefined;
+  /** The end of the history that the backup already had when this member's cluster began empty, if there is one. */
+  readonly otherHistory?: (ArchivePoint & { readonly timeline: string }) | undefined;
   /** The time of the newest point on the other timelines of the same cluster ID; 0 if there are none. */
   readonly othersEndMs: number;
 }
@@ -50,10 +52,16 @@ async function findEnd(store: ObjectStore, path: string): Promise<BackupEnd> {
   const point = await new Timeline(store, path).end();
   if (point === undefined) throw new Error(`${store.url} has nothing of timeline ${path}`);
 
-  const others = (await findTimelines(store)).filter(({ timeline }) => timeline.path !== path);
+  const all = await findTimelines(store);
+  const own = all.find(({ timeline }) => timeline.path === path);
+  const earlier = own && historyBefore(own, all);
+  const otherHistory = earlier && { ...earlier.end, timeline: earlier.timeline.path };
+
+  const others = all.filter((one) => one !== own);
   const later = others.findLast(({ end }) => end.timeMs > point.timeMs);
 
   const clusterFolder = path.slice(0, path.indexOf("/") + 1);
   const ends = others.flatMap(({ timeline, end }) => (timeline.path.startsWith(clusterFolder) ? end.timeMs : []));
-  return { ...point, laterTimeline: later?.timeline.path, othersEndMs: ends.reduce((a, b) => Math.max(a, b), 0) };
+  const othersEndMs = ends.reduce((a, b) => Math.max(a, b), 0);
+  return { ...point, laterTimeline: later?.timeline.path, otherHistory, othersEndMs };
 }

@@ -153,6 +153,10 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   if (backup instanceof Error) return `may have more, but was not checked (${backup.message}).`;
 
   const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
+  if (backup.otherHistory !== undefined) {
+    const { timeline, revision } = backup.otherHistory;
+    return `HAS ANOTHER HISTORY, up to revision ${revision}, beside which this cluster began empty. To keep that, use etcdutl recover --keep backup --timeline ${timeline} instead.`;
+  }
   if (backup.index > index)
     return `HAS MORE, up to ${end}. To keep those writes, use etcdutl recover --keep backup instead.`;
   if (backup.laterTimeline !== undefined)

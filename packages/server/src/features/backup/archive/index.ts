@@ -41,10 +41,12 @@ export {
 } from "./heartbeat.ts";
 export { type ArchivedHistory, historyOf, listHistories, makeDefault } from "./histories.ts";
 export {
+  advisesDefault,
   alertTimelines,
   announceTimeline,
   currentTimelines,
   headerOf,
+  historyBefore,
   setDefaultTimeline,
   standingOf,
   type TimelineOverview,

@@ -138,7 +138,7 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   }[standing];
 
   const { url, fullUrl = url } = one.timeline.store;
-  const earlier = others.findLast((other) => isEmptyBeside(one, { other, all }));
+  const earlier = historyBefore(one, all);
   if (earlier !== undefined) {
     const key = earlier.isEncrypted ? " --backup-key-file KEY-FILE" : "";
     const restore = `etcdutl snapshot restore ${singleQuoted(fullUrl)} --timeline ${earlier.timeline.path}${key} --data-dir NEW-DIR`;
@@ -154,6 +154,16 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
     `${situation}. Stop the cluster that is not production, or give it another --backup-url. ` +
     `If this timeline is production's, run "${command}"`
   );
+}
+
+/** Returns the current timeline beside which `one` began empty, if there is one. */
+export function historyBefore(one: TimelineOverview, all: readonly TimelineOverview[]): TimelineOverview | undefined {
+  return currentTimelines(all).findLast((other) => other !== one && isEmptyBeside(one, { other, all }));
+}
+
+/** Returns whether a text of `whyNotDefault` advises to make its timeline the default. */
+export function advisesDefault(problem: string): boolean {
+  return problem.includes("If this timeline is production's");
 }
 
 /** Returns the timeline that a text of `whyNotDefault` advises to restore, if any. Heartbeats carry only that text. */
