@@ -89,6 +89,24 @@ test("members that have gone on elect no leader without the newest copy, even af
   assert.ok(site.has(machines[0], "last"));
 });
 
+test("members whose copies look intact let a waiting member with a newer copy go on first", async () => {
+  for (let lateMs = 0; lateMs < 1_000; lateMs += 200) {
+    const { site, leader, follower, second } = await RecoverySite.start({ joins: false });
+    const early = [follower, second].map((machine) => ({ machine, image: machine.volume.copy() }));
+    await site.put(leader, "last");
+    const newest = await copyMachine(site.world, { machine: leader, method: "walBeforeMark" });
+
+    site.stopAll();
+    leader.replaceVolume(newest);
+    await allWait(site, [leader], "reverted");
+    await site.pass(lateMs);
+    for (const { machine, image } of early) machine.replaceVolume(image);
+
+    await site.startAll();
+    assert.ok(site.has(follower, "last"));
+  }
+});
+
 test("a restored member takes part only in terms in which it cannot have voted", async () => {
   const { site, leader, follower } = await RecoverySite.start({ joins: false });
   const image = follower.volume.copy();

@@ -25,6 +25,7 @@ import type { PeerAuth } from "./peer-auth.ts";
 import { decodeId, fieldsOf, type PeerStatus, statusOf } from "./protocol.ts";
 import { Registrar } from "./registrar.ts";
 import { copyQuarantine } from "./wait-causes.ts";
+import { WaitingVoters } from "./waiting-voters.ts";
 
 /** The function that starts a member with its features, such as `startMember`. */
 export type StartMember<Ports, Started> = (ports: Ports, options: MemberOptions, start: RaftStart) => Promise<Started>;
@@ -77,7 +78,7 @@ export class GuardedMember {
     startMember: StartMember<Ports, Started>,
     { ports, callbacks }: { readonly ports: Ports; readonly callbacks: MemberCallbacks },
   ): Promise<Started> {
-    const { options, inspection, isNew, quarantine } = this.#parts;
+    const { options, inspection, isNew, client, quarantine } = this.#parts;
     const { directory, notes, history } = inspection;
     const { raftLog } = history;
     const loggedIndex = raftLog.lastIndex();
@@ -97,7 +98,8 @@ export class GuardedMember {
     this.#lastWrite = new LastWrite(member, { storedMs: notes.lastWriteMs, loggedIndex });
 
     // The log guard is the last, so that it sees only peers whose identity has been accepted.
-    this.#logGuard = new LogGuard({ member, raftLog, isNew, storedSamples: notes.samples, quarantine });
+    const waitingVoters = isNew ? undefined : new WaitingVoters(member, { client, ownCopy: () => this.copy });
+    this.#logGuard = new LogGuard({ member, raftLog, isNew, waitingVoters, storedSamples: notes.samples, quarantine });
     guards.push(this.#logGuard);
     member.cluster.filterMessages(this.#logGuard);
     return member;

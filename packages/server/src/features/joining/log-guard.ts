@@ -7,7 +7,7 @@
  * - A member helps to elect no candidate, itself included, that lacks an entry which a peer has reported as committed.
  * - Nor, after its data was reverted, one that is behind the longest log that it then found (`Resumption`).
  * - A member that has just started lets a connected voter with a later log win, if that takes at most three election
- *   timeouts.
+ *   timeouts. It also waits for such a voter that is about to connect (`waiting-voters.ts`).
  * - A member stops, and keeps its data, if a peer has continued with a history that lacks one of the member's committed
  *   entries.
  * - A member stops, and keeps its data, if its entries of a term come from a different leader than the cluster's
@@ -42,6 +42,7 @@ import {
 } from "./log-summary.ts";
 import { TermSamples } from "./term-samples.ts";
 import { divergedQuarantine, type Quarantine } from "./wait-causes.ts";
+import type { WaitingVoters } from "./waiting-voters.ts";
 
 const header = "x-etcd-log";
 const samplesHeader = "x-etcd-log-samples";
@@ -66,6 +67,8 @@ export interface LogGuardParts {
   readonly isNew: boolean;
   /** The text of the stored term samples, as returned by `readTermSamples`. */
   readonly storedSamples: string;
+  /** The voters that wait with reverted data; undefined for a new member. */
+  readonly waitingVoters: Pick<WaitingVoters, "ends"> | undefined;
   quarantine(quarantine: Quarantine): void;
 }
 
@@ -185,6 +188,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
 
     const { resumption } = member.options;
     if (resumption !== undefined && isBehind(candidate, resumption.end)) return false;
+    if (this.#parts.waitingVoters?.ends.some((end) => isBehind(candidate, end))) return false;
 
     const peers = [...this.#peers].filter(([id]) => membership.member(id) !== undefined);
     const ahead = peers.find(([, { commit }]) => isBehind(candidate, commit));
