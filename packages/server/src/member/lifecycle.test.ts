@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError, Request } from "@etcd-ts/proto";
 import { RecordedLog, type RecordedMetrics } from "../ports/testing/index.ts";
+import { Lifecycle } from "./lifecycle.ts";
 import type { Member } from "./member.ts";
 import { catchUp } from "./requests/catch-up.ts";
 import { commitNoOp } from "./requests/no-op.ts";
@@ -112,4 +113,60 @@ test("the v2 index marker is shared before a v2 write only while there are no v2
       assert.equal(share.mock.callCount(), expected);
     });
   }
+});
+
+test("only a member that has not failed hands its leadership over, and commits its store when it stops", async (t) => {
+  for (const hasFailed of [false, true]) {
+    const member = await new BareHost().start();
+    const transfer = t.mock.method(member.cluster.leadership, "transferToSuccessor");
+    const commit = t.mock.method(member.state.backend, "commit");
+    if (hasFailed) member.lifetime.failure = new Error("EIO");
+
+    await member.stop();
+
+    assert.deepEqual([transfer.mock.callCount(), commit.mock.callCount()], hasFailed ? [0, 0] : [1, 1]);
+  }
+});
+
+test("a shutdown waits only for an entry that is partly applied, and reports its failure", async () => {
+  for (const [isWriteSuspended, isPaused, ends] of [
+    [true, true, ["EIO"]],
+    [true, false, []],
+    [false, true, []],
+  ] as const) {
+    const cluster = await BareCluster.start(1);
+    const host = cluster.leader!;
+    const { store, requests, log } = host.member!;
+    log.replicatedLog.stop();
+    Object.defineProperty(store, "isWriteSuspended", { value: isWriteSuspended });
+    Object.defineProperty(requests.applier, "paused", {
+      get: () => (isPaused ? Promise.reject(new Error("EIO")) : undefined),
+    });
+
+    await cluster.finish(host.member!.stop());
+
+    assert.deepEqual(host.ends, ends);
+  }
+});
+
+test("a member that has never run can be stopped", async (t) => {
+  t.mock.method(Lifecycle.prototype, "run", () => {});
+  const member = await new BareHost().begin();
+
+  await member.stop();
+
+  assert.equal(member.stopping, true);
+});
+
+test("each tick shares the v2 index marker, but only while there is a leader", async (t) => {
+  const host = new BareHost();
+  const member = await host.start();
+  const share = t.mock.method(member.requests, "shareIndexMarker");
+
+  await host.pass(100);
+  assert.equal(share.mock.callCount(), 1);
+
+  Object.defineProperty(member.leader, "id", { value: 0n });
+  await host.pass(100);
+  assert.equal(share.mock.callCount(), 1);
 });

@@ -208,3 +208,11 @@ test("one peer URL that no peer could connect to makes the whole list invalid", 
   const outcomes = [await changes.add({ peerUrls, isLearner: false }), await changes.update(2n, peerUrls)];
   assert.deepEqual(outcomes.map(codeOf), ["memberBadUrls", "memberBadUrls"]);
 });
+
+test("the removal of an unknown member is proposed, so that applying it reports the error", async () => {
+  assert.equal(codeOf(await fixture(three).changes.remove(9n)), "ok");
+});
+
+test("a cluster with one voter may add a second, although no peer is connected", async () => {
+  assert.equal(codeOf(await fixture([memberOf(1n)]).changes.add(newVoter)), "ok");
+});

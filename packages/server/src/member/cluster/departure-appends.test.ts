@@ -66,3 +66,12 @@ test("a shutdown ends the departures and leaves no timer", () => {
   departures.stop();
   assert.deepEqual([departures.has(2n), clock.pendingTimers], [false, 0]);
 });
+
+test("a departing member gets no append that would follow a compacted entry", () => {
+  const { departures, events, calls } = fixture({ commit: 9 });
+  departures.removed(2n);
+
+  events.ticked.emit();
+
+  assert.deepEqual([calls, departures.has(2n), departures.has(3n)], [[], true, false]);
+});

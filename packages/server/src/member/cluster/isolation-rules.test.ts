@@ -1,6 +1,7 @@
 // Tests the conditions under which a member serves without a quorum. isolation.test.ts tests whole members.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { InternalRaftRequest } from "@etcd-ts/proto";
 import { type Entry, noBytes } from "@etcd-ts/raft";
 import { RecordedLog } from "../../ports/testing/index.ts";
 import { changeEntry, emptyEntry, raftLogOf, v2Entry, v3Entry } from "../testing/log-entries.ts";
@@ -67,4 +68,11 @@ test("isolation is logged, and its end is reported once to the listeners that re
   isolation.end();
   isolation.end();
   assert.deepEqual([isolation.isActive, called], [false, ["kept"]]);
+});
+
+test("a store that is ahead of the log, or a request without a known type, is no auth change", () => {
+  const unknown = { ...emptyEntry, data: InternalRaftRequest.encode(InternalRaftRequest.create({ id: 1n })) };
+
+  assert.equal(fixture([], { appliedIndex: () => 12 }).isolation.hasAuthChange(), false);
+  assert.equal(fixture([unknown]).isolation.hasAuthChange(), false);
 });

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { membershippb } from "@etcd-ts/proto";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { MemberCore } from "../member-core.ts";
-import { publishSelf } from "./publish.ts";
+import { drainMicrotasks } from "../testing/index.ts";
+import { proposeVersion, publishSelf } from "./publish.ts";
 
 const clientUrls = ["http://127.0.0.1:2379"];
 
@@ -70,4 +72,28 @@ test("publishSelf() repeats a proposal that has had no result for two heartbeat 
   clock.advance(100);
   await published;
   assert.equal(log.length, 2);
+});
+
+test("each attempt to publish has the name and the URLs, and waits twice as long, up to an election timeout", async (t) => {
+  const { member, clock } = fixture("3.5.0");
+  const attemptsMs: number[] = [];
+  const propose = t.mock.method(member.requests, "propose", () => {
+    attemptsMs.push(clock.nowMs());
+  });
+
+  void publishSelf(member, { clock, clientUrls });
+  for (let ms = 0; ms < 4_000; ms += 100) await drainMicrotasks().then(() => clock.advance(100));
+
+  assert.deepEqual(attemptsMs, [0, 300, 800, 1_700, 2_800, 3_900]);
+  const { memberAttributes } = membershippb.ClusterMemberAttrSetRequest.decode(propose.mock.calls[0]!.arguments[1]!);
+  assert.deepEqual([memberAttributes?.name, memberAttributes?.clientUrls], ["m1", clientUrls]);
+});
+
+test("the proposal of a cluster version resolves even if it fails", async () => {
+  const { member, log, state } = fixture(undefined);
+  state.hasLeader = false;
+
+  await proposeVersion(member.requests, "3.7.0");
+
+  assert.deepEqual(log, ["clusterVersionSet"]);
 });

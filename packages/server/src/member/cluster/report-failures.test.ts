@@ -68,3 +68,15 @@ test("a space report has two strict flags, and tells a peer that lacks it from o
   assert.equal((await requestSpaceReport(from(() => undefined))).report, "unsupported");
   assert.equal((await requestSpaceReport(older("{"))).report, "unreachable");
 });
+
+test("a section is taken from the report by its name, and one without an older path is requested only once", async () => {
+  const whole = (request: PeerRequest) => reportOf().servePeer({ ...request, path: "/raft/report/odd,space" });
+  assert.deepEqual((await requestSection(spaceSection, from(whole))).value, space);
+
+  const paths: string[] = [];
+  await requestSection(
+    odd,
+    from(({ path }) => void paths.push(path)),
+  );
+  assert.deepEqual(paths, ["/raft/report/odd"]);
+});

@@ -204,3 +204,11 @@ test("the initial check passes with a warning for each peer whose hash cannot be
     "warn: found different compact revision values from remote peer",
   ]);
 });
+
+test("the initial check passes without a warning if every peer has the same hash", async () => {
+  const { parts, log } = fixture([same, same]);
+
+  await checkBeforeServing(parts);
+
+  assert.deepEqual(log.take(/^warn/), []);
+});

@@ -40,3 +40,12 @@ test("the window finds exactly the last records that fit, like a list of them", 
     }),
   );
 });
+
+test("IDs that share a bucket are told apart by each of their words, and a record may have no user", () => {
+  const window = new RequestWindow({ capacity: 1, seed: 0 });
+  const record = { index: 1, username: "", revision: 2 };
+  window.add(nameOf(0), record);
+
+  assert.deepEqual(window.find(nameOf(0)), { ...record, digest: digestOf(nameOf(0)) });
+  for (const at of [0, 4, 8, 12]) assert.equal(window.find(nameOf(0).with(at, 1)), undefined);
+});

@@ -3,11 +3,14 @@ import { test } from "node:test";
 import type { Snapshot } from "@etcd-ts/raft";
 import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
-import { Membership } from "../../state/membership/index.ts";
+import { encodeMember, Membership } from "../../state/membership/index.ts";
 import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, writeApplied } from "../../state/mvcc/index.ts";
 import { recordAddedMember, recordAttributes, recordRemovedMember, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
+import { membersIn } from "../start/members-in-tree.ts";
+import { memberOf } from "../testing/scripted-peers.ts";
+import { type BoltContent, boltFileOf } from "../testing/stored-files.ts";
 import { encodeEtcdSnapshot } from "./etcd-snapshot.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 
@@ -83,4 +86,47 @@ test("a database that is truncated, or ahead of its snapshot message, is rejecte
     await assert.rejects(received, reason);
     assert.deepEqual(await left(), []);
   }
+});
+
+/** Returns the store that a hand-built database and this v2 tree give. */
+async function storeFrom(content: BoltContent, data: Uint8Array): Promise<Backend> {
+  async function* file() {
+    yield boltFileOf(content);
+  }
+
+  const { backend, received } = await installed({ data, metadata }, file());
+  await received;
+  return backend;
+}
+
+test("the members come from the tree before cluster version 3.6, and from then on from the database", async () => {
+  const { snapshot } = await sentParts("3.5.0");
+  const members = { a: encodeMember(memberOf(0xan)) };
+
+  for (const [cluster, id] of [
+    [{}, 0xbn],
+    [{ clusterVersion: "3.5.0" }, 0xbn],
+    [{ clusterVersion: "3.6.0" }, 0xan],
+  ] as const) {
+    const backend = await storeFrom({ cluster, members }, snapshot.data);
+
+    const tree = membersIn(V2Store.open({ backend }));
+    assert.deepEqual(
+      tree.members.map((member) => member.id),
+      [id],
+    );
+    assert.deepEqual(backend.get(buckets.membersRemoved, bytes("c")), id === 0xbn ? bytes("removed") : undefined);
+  }
+});
+
+test("a database for Go etcd has its storage version, and closes its view once it is read", async (t) => {
+  const view = (await createSent()).view();
+  const close = t.mock.method(view, "close");
+  const { content } = await encodeEtcdSnapshot({ view, clock, release: "3.6.0", clusterVersion: "3.6.0" });
+
+  const pieces: Uint8Array[] = [];
+  for await (const piece of content) pieces.push(piece.slice());
+
+  assert.ok(Buffer.concat(pieces).includes("storageVersion3.6.0"));
+  assert.equal(close.mock.callCount(), 1);
 });

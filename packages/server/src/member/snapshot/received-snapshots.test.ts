@@ -152,3 +152,58 @@ test("receiving and installing a snapshot closes every file", async () => {
   await inbox.install(snapshotAt(1), new MemoryBackend());
   assert.deepEqual(disk.trace().match(/^(create|open|close)/gm), ["create", "close", "open", "close"]);
 });
+
+test("a snapshot's content is durable under its final name, and a failed transfer leaves no file", async () => {
+  const { disk, inbox, receive } = fixture();
+  async function* broken() {
+    yield* [];
+    throw new Error("connection reset");
+  }
+
+  await receive(1);
+  await assert.rejects(inbox.receive(snapshotAt(2), broken()), /connection reset/);
+
+  const path = (index: number) => `snap/${nameAt(index)}.store`;
+  assert.deepEqual(disk.trace().match(/^(sync|syncdir|close|rename|remove) .*/gm), [
+    `sync ${path(1)}.0.tmp`,
+    `close ${path(1)}.0.tmp`,
+    `rename ${path(1)}.0.tmp ${path(1)}`,
+    "syncdir snap",
+    `close ${path(2)}.1.tmp`,
+    `remove ${path(2)}.1.tmp`,
+  ]);
+});
+
+test("only files that are named exactly like a received snapshot are forgotten", async () => {
+  const { disk, inbox } = fixture();
+  const others = [`${nameAt(1)}.other`, `${nameAt(1)}0.store`, `0${nameAt(1)}.store`].sort();
+  for (const name of [...others, `${nameAt(1)}.store`]) disk.place(`snap/${name}`, noBytes);
+
+  await inbox.forgetUpTo(100);
+
+  assert.deepEqual(await disk.readdir("snap"), [...others, "other"]);
+  assert.equal(disk.trace(), `remove snap/${nameAt(1)}.store\n`);
+});
+
+test("the duration of a receipt, and that of its part after the last byte, are recorded in seconds", async (t) => {
+  const clock = new FakeClock();
+  const metrics = new RecordedMetrics();
+  const observed: unknown[] = [];
+  t.mock.method(metrics, "histogram", ({ name }: { name: string }) => ({
+    observe: (seconds: number) => observed.push([name, seconds]),
+  }));
+  const { disk, log } = fixture();
+  t.mock.method(disk, "syncDirectory", async () => clock.advance(500));
+  async function* slow() {
+    yield* content();
+    clock.advance(2_000);
+  }
+  clock.advance(7_000);
+
+  await new SnapshotInbox({ disk, log, clock, metrics, dir: "snap" }).receive(snapshotAt(1), slow());
+
+  assert.deepEqual(observed, [
+    ["etcd_snap_db_fsync_duration_seconds", 0.5],
+    ["etcd_snap_db_save_total_duration_seconds", 2.5],
+  ]);
+});

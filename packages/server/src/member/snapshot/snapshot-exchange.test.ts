@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
-import { buckets, silentLogger } from "../../ports/index.ts";
-import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
+import { emptyConfState, type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
+import { buckets, type PeerRelease, silentLogger } from "../../ports/index.ts";
+import { FakeClock, FakeDisk, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { type CoreState, type Extension, Extensions } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { createCounters } from "../member-metrics.ts";
+import { BareHost, drainMicrotasks, put } from "../testing/index.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
@@ -156,4 +158,106 @@ test("no snapshot is sent to a member that lacks an extension whose data is in t
     await send(2n);
     assert.equal(contents.length, Number(isSent), `${scope} ${recordPrefix} ${peerKinds}`);
   }
+});
+
+/** Returns the exchange of a running member, with a scripted peer. `sent` collects the snapshots that it sends. */
+async function ofMember(peer: { takesPairs: boolean; release: PeerRelease | undefined }) {
+  const host = new BareHost();
+  const member = await host.start();
+  await put(host, member, "a");
+  const { state, commitScheduler } = member.local;
+  const log = new RecordedLog();
+  const seconds: number[] = [];
+  const sent: { message: Message; content: AsyncIterable<Uint8Array> }[] = [];
+  const exchange = new SnapshotExchange({
+    ...{ state, commitScheduler, log, clock: host.clock },
+    counters: { snapshotSendSeconds: { observe: (value: number) => seconds.push(value) } },
+    network: {
+      takesPairs: async () => peer.takesPairs,
+      releaseOf: () => peer.release,
+      sendSnapshot: (message: Message, content: AsyncIterable<Uint8Array>) => sent.push({ message, content }),
+    },
+    onNotSent() {},
+  } as unknown as SnapshotExchangeParts);
+
+  /** Sends a snapshot in place of one at `index`, and returns the error if that fails. */
+  const send = async (index = 0) => {
+    const snapshot = { data: noBytes, metadata: { index, term: 1, confState: emptyConfState() } };
+    exchange.send({ ...newMessage(MessageType.snap, 2n), snapshot });
+    await host.pass(10);
+    return log.take()[0]?.[1]?.["error"];
+  };
+
+  return { host, member, exchange, sent, seconds, send };
+}
+
+test("a snapshot has the store's position and members, and a v2 tree only for a peer that takes no pairs", async () => {
+  for (const takesPairs of [true, false]) {
+    const { member, sent, send } = await ofMember({ takesPairs, release: { version: "3.5.0", isOurs: false } });
+
+    assert.equal(await send(member.appliedIndex), undefined);
+
+    const { data, metadata } = sent[0]!.message.snapshot!;
+    assert.deepEqual(
+      [metadata.index, metadata.term, metadata.confState.voters, data.length > 0],
+      [member.appliedIndex, member.term, [member.memberId], !takesPairs],
+    );
+    assert.match(String(await send(member.appliedIndex + 1)), /the store is behind the log's snapshot/);
+  }
+});
+
+test("a peer of an unknown release gets a snapshot only as pairs, and only without authentication", async () => {
+  assert.match(String(await (await ofMember({ takesPairs: false, release: undefined })).send()), /is not known yet/);
+
+  const { member, send } = await ofMember({ takesPairs: true, release: undefined });
+  assert.equal(await send(), undefined);
+
+  Object.defineProperty(member.auth.store, "isEnabled", { value: true });
+  assert.match(String(await send()), /authentication is enabled, .* upgrade that member$/);
+});
+
+test("the time that a peer takes to read a snapshot is recorded, and it cannot be read after its end", async () => {
+  const { host, exchange, sent, seconds, send } = await ofMember({ takesPairs: true, release: undefined });
+  await send();
+  await send();
+  const [read, abandoned] = sent.map(({ content }) => content[Symbol.asyncIterator]());
+
+  await read!.next();
+  await Promise.all([read!.next(), drainMicrotasks().then(() => host.pass(1_500))]);
+  assert.deepEqual(seconds, [1.5]);
+
+  exchange.sent(2n);
+  exchange.sent(2n);
+  await assert.rejects(abandoned!.next(), /a snapshot is not read when its end was told/);
+});
+
+test("a database without a v2 tree is also refused if its sender's release would drop this member's v2 keys", async () => {
+  const network = { releaseOf: () => ({ version: "3.8.0", isOurs: false }) };
+  const parts = { state: { v2: { hasKeys: true } }, storage: { identity: { memberId: 1n } }, network };
+  const snapshot = { data: noBytes, metadata: { index: 1, term: 1, confState: emptyConfState() } };
+
+  const received = new SnapshotExchange(parts as unknown as SnapshotExchangeParts).receive(
+    { ...newMessage(MessageType.snap, 1n), snapshot },
+    encodeContent(new MemoryBackend().view()),
+    { isDatabase: true },
+  );
+
+  await assert.rejects(received, /have no v2 keys/);
+});
+
+test("an installation is awaited even if it fails, and is counted only while it runs", async () => {
+  const metrics = new RecordedMetrics();
+  const counters = createCounters(metrics);
+  const beforeInstall = () => Promise.reject(new Error("EIO"));
+  const exchange = new SnapshotExchange({ counters, beforeInstall } as unknown as SnapshotExchangeParts);
+  const running = () => metrics.value("etcd_server_snapshot_apply_in_progress_total");
+  await exchange.awaitInstall();
+
+  const snapshot = { data: noBytes, metadata: { index: 1, term: 1, confState: emptyConfState() } };
+  const failed = assert.rejects(exchange.install(snapshot, { term: 1, vote: 0n, commit: 1 }), /EIO/);
+  assert.equal(running(), 1);
+
+  await exchange.awaitInstall();
+  assert.equal(running(), 0);
+  await failed;
 });

@@ -254,3 +254,43 @@ test("the log is not compacted while a peer receives a snapshot", async () => {
   await snapshotter.idle();
   assert.equal(raftLog.firstIndex(), 1);
 });
+
+test("a snapshot at an index that the log lacks, or that has a snapshot already, is fatal", async () => {
+  const beyond = fixture(async () => {});
+  beyond.reading.index = 11;
+  const outdated = fixture(async () => {});
+  outdated.raftLog.createSnapshot(10, { confState: confState(), data: noBytes });
+
+  for (const { snapshotter, seen, reading } of [beyond, outdated]) {
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+
+    assert.match(seen.at(-1)!, new RegExp(`^fatal: snapshot at applied index ${reading.index} failed: \\w`));
+  }
+});
+
+test("the log is compacted if that removes at least one entry", async () => {
+  for (const compactedIndex of [8, 9]) {
+    const { snapshotter, raftLog, log } = fixture(async () => {});
+    raftLog.compact(compactedIndex);
+
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+
+    assert.equal(log.take(/compacted Raft logs/).length, 9 - compactedIndex);
+  }
+});
+
+test("the file of an installed snapshot is written after the running snapshot, and counts as running", async () => {
+  const { seen, snapshotter } = fixture(async () => {});
+
+  snapshotter.applied(10, confState);
+  const first = snapshotter.idle();
+  snapshotter.installed(10, confState());
+  await first;
+  assert.equal(snapshotter.isRunning, true);
+
+  await snapshotter.idle();
+  assert.deepEqual(seen, ["committed", "file", "closed", "recorded", "released", "file", "closed"]);
+  assert.equal(snapshotter.isRunning, false);
+});

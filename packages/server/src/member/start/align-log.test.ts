@@ -2,11 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType } from "@etcd-ts/raft";
 import { type FakeDisk, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
+import { writeApplied } from "../../state/mvcc/index.ts";
 import type { MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { inspectWal, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { BareHost, countOf, put } from "../testing/bare-host.ts";
 import { baseOptions } from "../testing/base-options.ts";
+import { emptyEntry } from "../testing/log-entries.ts";
+import { memberOf } from "../testing/scripted-peers.ts";
+import { hostWithLog, storageOf, toolPortsOf } from "../testing/stored-files.ts";
 import { alignLog } from "./align-log.ts";
 import { openState } from "./member-state.ts";
 import { openStorage } from "./open-storage.ts";
@@ -125,4 +129,49 @@ test("a resumption durably raises the term of the log and clears its vote, but n
 
   assert.deepEqual(await resumed(1), { termsAdded: 0, hasVoted: true });
   assert.deepEqual(await resumed(9), { termsAdded: 7, hasVoted: false });
+});
+
+/** Returns a member whose log has two entries and whose store has applied up to `index`, with these members. */
+async function openedAt(index: number, { commit = 2, members = [memberOf(1n)] } = {}) {
+  const host = await hostWithLog([emptyEntry, emptyEntry], { commit });
+  const ports = toolPortsOf(host);
+  const storage = await storageOf(host);
+  const backend = host.openBackend();
+  writeApplied(backend, { index, term: 1 });
+  const state = openState(ports, baseOptions, { backend, identity: storage.identity, term: () => 0 });
+  for (const member of members) state.membership.apply({ type: "add", member });
+  return { host, ports, options: { ...baseOptions, acceptsShortWal: true }, storage, state };
+}
+
+test("the commit index is raised to the store's with an fsync, and nothing is written if it is there already", async (t) => {
+  for (const commit of [1, 2]) {
+    const opened = await openedAt(2, { commit });
+    const append = t.mock.method(opened.storage.wal, "append");
+
+    await alignLog(opened);
+
+    assert.deepEqual(
+      append.mock.calls.map(({ arguments: [batch] }) => batch),
+      commit === 1 ? [{ hardState: { term: 1, vote: 1n, commit: 2 }, entries: [], mustSync: true }] : [],
+    );
+  }
+});
+
+test("a log continues from the store with its voters and learners, but not if the member is none of them", async () => {
+  const opened = await openedAt(5, { members: [memberOf(1n), memberOf(2n, { isLearner: true }), memberOf(3n)] });
+  await alignLog(opened);
+  const { voters, learners } = opened.storage.raftLog.initialState().confState;
+  assert.deepEqual([voters, learners, opened.storage.raftLog.firstIndex()], [[1n, 3n], [2n], 6]);
+
+  await assert.rejects(
+    alignLog(await openedAt(5, { members: [memberOf(2n)] })),
+    /^Error: member 1 does not belong to the cluster in its store$/,
+  );
+});
+
+test("an empty log beside a store counts as corrupt, not as short", async () => {
+  const opened = await openedAt(5);
+  const storage = { ...opened.storage, fresh: true };
+
+  await assert.rejects(alignLog({ ...opened, options: baseOptions, storage }), { name: "WalCorruptionError" });
 });

@@ -150,3 +150,62 @@ test("after the first snapshot, the returned network passes every call and every
   for (const name of ["flush", "close"]) assert.equal(call(network, name), `${name} undefined`);
   for (const name of events) assert.equal(call(receiver, name), `${name} 5`);
 });
+
+test("the member keeps at most 64 peers, whether it hears them or a peer lists them", async () => {
+  const ids = Array.from({ length: 70 }, (_, at) => BigInt(at + 2));
+
+  for (const heard of [ids, [2n]]) {
+    const asked = new Set<bigint>();
+    const list = encodeMembers(ids.map((id) => memberOf(id)));
+    const request = async (id: bigint) => asked.add(id) && responseOf(200, asked.size === 1 ? list : "");
+    const { receiver, pass } = fixture({ request });
+
+    receiver.onMessages(heard.map((from) => ({ ...newMessage(MessageType.heartbeat, 1n), from })));
+    await pass(40_000);
+
+    assert.deepEqual([...asked], ids.slice(0, 64));
+  }
+});
+
+test("a peer whose member list is malformed is still asked, but the sender of a refused snapshot is not", async () => {
+  const asked: string[] = [];
+  const request = async (id: bigint, { path }: PeerRequest) => asked.push(`${id} ${path}`) && responseOf(404, "");
+  const { receiver, added, offer, pass, hear } = fixture({ request });
+
+  hear();
+  await assert.rejects(offer(9));
+  await assert.rejects(receiver.onSnapshot(newMessage(MessageType.snap, 1n), noContent()), /from a database file/);
+  await pass(1000);
+
+  assert.deepEqual([added, asked], [[], Array(2).fill(["2 /members", "2 /raft/rebuild/1"]).flat()]);
+});
+
+test("a snapshot that arrives while the member list is requested ends the wait without a request or a warning", async () => {
+  const paths: string[] = [];
+  const request = async (_id: bigint, { path }: PeerRequest) => {
+    paths.push(path);
+    await offer(10);
+    return responseOf(404, "");
+  };
+  const { fetched, log, offer, pass, hear } = fixture({ request });
+  await pass(9500);
+
+  hear();
+  await Promise.all([fetched, pass(1000)]);
+
+  assert.deepEqual([paths, log.take(/^warn/)], [["/members"], []]);
+});
+
+test("the returned network needs no optional method of the network or the receiver, and reports a removal", async (t) => {
+  const { fetched, receiver, pass } = fixture();
+  const snapshot = { data: noBytes, metadata: { index: 10, term: 1, confState: emptyConfState() } };
+  await receiver.onSnapshot({ ...newMessage(MessageType.snap, 1n), snapshot }, noContent());
+  const [{ network }] = await Promise.all([fetched, pass(500)]);
+  const onRemoved = t.mock.fn();
+
+  network.start({ onRemoved } as unknown as PeerReceiver);
+  receiver.onUnsupported?.(2n);
+  receiver.onRemoved();
+
+  assert.deepEqual([network.roundTripMs?.(2n), onRemoved.mock.callCount()], [undefined, 1]);
+});

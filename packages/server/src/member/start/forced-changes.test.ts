@@ -1,11 +1,26 @@
 // Tests which entries a forced start keeps and which changes it appends, on logs that are built by hand.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ConfChangeType, type Entry, noBytes } from "@etcd-ts/raft";
+import {
+  ConfChangeType,
+  type ConfState,
+  decodeConfChange,
+  type Entry,
+  emptyConfState,
+  MemoryStorage,
+  noBytes,
+} from "@etcd-ts/raft";
 import { RecordedLog } from "../../ports/testing/index.ts";
 import { decodeCommittedChange } from "../../state/apply/index.ts";
-import { generationConfChange, witnessConfChange } from "../../state/membership/index.ts";
+import {
+  addressHash,
+  encodeConfigChangeContext,
+  encodeMember,
+  generationConfChange,
+  witnessConfChange,
+} from "../../state/membership/index.ts";
 import type { Wal, WalBatch } from "../../storage/wal/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
 import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
@@ -134,4 +149,63 @@ test("a recovery that claims to lose nothing must keep the whole log", async () 
   const lossless = { terms: { ...terms, loss: "none" } } as const;
   await force([emptyEntry], { commit: 11 }, lossless);
   await assert.rejects(force([emptyEntry], {}, lossless), /a recovery without loss keeps the whole log/);
+});
+
+/** Forces member 1 on a log with this configuration, and returns the entries after 10. */
+async function forceIn(confState: Partial<ConfState>, entries = [emptyEntry], start: Partial<ForcedStart> = {}) {
+  const raftLog = new MemoryStorage();
+  raftLog.applySnapshot({
+    data: noBytes,
+    metadata: { index: 10, term: 1, confState: { ...emptyConfState(), ...confState } },
+  });
+  raftLog.append(entries.map((entry, at) => ({ ...entry, index: 11 + at })));
+  raftLog.setHardState({ term: 1, vote: 0n, commit: 0 });
+  const wal = { append: (_batch: WalBatch, done: () => void) => done() } as Wal;
+  const storage = { identity: { memberId: 1n, clusterId: 0xcn }, raftLog, wal };
+  const facts = { members: [], appliedIndex: 0, peerUrls: ["http://m1:2380"], log: new RecordedLog() };
+
+  await forceNewCluster({ storage, terms, ...facts, ...start });
+
+  return entriesAfter(raftLog, 10);
+}
+
+test("a log that begins in a joint configuration cannot be forced", async () => {
+  await assert.rejects(forceIn({ voters: [1n], votersOutgoing: [2n] }), /in the middle of a membership change/);
+});
+
+test("a learner discards its uncommitted entries, and is promoted before the voters are removed", async () => {
+  const entries = await forceIn({ voters: [2n], learners: [1n] });
+
+  assert.deepEqual(entries.map(describeChange), ["generation after 10, commit 10", "add 1", "remove 2"]);
+});
+
+test("a learner is no third voter, and an update of a member does not change its standing", async () => {
+  const update = changeEntry({ type: ConfChangeType.updateNode, nodeId: 1n, context: encodeMember(memberOf(1n)) });
+
+  const entries = await forceIn({ voters: [1n, 2n], learners: [3n] }, [update]);
+
+  assert.deepEqual(entries.map(describeChange), ["update 1", "generation after 11, commit 10", "remove 2", "remove 3"]);
+});
+
+test("a member that its log does not know is added as an unstarted voter without URLs, and then gets them", async () => {
+  const unstarted = (peerUrls: string[]) => memberOf(1n, { name: "", peerUrls, clientUrls: [] });
+
+  const [, added, , moved] = await forceIn({ voters: [2n] });
+
+  assert.deepEqual(
+    [added, moved].map((entry) => new TextDecoder().decode(decodeConfChange(entry!.data)!.context)),
+    [
+      encodeConfigChangeContext({ member: unstarted([]), isPromote: false }),
+      encodeMember(unstarted(["http://m1:2380"])),
+    ].map((context) => new TextDecoder().decode(context)),
+  );
+});
+
+test("a single member begins a generation only to change its old witnesses, and names itself as its origin", async () => {
+  assert.deepEqual(await forceIn({ voters: [1n] }, []), []);
+
+  const [entry] = await forceIn({ voters: [1n] }, [], { terms: { ...terms, oldWitness: { type: "clear" } } });
+
+  const { survivorId, survivorAddress } = decodeCommittedChange(entry!).generation!;
+  assert.deepEqual([survivorId, survivorAddress], [1n, addressHash(["http://m1:2380"])]);
 });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBytes } from "@etcd-ts/raft";
 import { FakeDisk, type FakeDiskOptions, SeededRandom } from "../../ports/testing/index.ts";
+import { openFileCount } from "../testing/stored-files.ts";
 import { buildDirectory, type NewDirectory, refuseIncomplete } from "./new-directory.ts";
 
 const marker = "data/RESTORE_INCOMPLETE";
@@ -107,4 +108,87 @@ test("the marker of an interrupted build stays if the retry fails too", async ()
     /corrupt/,
   );
   assert.equal((await disk.stat(marker))?.kind, "file");
+});
+
+/** Returns the operations on a disk, one after the other, without their byte ranges. */
+const stepsOn = (disk: FakeDisk) =>
+  disk
+    .trace()
+    .replace(/ \d+\+\d+$/gm, "")
+    .trim()
+    .split("\n");
+
+test("the marker and the note in it are durable before any file is written, and it is removed last", async () => {
+  const disk = diskWith([]);
+
+  await build(disk, { walDir: "/logs/wal" }, () => disk.mkdir("filled"));
+
+  const upward = ["syncdir data/member/snap", "syncdir data/member", "syncdir data", "syncdir ."];
+  assert.deepEqual(stepsOn(disk), [
+    ...["mkdir data", `create ${marker}`, `lock ${marker}`, "syncdir data", "syncdir ."],
+    ...["create data/LOCK", "lock data/LOCK", `truncate ${marker}`, `write ${marker}`, `sync ${marker}`],
+    ...["mkdir data/member/snap", "mkdir /logs", ...upward, "syncdir /logs", "syncdir /"],
+    ...["mkdir filled", ...upward],
+    ...[`remove ${marker}`, "syncdir data", "close data/LOCK", `close ${marker}`],
+  ]);
+});
+
+test("a retry durably empties the directories before it writes to them", async () => {
+  const disk = diskWith([marker, "data/member/store"]);
+
+  await build(disk, {}, async () => {
+    assert.deepEqual(
+      stepsOn(disk)
+        .filter((step) => step.includes("member"))
+        .slice(0, 3),
+      ["remove data/member/store", "syncdir data/member", "mkdir data/member/snap"],
+    );
+  });
+});
+
+test("a retry may use another WAL directory that is empty, and keeps its marker if a member has the lock", async () => {
+  const disk = diskWith([marker, "wal/lost+found/x"]);
+  const lock = await disk.lockDirectory("data");
+  await assert.rejects(build(disk, { walDir: "wal" }), /is in use by another process/);
+  assert.equal((await disk.stat(marker))?.kind, "file");
+
+  await lock.release();
+  await build(disk, { walDir: "wal" });
+});
+
+test("a build is refused, and unlocks the directory, if a member wrote to it before the build had the lock", async (t) => {
+  const disk = diskWith([]);
+  const lockDirectory = disk.lockDirectory.bind(disk);
+  t.mock.method(disk, "lockDirectory", (path: string) => {
+    disk.place("data/member/store", noBytes);
+    return lockDirectory(path);
+  });
+
+  await assert.rejects(build(disk), /not empty or could not be read: found data\/member\/store/);
+
+  assert.deepEqual([await disk.readdir("data"), openFileCount(disk)], [["LOCK", "member"], 0]);
+});
+
+test("a build is refused if another one finished and removed the marker before this one locked it", async () => {
+  const disk: FakeDisk = diskWith([], {
+    fault: ({ kind, path }) => void (kind === "lock" && path === marker && disk.remove(marker)),
+  });
+
+  await assert.rejects(build(disk), /another restore is writing/);
+});
+
+test("a failure to lock is reported as it is, and one of the clean-up does not hide the build's error", async () => {
+  const unlockable = diskWith([], { fault: ({ path }) => (path === "data/LOCK" ? "EIO" : undefined) });
+  await assert.rejects(build(unlockable), { code: "EIO" });
+
+  const disk = diskWith([], { fault: ({ kind }) => (kind === "remove" ? "EIO" : undefined) });
+  await assert.rejects(
+    build(disk, {}, () => Promise.reject(new Error("corrupt"))),
+    /corrupt/,
+  );
+  assert.deepEqual([(await disk.stat(marker))?.kind, openFileCount(disk)], ["file", 0]);
+});
+
+test("WAL directories whose names differ only in a slash are different", async () => {
+  await assert.rejects(build(diskWith(["data/wal/lost+found/x"]), { walDir: "dataw/al" }), /found data\/wal/);
 });

@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@etcd-ts/proto";
-import { type Disk, silentLogger } from "../../ports/index.ts";
+import { type Disk, DiskError, diskErrorCodes, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom, survivals } from "../../ports/testing/index.ts";
-import { WalCorruptionError } from "../../storage/wal/index.ts";
+import { Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { openStorage } from "./open-storage.ts";
+import { BareHost, baseOptions, drainMicrotasks } from "../testing/index.ts";
+import { emptyEntry } from "../testing/log-entries.ts";
+import { hostWithLog, openFileCount, storageOf, toolPortsOf } from "../testing/stored-files.ts";
+import { openStorage, whenFree } from "./open-storage.ts";
 
 const identity = { memberId: 1n, clusterId: 2n };
 
@@ -122,4 +125,89 @@ test("a corrupt log is refused, whether or not the newest snapshot file has a WA
     disk.flip(`/data/etcd/member/wal/${names.at(-2)}`, { position: 2000, mask: 4 });
     await assert.rejects(reopened(disk), WalCorruptionError);
   }
+});
+
+test("a new WAL's directories and their ancestors are each synced once, up to the root or the working directory", async () => {
+  for (const [dataDir, walDir, expected] of [
+    ["a", "/b/c/wal", ["a/member", "a", ".", "/b/c", "/b", "/"]],
+    ["/a", "wal", ["/a/member", "/a", "/", "."]],
+  ] as const) {
+    const ports = toolPortsOf(new BareHost());
+
+    await openStorage(ports, { ...baseOptions, dataDir, walDir }, async () => identity);
+
+    const synced = ports.disk.trace().match(/(?<=^syncdir ).*/gm)!;
+    assert.deepEqual([synced.slice(0, expected.length), ports.log.take()], [expected, []]);
+  }
+});
+
+test("the WAL keeps --max-wals segments or all, and accepts a loss only if the options allow it", async (t) => {
+  const open = t.mock.method(Wal, "open");
+
+  for (const [changes, expected] of [
+    [{ maxWals: 1 }, [1, undefined, undefined]],
+    [{ maxWals: 0, forceNewCluster: true }, [Infinity, true, undefined]],
+    [{ acceptsShortWal: true }, [5, undefined, true]],
+  ] as const) {
+    await openStorage(toolPortsOf(await hostWithLog([emptyEntry])), { ...baseOptions, ...changes }, refuse);
+
+    const { segmentsKept, acceptsLostEnd, acceptsShortWal } = open.mock.calls.at(-1)!.arguments[1];
+    assert.deepEqual([segmentsKept, acceptsLostEnd, acceptsShortWal], expected);
+  }
+});
+
+test("a snapshot counts once the WAL has committed it, and a log is fresh only without one and without entries", async () => {
+  const snapshot = { index: 1, data: new Uint8Array(0) };
+
+  for (const [entries, facts, expected] of [
+    [[], {}, [undefined, true]],
+    [[emptyEntry], {}, [undefined, false]],
+    [[emptyEntry], { snapshot }, [1, false]],
+    [[emptyEntry], { snapshot, commit: 0 }, [undefined, false]],
+  ] as const) {
+    const host = await hostWithLog(entries, facts);
+
+    const storage = await storageOf(host);
+
+    assert.deepEqual([storage.snapshot?.metadata.index, storage.fresh], expected);
+    await storage.wal.close();
+    await storage.lock.release();
+    assert.equal(openFileCount(host.disk), 0);
+  }
+});
+
+test("an error of the disk while the WAL is opened is not retried, and unlocks the directory", async (t) => {
+  const host = await hostWithLog([emptyEntry]);
+  const error = new DiskError("EIO", { operation: "open", path: "wal" });
+  t.mock.method(Wal, "open", () => Promise.reject(error), { times: 1 });
+
+  await assert.rejects(storageOf(host), error);
+
+  assert.equal(openFileCount(host.disk), 0);
+});
+
+test("a WAL that is unreadable without its snapshot file is reported as a fault of that file", async () => {
+  const disk = await writtenDisk({ unrecorded: false });
+  await disk.remove("/data/etcd/member/snap");
+  await disk.remove("/data/etcd/member/wal/0000000000000000-0000000000000000.wal");
+
+  await assert.rejects(reopened(disk), /0000000000000028\.snap at 0: expected a snapshot file/);
+});
+
+test("a locked directory is tried again every 200 ms, with one warning", async () => {
+  const host = new BareHost();
+  const ports = toolPortsOf(host);
+  const triesMs: number[] = [];
+  const locked = new DiskError(diskErrorCodes.locked, { operation: "lock", path: "data" });
+
+  const waiting = whenFree(ports, "data", async () => {
+    if (triesMs.push(host.clock.nowMs()) < 3) throw locked;
+  });
+  await drainMicrotasks();
+  await host.done((done) => void waiting.then(() => done(), done));
+
+  assert.deepEqual(triesMs, [0, 200, 400]);
+  assert.deepEqual(ports.log.take(), [
+    ["warn: waiting for another process that uses the data directory", { "data-dir": "data" }],
+  ]);
 });

@@ -3,6 +3,9 @@ import { test } from "node:test";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { BareHost, baseOptions } from "../testing/index.ts";
+import { memberOf } from "../testing/scripted-peers.ts";
+import { storageOf } from "../testing/stored-files.ts";
+import { bootstrapPeers } from "./bootstrap-peers.ts";
 import { openStorage } from "./open-storage.ts";
 import { raftConfigOf } from "./raft-config.ts";
 
@@ -29,4 +32,25 @@ test("a member's Raft core checks its quorum and has etcd's limits, and campaign
     forwardsTermWithReads: true,
   });
   assert.equal(configOf({ leaderPriority: 0 }).campaignDelayTick, 20);
+});
+
+test("without pre-vote the Raft core keeps its own jitter, and a simulation may lower its limits", async () => {
+  const host = new BareHost();
+  const options = { ...baseOptions, preVote: false, raftTuning: { messageBytesMax: 7, inflightMessagesMax: 3 } };
+
+  const config = raftConfigOf({ ports: host, options, storage: await storageOf(host) });
+
+  assert.deepEqual([config.electionJitterTick, config.maxSizePerMsg, config.maxInflightMsgs], [undefined, 7, 3]);
+});
+
+test("the legacy form of a bootstrap entry is used only on request, and only for a single member", () => {
+  const areLegacy = (ids: readonly bigint[], options: { bootstrapsLegacy?: boolean }) =>
+    bootstrapPeers(
+      ids.map((id) => memberOf(id)),
+      options,
+    ).map(({ context }) => new TextDecoder().decode(context).includes('"legacy":true'));
+
+  assert.deepEqual(areLegacy([1n], { bootstrapsLegacy: true }), [true]);
+  assert.deepEqual(areLegacy([1n, 2n], { bootstrapsLegacy: true }), [false, false]);
+  assert.deepEqual(areLegacy([1n], {}), [false]);
 });

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { MessageType, newMessage, noBytes } from "@etcd-ts/raft";
+import { ConfChangeType, type MemoryStorage, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
 import type { PeerReceiver } from "../../ports/index.ts";
 import { LonelyNetwork, RecordedMetrics } from "../../ports/testing/index.ts";
+import { writeApplied } from "../../state/mvcc/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { MemberPeers } from "../cluster/member-peers.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
@@ -11,7 +12,8 @@ import { encodeContent } from "../snapshot/store-content.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { BareHost, countOf, text } from "../testing/bare-host.ts";
 import { baseOptions } from "../testing/base-options.ts";
-import { emptyEntry, raftLogOf } from "../testing/log-entries.ts";
+import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
+import { hostWithLog, storageOf, toolPortsOf } from "../testing/stored-files.ts";
 import { openStorage } from "./open-storage.ts";
 import { damagedStorePath, rebuildStore, scheduleRebuild } from "./rebuild-store.ts";
 
@@ -189,3 +191,56 @@ test("a rebuild keeps the vote, the commit index and the later entries, unless t
     assert.deepEqual([raftLog.firstIndex(), raftLog.lastIndex()], [index + 1, lastIndex]);
   }
 });
+
+test("a request for a rebuild is durable, even if the directory has no store", async () => {
+  const host = await hostWithLog([]);
+
+  await scheduleRebuild(host.disk, "m1.etcd");
+
+  assert.equal((await host.disk.cutPower({ survival: "none" }).stat(damagedStorePath("m1.etcd")))?.kind, "directory");
+});
+
+test("a rebuild waits for a peer only if the store is behind the log, and the log names another member", async () => {
+  const change = changeEntry({ type: ConfChangeType.addNode, nodeId: 2n, context: noBytes });
+  const alone = /WAL begins after entry 10, and there is no other member .* kept in m1.etcd\/member\/store.corrupt$/;
+  const waits = /asked a peer/;
+
+  for (const [entries, learners, expected] of [
+    [[], [], alone],
+    [[emptyEntry], [], alone],
+    [[emptyEntry, change], [], waits],
+    [[], [2n], waits],
+  ] as const) {
+    const host = await hostWithLog([]);
+    const raftLog = raftLogOf(entries, { voters: [1n], learners: [...learners] });
+
+    await assert.rejects((await rebuilding(host, raftLog)).rebuilt, expected);
+  }
+});
+
+test("a store that reaches the log needs no peer, and the end of its rebuild is durable and logged", async () => {
+  const host = await hostWithLog([]);
+  const backend = host.openBackend();
+  writeApplied(backend, { index: 10, term: 1 });
+  await backend.commit();
+
+  const { rebuilt, log } = await rebuilding(host, raftLogOf([]));
+  await rebuilt;
+
+  assert.equal(await host.disk.cutPower({ survival: "none" }).stat(damagedStorePath("m1.etcd")), undefined);
+  assert.deepEqual(log.take(), [
+    ["info: rebuilt the store; replaying the WAL from its applied index", { "applied-index": 10 }],
+  ]);
+});
+
+/** Schedules and starts a rebuild on this log. It fails as soon as it needs the network. */
+async function rebuilding(host: BareHost, raftLog: MemoryStorage) {
+  const ports = toolPortsOf(host);
+  const storage = { ...(await storageOf(host)), raftLog };
+  await scheduleRebuild(host.disk, "m1.etcd");
+
+  const network = Object.assign(new LonelyNetwork(), { start: () => assert.fail("asked a peer") });
+  const inbox = new SnapshotInbox({ ...ports, dir: "m1.etcd/member/snap" });
+  const rebuilt = rebuildStore({ ports, options: baseOptions, storage, network, inbox, backend: host.openBackend() });
+  return { rebuilt, log: ports.log };
+}

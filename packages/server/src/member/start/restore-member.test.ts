@@ -4,10 +4,13 @@ import { test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
 import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
+import { Membership } from "../../state/membership/index.ts";
 import { encodeRevisionKey } from "../../state/mvcc/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { readConfState } from "../requests/conf-state-record.ts";
 import { BareCluster } from "../testing/bare-cluster.ts";
 import { BareHost, countOf, put, text } from "../testing/index.ts";
+import { openFileCount, storageOf, toolPortsOf } from "../testing/stored-files.ts";
 import type { Identity } from "./open-storage.ts";
 import { type RestoreOptions, restoreMember } from "./restore-member.ts";
 
@@ -193,4 +196,61 @@ test("a member refuses to start on a directory that an earlier release left behi
   const host = new BareHost();
   await host.disk.mkdir("m1.etcd/member/store");
   await assert.rejects(host.begin(), /a restore was interrupted: remove m1.etcd\/member/);
+});
+
+test("a restore from a function bumps the revision that the function reports, and closes the store and the WAL", async (t) => {
+  const host = new BareHost();
+  const close = t.mock.method(MemoryBackend.prototype, "close");
+
+  await restoreMember(toolPortsOf(host), { ...options, revisionBump: 5 }, async () => 40);
+
+  assert.deepEqual([close.mock.callCount(), openFileCount(host.disk)], [1, 0]);
+  assert.equal((await host.start()).store.currentRevision, 45);
+});
+
+test("a bump that only reaches the compacted revision is added to that, and one beyond it is not", async () => {
+  for (const [revisionBump, expected] of [
+    [498, 998],
+    [499, 501],
+  ] as const) {
+    const host = new BareHost();
+    const compacted = encodeRevisionKey({ main: 500, sub: 0, tombstone: false });
+
+    await restoreMember(toolPortsOf(host), { ...options, revisionBump }, async (backend) => {
+      backend.put(buckets.meta, text("finishedCompactRev"), compacted);
+      return 2;
+    });
+
+    assert.ok(host.store.bucket(buckets.key).get(encodeRevisionKey({ main: expected, sub: 0, tombstone: false })));
+  }
+});
+
+test("a bump that is too large by itself is refused before the disk is touched, with the limit", async () => {
+  const host = new BareHost();
+
+  await assert.rejects(restore(host, { revisionBump: 9e15 + 1 }), /exceed 9000000000000000, because .* smaller bump$/);
+
+  assert.equal(host.disk.trace(), "");
+});
+
+test("a failed check of the snapshot is reported instead of the error that its damage causes", async () => {
+  const verify = () => Promise.reject(new Error("sha256"));
+  const fill = () => Promise.reject(new Error("a page is damaged"));
+
+  await assert.rejects(restoreMember(toolPortsOf(new BareHost()), { ...options, verify }, fill), /sha256/);
+});
+
+test("a restored log begins after one entry for each member, which are all voters", async () => {
+  const host = new BareHost();
+  const initialCluster = `m0=http://m0:2380,${options.initialCluster},m2=http://m2:2380`;
+
+  const identity = await restore(host, { initialCluster });
+
+  const { raftLog } = await storageOf(host);
+  const backend = host.openBackend();
+  const { members } = new Membership({ backend, maxLearners: 1 });
+  const { hardState, confState } = raftLog.initialState();
+  assert.deepEqual([{ ...hardState }, raftLog.firstIndex()], [{ term: 1, vote: 0n, commit: 3 }, 4]);
+  assert.deepEqual([confState.voters, readConfState(backend)?.voters], Array(2).fill(members.map(({ id }) => id)));
+  assert.equal(members.find(({ id }) => id === identity?.memberId)?.name, "m1");
 });

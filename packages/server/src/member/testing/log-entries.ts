@@ -30,11 +30,14 @@ export function changeEntry(change: Omit<ConfChange, "id">): Entry {
 }
 
 /** Returns a log that has a snapshot at index 10 and term 1, and then the entries from index 11 on. */
-export function raftLogOf(entries: readonly Entry[], { commit = 10, voters = [1n, 2n, 3n] } = {}): MemoryStorage {
+export function raftLogOf(
+  entries: readonly Entry[],
+  { commit = 10, voters = [1n, 2n, 3n], learners = [] as bigint[] } = {},
+): MemoryStorage {
   const raftLog = new MemoryStorage();
   raftLog.applySnapshot({
     data: noBytes,
-    metadata: { index: 10, term: 1, confState: { ...emptyConfState(), voters } },
+    metadata: { index: 10, term: 1, confState: { ...emptyConfState(), voters, learners } },
   });
   raftLog.append(entries.map((entry, at) => ({ ...entry, index: 11 + at })));
   raftLog.setHardState({ term: entries.at(-1)?.term ?? 1, vote: 0n, commit });
