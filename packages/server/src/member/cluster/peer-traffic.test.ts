@@ -24,7 +24,8 @@ test("a proposal from a stranger is dropped, and the other messages of its batch
 
 test("while writes are paused, a proposal reaches Raft only if all its entries are exempt", async () => {
   const { receiver, services, stepped } = await scriptedCluster();
-  const [put, exempt] = [v3Entry("put"), v3Entry("clusterVersionSet")];
+  const put = v3Entry("put");
+  const exempt = v3Entry("clusterVersionSet");
   const wanted = [messageOf(MessageType.prop, 2n, [exempt]), messageOf(MessageType.app, 2n, [put])];
   services.add([{ writePause: "paused" }]);
 

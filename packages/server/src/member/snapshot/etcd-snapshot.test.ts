@@ -5,7 +5,13 @@ import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { encodeMember, Membership } from "../../state/membership/index.ts";
 import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, writeApplied } from "../../state/mvcc/index.ts";
-import { recordAddedMember, recordAttributes, recordRemovedMember, V2Store } from "../../state/v2/index.ts";
+import {
+  recordAddedMember,
+  recordAttributes,
+  recordRemovedMember,
+  snapshotRecords,
+  V2Store,
+} from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { membersIn } from "../start/members-in-tree.ts";
@@ -129,4 +135,11 @@ test("a database for Go etcd has its storage version, and closes its view once i
 
   assert.ok(Buffer.concat(pieces).includes("storageVersion3.6.0"));
   assert.equal(close.mock.callCount(), 1);
+});
+
+test("the tree for a receiver has the v2 keys only if its release supports them", async () => {
+  const hasKeys = async (release: string) =>
+    snapshotRecords((await sentParts(release)).snapshot.data).peek("/1/key") !== undefined;
+
+  assert.deepEqual([await hasKeys("3.5.0"), await hasKeys("3.6.0")], [true, false]);
 });

@@ -6,9 +6,10 @@ import { buckets, type Replacements } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { writeApplied } from "../../state/mvcc/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
-import { drainMicrotasks } from "../testing/index.ts";
+import { BareHost, drainMicrotasks } from "../testing/index.ts";
+import { storageOf } from "../testing/stored-files.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
-import { SnapshotInbox } from "./snapshot-inbox.ts";
+import { recordSnapshot, SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
 
 const key = Uint8Array.of(1);
@@ -206,4 +207,24 @@ test("the duration of a receipt, and that of its part after the last byte, are r
     ["etcd_snap_db_fsync_duration_seconds", 0.5],
     ["etcd_snap_db_save_total_duration_seconds", 2.5],
   ]);
+});
+
+test("each transfer of a database has a temporary file of its own", async () => {
+  const { disk, inbox } = fixture();
+
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await assert.rejects(inbox.receive(snapshotAt(1), content(), { isDatabase: true }));
+  }
+
+  assert.deepEqual(disk.trace().match(/(?<=^create .*store).*db$/gm), [".0.tmp.db", ".1.tmp.db"]);
+});
+
+test("a recorded snapshot and the commit index that covers it survive a power loss", async () => {
+  const host = new BareHost();
+  const { wal, snapshots: files } = await storageOf(host);
+
+  await recordSnapshot({ wal, files }, snapshotAt(7), { term: 2, vote: 0n, commit: 7 });
+
+  host.disk = host.disk.cutPower({ survival: "none" });
+  assert.equal((await storageOf(host)).snapshot?.metadata.index, 7);
 });

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfState, type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
-import { buckets, type PeerRelease, silentLogger } from "../../ports/index.ts";
+import { buckets, type InstallHooks, type PeerRelease, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { type CoreState, type Extension, Extensions } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { createCounters } from "../member-metrics.ts";
 import { BareHost, drainMicrotasks, put } from "../testing/index.ts";
+import { storageOf } from "../testing/stored-files.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
@@ -30,7 +31,8 @@ function fixture(
     fence: { isInUse: () => fence.inUse, lack: "", remedy: "", snapshotRefusal: "unsupported" },
     open: () => ({ apply: () => undefined, reload: () => {} }),
   };
-  const extensions = new Extensions([extension], {} as CoreState);
+  const unfenced: Extension = { kinds: ["unfenced"], keyPrefix: "unfenced/", scope: "data", open: extension.open };
+  const extensions = new Extensions([unfenced, extension], {} as CoreState);
   const view = () => {
     state.openViews++;
     const get = () => {
@@ -151,7 +153,9 @@ test("no snapshot is sent to a member that lacks an extension whose data is in t
     ["cluster", "example/", undefined, true],
   ] as const) {
     const backend = new MemoryBackend();
-    backend.put(buckets.meta, new TextEncoder().encode(`${recordPrefix}record`), Uint8Array.of(1));
+    for (const prefix of ["unfenced/", recordPrefix]) {
+      backend.put(buckets.meta, new TextEncoder().encode(`${prefix}record`), Uint8Array.of(1));
+    }
     await backend.commit();
 
     const { contents, send } = fixture({ scope, peerKinds, backend });
@@ -170,7 +174,10 @@ async function ofMember(peer: { takesPairs: boolean; release: PeerRelease | unde
   const seconds: number[] = [];
   const sent: { message: Message; content: AsyncIterable<Uint8Array> }[] = [];
   const exchange = new SnapshotExchange({
-    ...{ state, commitScheduler, log, clock: host.clock },
+    state,
+    commitScheduler,
+    log,
+    clock: host.clock,
     counters: { snapshotSendSeconds: { observe: (value: number) => seconds.push(value) } },
     network: {
       takesPairs: async () => peer.takesPairs,
@@ -260,4 +267,40 @@ test("an installation is awaited even if it fails, and is counted only while it 
   await exchange.awaitInstall();
   assert.equal(running(), 0);
   await failed;
+});
+
+test("an installation prepares the reload, and commits only if it has kept witnesses that the snapshot lacks", async (t) => {
+  for (const hasAdditions of [false, true]) {
+    const host = new BareHost();
+    const member = await host.start();
+    const { state, counters, commitScheduler } = member.local;
+    await commitScheduler.commit();
+    const prepare = t.mock.method(state.store, "prepareReload");
+    const keep = t.mock.method(state.membership, "keepOldWitnesses", () => hasAdditions);
+    const commit = t.mock.method(commitScheduler, "commit");
+    const install = async (_snapshot: unknown, _backend: unknown, hooks: InstallHooks) => {
+      await hooks.prepare?.(state.backend.view());
+      hooks.onReplaced?.();
+    };
+    const storage = { ...(await storageOf(new BareHost())), identity: member };
+    const parts = {
+      state,
+      counters,
+      commitScheduler,
+      storage,
+      inbox: { install },
+      beforeInstall() {},
+      onInstalled() {},
+    };
+    const index = state.store.appliedIndex;
+
+    await new SnapshotExchange(parts as unknown as SnapshotExchangeParts).install(
+      { data: noBytes, metadata: { index, term: 2, confState: emptyConfState() } },
+      { term: 2, vote: 0n, commit: index },
+    );
+
+    assert.deepEqual(keep.mock.calls[0]?.arguments, [{ witness: undefined, oldWitnesses: [] }, index]);
+    assert.deepEqual([prepare.mock.callCount(), commit.mock.callCount()], [1, Number(hasAdditions)]);
+    assert.equal((member.ports.metrics as RecordedMetrics).value("etcd_server_snapshot_apply_in_progress_total"), 0);
+  }
 });

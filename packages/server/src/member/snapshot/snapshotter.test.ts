@@ -57,7 +57,7 @@ function fixture(
     } as unknown as SnapshotterParts,
     { snapshotCount: 5, snapshotCatchupEntries: 1, maxSnapshots },
   );
-  return { seen, snapshotter, raftLog, clock, log, reading };
+  return { seen, snapshotter, raftLog, clock, log, reading, durationSeconds };
 }
 
 test("a snapshot is taken after the backend commit, and the log is compacted up to it, less snapshotCatchupEntries", async () => {
@@ -293,4 +293,15 @@ test("the file of an installed snapshot is written after the running snapshot, a
   await snapshotter.idle();
   assert.deepEqual(seen, ["committed", "file", "closed", "recorded", "released", "file", "closed"]);
   assert.equal(snapshotter.isRunning, false);
+});
+
+test("the duration of a snapshot is recorded in seconds", async (t) => {
+  const { snapshotter, clock, durationSeconds } = fixture(async (): Promise<void> => clock.advance(250));
+  const observe = t.mock.method(durationSeconds, "observe");
+  clock.advance(7_000);
+
+  snapshotter.applied(10, confState);
+  await snapshotter.idle();
+
+  assert.deepEqual(observe.mock.calls.at(-1)?.arguments, [0.25]);
 });

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Request } from "@etcd-ts/proto";
+import { etcdError, Request } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { StateReader, type StateReaderParts } from "./state-reader.ts";
 
 test("view() includes the writes staged before it but no later ones, and records its lifetime as the snapshot duration", async () => {
@@ -48,4 +49,37 @@ test("a download of the v2 keys has the staged writes, and frees its view and it
   }
   (await reader.open()).close();
   assert.equal(close.mock.callCount(), 10);
+});
+
+function readerOf(clock = new FakeClock()) {
+  const backend = new MemoryBackend();
+  const v2 = V2Store.open({ backend });
+  v2.apply(Request.create({ method: "PUT", path: "/1/key" }));
+  return new StateReader({ backend, commitScheduler: backend, v2, clock, snapshotSeconds: { observe() {} } });
+}
+
+test("a reading of the v2 tree has the member's statistics, and adds up the time that it has worked", async (t) => {
+  const clock = new FakeClock();
+  let nowMs = 0;
+  t.mock.method(clock, "nowMs", () => (nowMs += 2 ** -10));
+  const reading = await readerOf(clock).open();
+
+  let text = "";
+  for await (const piece of reading.tree(() => {})) text += new TextDecoder().decode(piece);
+
+  assert.match(text, /"setsSuccess":1/);
+  assert.equal(reading.workedMs, nowMs / 2);
+});
+
+test("a download of the v2 keys is refused while 8 are running and 256 are waiting", async () => {
+  const reader = readerOf();
+  const refusals: unknown[] = [];
+
+  for (let count = 0; count < 8 + 256 + 1; count++) {
+    const download = reader.keys();
+    download.next().catch((error) => refusals.push(error));
+  }
+  await drainMicrotasks();
+
+  assert.deepEqual(refusals, [etcdError("requestTooManyRequests")]);
 });

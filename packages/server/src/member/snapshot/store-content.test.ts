@@ -48,3 +48,13 @@ test("content that is truncated, modified or followed by extra bytes is rejected
   await assert.rejects(collect(decodeContent(inPieces(changed, 7))), StoreContentError);
   await assert.rejects(collect(decodeContent(inPieces(Buffer.concat([whole, whole]), 7))), StoreContentError);
 });
+
+test("a large store is encoded in several pieces", async () => {
+  const backend = new MemoryBackend();
+  for (let key = 0; key < 4; key++) backend.put(buckets.key, Uint8Array.of(key), new Uint8Array(256 * 1024));
+  await backend.commit();
+
+  const pieces = await collect(encodeContent(backend.view()));
+
+  assert.ok(pieces.every(({ length }) => length < 3 * 256 * 1024));
+});

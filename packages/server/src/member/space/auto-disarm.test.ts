@@ -80,3 +80,12 @@ test("a peer that is full or does not report keeps the alarm, and each reason is
     ],
   );
 });
+
+test("no peer is asked while there is no alarm", async () => {
+  const { disarm, log, world } = fixture();
+  Object.assign(world, { active: [], third: full });
+
+  await disarm.check(roomy);
+
+  assert.deepEqual(log.take(), []);
+});

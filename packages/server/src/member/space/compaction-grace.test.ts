@@ -37,3 +37,13 @@ test("growth counts against the quota again a minute after the defragmentation, 
   world.nowMs = 60_000;
   assert.equal(countedAt(130), 130);
 });
+
+test("the minute of grace counts from the end of the defragmentation", async () => {
+  const { world, grace, countedAt } = fixture();
+  Object.assign(world, { isCompacting: true, nowMs: 100_000 });
+  await grace.during(async () => {});
+
+  world.nowMs = 159_999;
+
+  assert.equal(countedAt(130), 40);
+});

@@ -144,3 +144,9 @@ test("a failed run is counted and retried after a minute, unless the member has 
     assert.deepEqual([await stopped.runsAfter(0, 5000), stopped.log.take()], [[0, 0], []]);
   }
 });
+
+test("the ten minutes for an unreachable peer count from the time when a run became worthwhile", async () => {
+  const runsAt = (ms: number) => fixture(peers(idle, "unreachable")).runsAfter(7_000, ms);
+
+  assert.deepEqual([...(await runsAt(599_999)), ...(await runsAt(600_000))], [0, 0, 0, 1]);
+});

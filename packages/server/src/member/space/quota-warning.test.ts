@@ -63,3 +63,13 @@ test("the warning names all keys if there are no prefixes, shortens long ones, a
   assert.deepEqual(await prefixesOf(async () => ({ total: row(""), rows: [row("x".repeat(300))] })), ["x".repeat(256)]);
   assert.deepEqual(await prefixesOf(() => Promise.reject(new Error("busy"))), []);
 });
+
+test("there are no prefixes before a warning, which lists the eight largest of the first two levels", async (t) => {
+  const scan = t.mock.fn(async () => ({ total: row(""), rows: [] }));
+  const { warning, check } = fixture(scan);
+  assert.deepEqual(warning.largest, []);
+
+  await check(900);
+
+  assert.deepEqual(scan.mock.calls[0]?.arguments, [{ prefix: new Uint8Array(0), depth: 2, limit: 8 }]);
+});

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberOptions } from "../member-options.ts";
 import { BareHost } from "../testing/index.ts";
+import { memberOf } from "../testing/scripted-peers.ts";
+import { AutoDisarm } from "./auto-disarm.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -42,4 +44,82 @@ test("free pages count against the quota if the file is over half of it, and the
     const { member } = await memberAfter(2, options, { freeBytes: freeMebibytes * mebibyte });
     assert.equal(member.local.backendQuota.usage.countsFreePages, expected);
   }
+});
+
+/** Returns a member that defragments automatically, and whose store is mostly free. `pass` takes seconds. */
+async function fragmented(defragment: () => Promise<unknown> = async () => {}) {
+  const host = new BareHost();
+  const member = await host.start({ autoDefrag: true, quotaBackendBytes: 1024 * mebibyte });
+  const backend = { sizeBytes: 50 * mebibyte, sizeInUseBytes: mebibyte, runCount: 0 };
+  for (const key of ["sizeBytes", "sizeInUseBytes"] as const) {
+    Object.defineProperty(member.state.backend, key, { get: () => backend[key] });
+  }
+  Object.assign(member.state.backend, { defragment: () => ++backend.runCount && defragment() });
+
+  const pass = async (seconds: number) => {
+    for (let i = 0; i < seconds; i++) await host.pass(1000);
+  };
+  return { host, member, backend, pass };
+}
+
+test("the second member in the list retries a postponed defragmentation every two seconds", async () => {
+  const { member, pass } = await fragmented();
+  let attemptCount = 0;
+  member.membership.apply({ type: "add", member: memberOf(1n) });
+  Object.defineProperty(member.state.backend, "openViews", { get: () => ++attemptCount });
+
+  await pass(11);
+
+  assert.equal(attemptCount, 3);
+});
+
+test("a member that cannot send requests to its peers decides alone", async () => {
+  const { member, backend, pass } = await fragmented();
+  member.membership.apply({ type: "add", member: memberOf(1n) });
+  Object.assign(member.network, { request: undefined });
+
+  await pass(7);
+
+  assert.equal(backend.runCount, 1);
+});
+
+test("no automatic defragmentation starts during a manual one, whose duration is recorded in seconds", async (t) => {
+  let finish = () => {};
+  const { host, member, backend, pass } = await fragmented(() => new Promise<void>((resolve) => (finish = resolve)));
+  const observe = t.mock.method(member.local.counters.defragSeconds, "observe");
+  await host.pass(100);
+
+  const manual = member.defragment();
+  await pass(8);
+  assert.equal(backend.runCount, 1);
+
+  finish();
+  await manual;
+  assert.deepEqual(observe.mock.calls[0]?.arguments, [8]);
+});
+
+test("growth during an automatic defragmentation is exempt from the quota while a compaction waits", async () => {
+  const { member, backend, pass } = await fragmented(() => new Promise(() => {}));
+  await pass(7);
+  const { usedBytes } = member.space.state;
+
+  backend.sizeInUseBytes += mebibyte;
+  Object.defineProperty(member.store, "isCompacting", { value: true });
+
+  assert.equal(member.space.state.usedBytes, usedBytes);
+});
+
+test("a member that fails while it prepares a defragmentation does not run it, and ends its checks", async (t) => {
+  const { host, member, backend, pass } = await fragmented();
+  t.mock.method(host.disk, "freeBytes", async () => {
+    member.lifetime.failure = new Error("EIO");
+    return 1e9;
+  });
+  const disarm = t.mock.method(AutoDisarm.prototype, "check");
+
+  await pass(7);
+  backend.sizeInUseBytes = 1000 * mebibyte;
+  await pass(2);
+
+  assert.deepEqual([backend.runCount, member.space.state.isNearQuota, disarm.mock.callCount()], [0, false, 0]);
 });

@@ -2,21 +2,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BoltFile } from "@etcd-ts/bbolt";
-import { leasepb, PutRequest, Request } from "@etcd-ts/proto";
+import { CompactionRequest, leasepb, PutRequest, Request } from "@etcd-ts/proto";
 import { ConfChangeType, type Entry, emptyConfState, noBytes } from "@etcd-ts/raft";
 import { type Backend, buckets } from "../../ports/index.ts";
 import { openSha256 } from "../../ports/testing/index.ts";
 import { type Extension, encodeExtension } from "../../state/apply/index.ts";
 import { encodeMember, Membership } from "../../state/membership/index.ts";
-import { writeApplied } from "../../state/mvcc/index.ts";
-import { V2Store } from "../../state/v2/index.ts";
+import { MvccStore, writeApplied } from "../../state/mvcc/index.ts";
+import { snapshotRecords, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { inspectWal, ShortWalError, Wal } from "../../storage/wal/index.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { type BareHost, baseOptions, text } from "../testing/index.ts";
 import { changeEntry, emptyEntry, v2Entry, v3Entry } from "../testing/log-entries.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
-import { hostWithLog, type LogFacts, openFileCount, toolPortsOf } from "../testing/stored-files.ts";
+import { hostWithLog, type LogFacts, openFileCount, storageOf, toolPortsOf } from "../testing/stored-files.ts";
 import { exportSnapshot } from "./export-snapshot.ts";
 import { exportStore } from "./export-store.ts";
 import { openDatabase } from "./import-database.ts";
@@ -194,4 +194,39 @@ test("no entry is applied for a snapshot while an extension blocks entries", asy
   const extension: Extension = { kinds: ["example"], keyPrefix: "example/", scope: "cluster", open };
 
   await assert.rejects(toSnapshot(await fixture([put]), { extensions: [extension] }), /while it was installing/);
+});
+
+test("an export to Go etcd checks every entry after the store, also in a log that begins at a snapshot", async () => {
+  const host = await fixture([v3Entry("leaseCheckpoint")], undefined, { snapshot: { index: 1, data: noBytes } });
+
+  await assert.rejects(toEtcd(host), behind);
+});
+
+test("the snapshot file of an export lacks the v2 keys that the operator has dropped", async () => {
+  const host = await fixture([], (backend) => {
+    versioned("3.6.0")(backend);
+    V2Store.open({ backend }).apply(Request.create({ method: "PUT", path: "/1/a" }));
+  });
+
+  await exportStore(toolPortsOf(host), { options: { ...baseOptions, dropsV2: true }, backend: host.openBackend() });
+
+  const { snapshots, snapshot } = await storageOf(host);
+  assert.equal(snapshotRecords(await snapshots.readData(snapshot!)).peek("/1/a"), undefined);
+});
+
+test("a compaction after the store is only scheduled for a snapshot, and the replay closes its store", async (t) => {
+  const host = await fixture([
+    put,
+    put,
+    v3Entry("compaction", CompactionRequest.encode({ revision: 3, physical: false })),
+  ]);
+  const close = t.mock.method(MvccStore.prototype, "close");
+
+  await toSnapshot(host);
+
+  assert.ok(await recordIn(host, "saved.db", ["meta", "scheduledCompactRev"]));
+  assert.deepEqual(
+    [await recordIn(host, "saved.db", ["meta", "finishedCompactRev"]), close.mock.callCount()],
+    [undefined, 1],
+  );
 });

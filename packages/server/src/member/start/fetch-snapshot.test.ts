@@ -209,3 +209,12 @@ test("the returned network needs no optional method of the network or the receiv
 
   assert.deepEqual([network.roundTripMs?.(2n), onRemoved.mock.callCount()], [undefined, 1]);
 });
+
+test("the member also warns while its peers refuse to send a snapshot", async () => {
+  const { log, pass, hear } = fixture({ request: async () => responseOf(404, "") });
+
+  hear();
+  await pass(10_000);
+
+  assert.equal(log.take(/^warn: waiting for a snapshot/).length, 1);
+});

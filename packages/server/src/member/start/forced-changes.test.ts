@@ -209,3 +209,9 @@ test("a single member begins a generation only to change its old witnesses, and 
   const { survivorId, survivorAddress } = decodeCommittedChange(entry!).generation!;
   assert.deepEqual([survivorId, survivorAddress], [1n, addressHash(["http://m1:2380"])]);
 });
+
+test("an uncommitted change of the witness is kept like any other entry", async () => {
+  const { changes } = await force([setWitness], { voters: [1n, 2n] });
+
+  assert.deepEqual(changes, ["generation after 11, commit 10", "remove witness", "remove 2"]);
+});

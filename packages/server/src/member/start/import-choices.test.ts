@@ -257,3 +257,17 @@ test("the removal of a stale database tolerates only errors of the disk", async 
 
   await assert.rejects(removeStaleDatabases(source), /a bug/);
 });
+
+test("an error in reading the database fails the import unchanged, unless the store reaches the log", async (t) => {
+  const error = new Error("EIO");
+  t.mock.method(BoltFile, "open", () => Promise.reject(error));
+
+  for (const index of [2, 3]) {
+    const host = await hostWithLog(emptyEntries(3), { snapshot: { index: 3, data: noBytes } });
+    const source = await opened(host, { db: noBytes });
+    writeApplied(source.backend, { index, term: 1 });
+
+    assert.equal(await importDatabase(source).catch((thrown) => thrown), index === 2 ? error : false);
+    assert.equal(await importSnapshot(source), false);
+  }
+});

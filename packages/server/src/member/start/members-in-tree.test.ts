@@ -54,3 +54,10 @@ test("names that are no IDs and URLs that are no strings are skipped, but invali
     /invalid JSON at \/0\/members\/a\/attributes/,
   );
 });
+
+test("the error for invalid JSON has the parser's error as its cause", () => {
+  assert.throws(
+    () => membersIn(treeOf({ "members/a/attributes": "{" })),
+    ({ cause }: Error) => cause instanceof SyntaxError,
+  );
+});

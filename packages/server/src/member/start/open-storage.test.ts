@@ -211,3 +211,12 @@ test("a locked directory is tried again every 200 ms, with one warning", async (
     ["warn: waiting for another process that uses the data directory", { "data-dir": "data" }],
   ]);
 });
+
+test("a WAL whose commit index is that of its snapshot is opened only once", async (t) => {
+  const host = await hostWithLog([emptyEntry], { snapshot: { index: 1, data: new Uint8Array(0) } });
+  const open = t.mock.method(Wal, "open");
+
+  await storageOf(host);
+
+  assert.equal(open.mock.callCount(), 1);
+});

@@ -137,3 +137,13 @@ test("a response that is malformed, or whose cluster version is no string, has n
     assert.equal(clusterVersionIn(text(body)), undefined);
   }
 });
+
+test("each bootstrapping member takes the ID of its own URL", async () => {
+  for (const name of ["m1", "m2"]) {
+    const urls = [`http://${name}:2380`];
+
+    const { identity } = await fixture(listOf(), { name, advertisePeerUrls: urls }).plan;
+
+    assert.equal(identity.memberId, computeMemberId(urls, { token: "etcd-cluster" }));
+  }
+});

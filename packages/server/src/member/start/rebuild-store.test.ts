@@ -173,7 +173,8 @@ test("a rebuild keeps the vote, the commit index and the later entries, unless t
     raftLog.setHardState({ term: 2, vote: 2n, commit: 12 });
     await scheduleRebuild(host.disk, baseOptions.dataDir);
 
-    const snapshot = { data: noBytes, metadata: { index, term, confState: raftLog.initialState().confState } };
+    const confState = { ...raftLog.initialState().confState, voters: [1n, 2n] };
+    const snapshot = { data: noBytes, metadata: { index, term, confState } };
     const message = { ...newMessage(MessageType.snap, 1n), snapshot };
     const content = encodeContent(new MemoryBackend().view());
     const start = (receiver: PeerReceiver) => void receiver.onSnapshot(message, content, { isDatabase: false });
@@ -189,6 +190,8 @@ test("a rebuild keeps the vote, the commit index and the later entries, unless t
 
     assert.deepEqual({ ...raftLog.initialState().hardState }, hardState);
     assert.deepEqual([raftLog.firstIndex(), raftLog.lastIndex()], [index + 1, lastIndex]);
+    assert.equal(raftLog.initialState().confState.voters.length, index > 10 ? 2 : 3);
+    assert.equal((await host.disk.readdir("m1.etcd/member/snap")).length, index > 10 ? 1 : 0);
   }
 });
 

@@ -1,7 +1,7 @@
 // Tests what a start passes to the parts that it opens, and what it closes when it fails.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WatchResponse } from "@etcd-ts/proto";
+import { LeaseGrantRequest, PutRequest, WatchResponse } from "@etcd-ts/proto";
 import { noBytes } from "@etcd-ts/raft";
 import { LonelyNetwork, RecordedLog } from "../../ports/testing/index.ts";
 import { Lessor } from "../../state/lease/index.ts";
@@ -127,20 +127,20 @@ test("a forced start keeps the whole log only on request, and begins a generatio
   }
 });
 
-test("a watch response has the member's identity, term and leader", async () => {
+test("a watch gets the member's identity, term and leader, and progress at the configured interval", async () => {
   const host = new BareHost();
-  const member = await host.start();
+  const member = await host.start({ watchProgressNotifyIntervalMs: 500 });
   await put(host, member, "a");
   const headers: unknown[] = [];
   const stream = member.watchHub.openStream({
     send: (message) => headers.push({ ...WatchResponse.decode(message).header }) > 0,
   });
 
-  const flags = { progressNotify: false, prevKv: false, fragment: false };
+  const flags = { progressNotify: true, prevKv: false, fragment: false };
   stream.create({ key: text("a"), rangeEnd: noBytes, startRevision: 0, watchId: 0, filters: [], ...flags });
-  await host.pass(10);
+  await host.pass(600);
 
-  assert.deepEqual(headers, [member.header(2)]);
+  assert.deepEqual(headers, Array(2).fill(member.header(2)));
 });
 
 test("the store and the lessor get the member's settings, and the store also those of the caller", (t) => {
@@ -158,4 +158,42 @@ test("the store and the lessor get the member's settings, and the store also tho
     defersCompaction: true,
   });
   assert.deepEqual(openLessor.mock.calls[0]?.arguments[0]?.options, { minTtl: 6, checkpointIntervalMs: 4 });
+});
+
+test("the peer network gets the member's identity, version and URLs", async (t) => {
+  const openNetwork = t.mock.fn(() => new LonelyNetwork());
+  const start = { create: createMember, onFatal: assert.fail, onRemoved() {} };
+
+  const { memberId, clusterId } = await startRaftMember(
+    { ...portsOf(new BareHost()), openNetwork },
+    baseOptions,
+    start,
+  );
+
+  const { version, advertisePeerUrls } = baseOptions;
+  assert.deepEqual(openNetwork.mock.calls[0]?.arguments, [{ memberId, clusterId, version, advertisePeerUrls }]);
+});
+
+test("a forced start removes the witness that the store records", async () => {
+  const host = new BareHost();
+  const first = await host.start();
+  await host.done((done) => void first.cluster.witness!.set({ id: 9n, url: "file:///witness" }).then(done));
+  assert.equal(first.membership.witness?.id, 9n);
+  await first.stop();
+
+  assert.equal((await host.start({ forceNewCluster: true })).membership.witness, undefined);
+});
+
+test("the keys of a lease are attached to it again after a restart", async () => {
+  const host = new BareHost();
+  const first = await host.start();
+  await host.done((done) => first.propose("leaseGrant", LeaseGrantRequest.encode({ id: 7n, ttl: 60 }), done));
+  await host.done((done) =>
+    first.propose("put", PutRequest.encode(PutRequest.create({ key: text("a"), lease: 7n })), done),
+  );
+  await first.stop();
+
+  const { lessor } = await host.start();
+
+  assert.deepEqual(lessor.timeToLive(7n, { keys: true })?.keys, [text("a")]);
 });

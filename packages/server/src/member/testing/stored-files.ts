@@ -46,7 +46,7 @@ export function storageOf(host: BareHost): Promise<MemberStorage> {
   return openStorage(toolPortsOf(host), baseOptions, async () => ({ memberId: 1n, clusterId: 2n }));
 }
 
-/** Returns a host with an empty store, and a closed WAL that has these entries from index 1 on and a vote for member 1. */
+/** Returns a host with an empty store, and a closed WAL with these entries from index 1 on and a vote for member 1. */
 export async function hostWithLog(entries: readonly Entry[], facts: LogFacts = {}): Promise<BareHost> {
   const host = new BareHost();
   const { wal, snapshots: files, lock } = await storageOf(host);
