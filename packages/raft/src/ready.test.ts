@@ -157,3 +157,11 @@ test("a change of role is reported even if the leader stays unknown", () => {
   node.receive("preVoteResp", { reject: true });
   assert.equal(readyAfter(node, "preVoteResp", { from: 3n, reject: true }).softState?.role, "follower");
 });
+
+test("a commit index is stored even if there is nothing to apply and nobody to tell", () => {
+  const node = ScriptedNode.leading({ members: { voters: [1n] } });
+  node.raw.limitCommit(2);
+  node.act((raw) => raw.propose(noBytes));
+
+  assert.deepEqual([node.storage.initialState().hardState.commit, node.status.applied], [3, 2]);
+});

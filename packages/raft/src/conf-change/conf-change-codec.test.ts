@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBytes } from "../types.ts";
 import {
+  confChangeKind,
   decodeConfChange,
   decodeConfChangeV2,
   encodeConfChange,
@@ -76,8 +77,19 @@ test("only an update of node 0 is a change of the witness", () => {
 test("a context that is longer than the remaining bytes makes a change invalid", () => {
   assert.equal(decodeConfChange(bytes(0x22, 2, 7)), undefined);
   assert.equal(decodeConfChangeV2(bytes(0x1a, 2, 7)), undefined);
+  assert.equal(decodeConfChange(bytes(0x22, 3, 0x18, 7)), undefined, "even if those bytes are a valid field");
 });
 
 test("the absent fields of a single change are zero", () => {
   assert.deepEqual(decodeConfChangeV2(bytes(0x12, 0))?.changes, [{ type: 0, nodeId: 0n }]);
+});
+
+test("the transition decides how a change uses joint consensus, and otherwise the number of its nodes does", () => {
+  const kindOf = (transition: 0 | 1 | 2, length: number) => {
+    const changes = Array.from({ length }, (_, at) => ({ type: 0 as const, nodeId: BigInt(at + 1) }));
+    return confChangeKind({ transition, changes, context: noBytes });
+  };
+
+  assert.deepEqual([kindOf(0, 0), kindOf(0, 1), kindOf(0, 2)], ["leave-joint", "simple", "enter-joint-and-leave"]);
+  assert.deepEqual([kindOf(1, 1), kindOf(2, 1)], ["enter-joint-and-leave", "enter-joint"]);
 });

@@ -210,3 +210,12 @@ test("a node does not campaign if it cannot read its unapplied entries", (t) => 
     assert.equal(node.status.role, "follower");
   }
 });
+
+test("a node without a logger does not campaign with an unapplied membership change either", () => {
+  const node = new ScriptedNode({ config: { logger: undefined } });
+  const entries = [{ ...entryAt(2, 1), type: EntryType.confChange, data: encodeConfChange(changeOf("addNode", 4n)) }];
+  node.raw.step({ ...newMessage(MessageType.app, 1n), from: 2n, term: 1, ...upToDate, entries, commit: 2 });
+  node.raw.campaign();
+
+  assert.equal(node.status.role, "follower");
+});

@@ -155,3 +155,12 @@ test("a snapshot from before the start of the log changes nothing", () => {
   assert.equal(node.receive("snap", { snapshot: snapshotAt(2, 1) })[0]?.index, 3);
   assert.deepEqual([node.storage.lastIndex(), node.status.commit], [5, 3]);
 });
+
+test("a snapshot of an outdated leader, or one from before this node joined, is ignored without a warning", () => {
+  const node = following();
+  node.logged.length = 0;
+  node.receive("snap", { term: 2, snapshot: snapshotAt(5, 2) });
+  node.receive("snap", { snapshot: snapshotAt(3, 2, { voters: [2n, 3n] }) });
+
+  assert.deepEqual([node.status.commit, node.status.applied, node.logged], [3, 3, []]);
+});

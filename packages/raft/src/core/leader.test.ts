@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "../message.ts";
-import { routes, ScriptedNode, snapshotAt } from "../testing/scripted-node.ts";
+import { changeOf, routes, ScriptedNode, snapshotAt } from "../testing/scripted-node.ts";
 import { noBytes } from "../types.ts";
 
 const propose = (node: ScriptedNode, sizeBytes = 1) => node.act((raw) => raw.propose(new Uint8Array(sizeBytes)));
@@ -284,4 +284,23 @@ test("a new leader counts itself as active, and its stored log as matched", () =
 
   const { match, next, recentActive } = progressOf(node, 1n);
   assert.deepEqual({ match, next, recentActive }, { match: 2, next: 3, recentActive: true });
+});
+
+test("without the quorum check, a leader that hears from nobody keeps leading", () => {
+  const node = ScriptedNode.leading();
+  node.tick(30);
+  assert.equal(node.status.role, "leader");
+});
+
+test("an acknowledgement sends nothing while the snapshot that the follower needs is not ready", (t) => {
+  const node = compacted();
+  let requests = 0;
+  t.mock.method(node.storage, "snapshot", () => (++requests > 9 ? "unavailable" : "snapshot-temporarily-unavailable"));
+
+  assert.deepEqual([node.acknowledge(3n, 2), progressOf(node, 3n).state], [[], "replicate"]);
+});
+
+test("a new member of a group whose log is compacted gets a snapshot at once", () => {
+  const sent = compacted().act((raw) => raw.applyConfChange(changeOf("addLearnerNode", 4n)));
+  assert.deepEqual(routes(sent), ["snap to 4"]);
 });

@@ -154,3 +154,17 @@ test("a follower does not propose to leave a joint configuration", () => {
   const node = new ScriptedNode({ members: { ...joint, autoLeave: true }, terms: [1] });
   assert.deepEqual(routes(node.receive("heartbeat", { commit: 2 })), ["heartbeatResp to 2"]);
 });
+
+test("the only incoming voter of a joint configuration commits nothing without the outgoing voters", () => {
+  const node = ScriptedNode.leading({ members: { voters: [1n], ...joint } });
+  node.act((raw) => raw.propose(noBytes));
+  assert.equal(node.status.commit, 2);
+
+  node.acknowledge(2n);
+  assert.equal(node.status.commit, 3);
+});
+
+test("a leader sends to its peers in the order of their IDs, whatever their roles", () => {
+  const node = ScriptedNode.leading({ members: { voters: [1n, 5n], votersOutgoing: [1n, 4n], learners: [3n] } });
+  assert.deepEqual(routes(node.tick()), ["heartbeat to 3", "heartbeat to 4", "heartbeat to 5"]);
+});

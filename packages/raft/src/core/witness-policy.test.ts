@@ -385,3 +385,59 @@ test("a leader that has been removed keeps sending heartbeats after it gets a wi
 
   assert.deepEqual([routes(node.tick()), node.witnessRequests], [["heartbeat to 2", "heartbeat to 3"], []]);
 });
+
+test("a leader that has released the witness needs its follower to confirm each read", () => {
+  const node = released();
+  const [first] = node.act((raw) => raw.readIndex(noBytes));
+  node.act((raw) => raw.readIndex(noBytes));
+  node.receive("heartbeatResp", { context: first!.context });
+
+  assert.equal(node.reads.length, 1);
+});
+
+test("a leader passes a quorum check after exactly two election timeouts of waiting for the witness, but no later", () => {
+  const roleAtTick40 = (lastHeardTick: number) => {
+    const node = released(true);
+    node.tick(lastHeardTick - 2);
+    heartbeatOnly(node);
+    node.tick(40 - lastHeardTick);
+    return node.status.role;
+  };
+
+  assert.deepEqual([roleAtTick40(9), roleAtTick40(10)], ["follower", "leader"]);
+});
+
+test("a departure needs no hold while the leader holds the witness, or if the other voters are a majority", () => {
+  const four = ScriptedNode.leading({ members: { voters: [1n, 2n, 3n, 4n] } });
+  four.raw.setWitness(1);
+  const mayLeave = [2n, 3n].map((id) => four.raw.announceDeparture(id));
+
+  assert.deepEqual([holding().raw.announceDeparture(2n), ...mayLeave], [true, true, false]);
+});
+
+test("a new term ends a leader's hold, and forgets the announced departures", () => {
+  const node = holding();
+  node.raw.announceDeparture(2n);
+  node.receive("heartbeat", { term: 3 });
+  assert.equal(node.raw.witnessRole, "none");
+
+  node.win();
+  node.acknowledge(2n);
+  assert.equal(nextRequest(node, heartbeatOnly), "release after 2");
+});
+
+test("the holder of the witness does not commit a change of the witness alone, even as its last entry", () => {
+  const node = holding();
+  heartbeatOnly(node);
+  node.act((raw) => raw.proposeConfChange(changeOf("updateNode", 0n)));
+
+  assert.deepEqual([node.storage.lastIndex(), node.status.commit], [3, 2]);
+});
+
+test("a pre-candidate that gets a witness asks for its pre-vote before it raises the term", () => {
+  const node = new ScriptedNode({ members: pair, config: { preVote: true } });
+  node.act((raw) => raw.campaign());
+  node.raw.setWitness(1);
+
+  assert.deepEqual([nextRequest(node), node.status.term], ["preVote after 1", 1]);
+});

@@ -145,7 +145,7 @@ test("a snapshot is handed out once, and the completed write of an older one doe
   unstable.stableTo(8, 1);
   assert.deepEqual([unstable.nextSnapshot(), unstable.offset], [snapshotAt(8, 1), 9]);
 
-  unstable.stableSnapshotTo(8);
+  for (let reports = 0; reports < 2; reports++) unstable.stableSnapshotTo(8);
   assert.equal(unstable.snapshot, undefined);
 });
 

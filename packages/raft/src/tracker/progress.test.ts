@@ -87,3 +87,15 @@ test("an append during a snapshot is fatal", () => {
   progress.becomeSnapshot(8);
   assert.throws(() => progress.sentEntries(1, 1), /append sent to 2 in state snapshot/);
 });
+
+test("an append leaves the window with the acknowledgement of its last entry", () => {
+  const progress = progressAt(3, 4);
+  progress.becomeReplicate();
+  progress.sentEntries(2, 10);
+
+  const counts = [4, 5].map((index) => {
+    progress.inflights.freeUpTo(index);
+    return progress.inflights.count;
+  });
+  assert.deepEqual(counts, [1, 0]);
+});
