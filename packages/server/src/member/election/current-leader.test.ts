@@ -34,6 +34,7 @@ test("each change of leader is logged in the words of etcd's Raft library, and e
 test("a new role is a change but no election, and an unchanged term is no event", () => {
   const { leader, emitted } = fixture();
   leader.update({ leader: 0n, role: "candidate" });
+  assert.equal(leader.isSelf, false);
   leader.updateTerm(4);
   leader.updateTerm(5);
   leader.update({ leader: 1n, role: "leader" });

@@ -66,3 +66,14 @@ test("no early election starts if the lost member is not the leader or is the lo
     [2n, 1n, 2n],
   );
 });
+
+test("each loss of a leader starts its own early election", () => {
+  const { clock, facts, early } = follower();
+  early.stop();
+  for (const leader of [2n, 3n]) {
+    facts.leader = leader;
+    early.gone(leader);
+    clock.advance(40);
+  }
+  assert.equal(facts.campaigns, 2);
+});

@@ -6,7 +6,7 @@ import { ElectionRetry } from "./election-retry.ts";
 /** Returns the `ElectionRetry` of a voter, with a random source that always returns the middle of the range. */
 function fixture({ preVote = true, mayStand = true } = {}) {
   const clock = new FakeClock();
-  const facts = { leader: 2n, campaigns: 0, mayStand };
+  const facts = { leader: 2n, campaigns: 0, mayStand, onCampaign() {} };
   const retry = new ElectionRetry({
     clock,
     random: { below: (bound) => Math.floor(bound / 2) },
@@ -15,6 +15,7 @@ function fixture({ preVote = true, mayStand = true } = {}) {
     mayStand: () => facts.mayStand,
     campaign: () => {
       facts.campaigns++;
+      facts.onCampaign();
     },
   });
   const lose = () => {
@@ -71,5 +72,33 @@ test("ElectionRetry starts no campaign on a learner, or without pre-vote", () =>
     lose();
     for (let i = 0; i < 10; i++) clock.advance(500);
     assert.equal(facts.campaigns, 0);
+  }
+});
+
+test("a retry is dropped if a leader is known when it is due, and a stopped member leaves no timer", () => {
+  const { clock, facts, retry, lose } = fixture();
+  lose();
+  facts.leader = 3n;
+  clock.advance(325);
+  assert.deepEqual([facts.campaigns, clock.pendingTimers], [0, 0]);
+
+  lose();
+  retry.stop();
+  assert.equal(clock.pendingTimers, 0);
+});
+
+test("a campaign that changes the role leaves one retry, and one that wins at once leaves none", () => {
+  for (const [leader, timers] of [
+    [0n, 1],
+    [1n, 0],
+  ] as const) {
+    const { clock, facts, retry, lose } = fixture();
+    facts.onCampaign = () => {
+      facts.leader = leader;
+      retry.changed();
+    };
+    lose();
+    clock.advance(325);
+    assert.equal(clock.pendingTimers, timers);
   }
 });

@@ -12,13 +12,20 @@ const voters = [1n, 2n, 3n].map((id): ReadonlyMember => {
 /**
  * Starts the `FirstElection` of one of three members. The returned `facts` record when it advances ticks or campaigns.
  */
-function started({ memberId = 1n, advance = true, preVote = true, active = [] as bigint[], leader = 0n }) {
+function started({
+  memberId = 1n,
+  advance = true,
+  preVote = true,
+  active = [] as bigint[],
+  leader = 0n,
+  voterCount = 3,
+}) {
   const clock = new FakeClock();
   const startMs = clock.nowMs();
   const facts = { active: new Set(active), leader, term: 4, ticks: 0, tickedMs: 0, stoodMs: [] as number[] };
   const first = new FirstElection({
     memberId,
-    membership: { voters },
+    membership: { voters: voters.slice(0, voterCount) },
     network: { activeSinceMs: (id) => (facts.active.has(id) ? 0 : undefined) },
     clock,
     log: silentLogger,
@@ -100,4 +107,22 @@ test("a member looks for its peers for five seconds, and no longer once it has a
   const led = started({ leader: 2n });
   led.clock.advance(10);
   assert.deepEqual([alone.clock.pendingTimers, led.clock.pendingTimers], [0, 0]);
+});
+
+test("neither a learner nor a member that is connected to only half of the voters campaigns early", () => {
+  for (const { clock, facts } of [started({ memberId: 4n, active: [1n, 2n, 3n] }), started({ voterCount: 2 })]) {
+    clock.advance(1_000);
+    assert.deepEqual(facts.stoodMs, []);
+  }
+});
+
+test("the election timer stops advancing as soon as a leader is known", () => {
+  const { clock, facts } = started({ preVote: false, active: [2n, 3n] });
+  Object.defineProperty(facts, "leader", { get: () => (facts.ticks < 3 ? 0n : 1n) });
+  clock.advance(10);
+  assert.equal(facts.ticks, 3);
+});
+
+test("a member that never looked for its peers can be stopped", () => {
+  assert.doesNotThrow(() => started({ advance: false }).first.stop());
 });

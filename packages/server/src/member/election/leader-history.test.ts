@@ -26,7 +26,7 @@ function fixture({ unknownDeadlines = false } = {}) {
     leaderId: () => state.leader,
   });
   const textAt = (startedMs: number) => history.timeoutError({ startedMs, wasProposed: true }).text;
-  return { clock, activeSince, state, history, textAt };
+  return { clock, members, activeSince, state, history, textAt };
 }
 
 test("a timeout is attributed to a leader failure if the request began less than two election timeouts before the last election", () => {
@@ -40,7 +40,7 @@ test("a timeout is attributed to a leader failure if the request began less than
 test("a follower reports a timeout as 'connection lost' unless it was connected to the leader before the request began", () => {
   const { activeSince, textAt } = fixture();
   assert.equal(textAt(50), connectionLost);
-  activeSince.set(2n, 50);
+  activeSince.set(2n, 50).set(3n, 0);
   assert.deepEqual([textAt(50), textAt(51)], [connectionLost, timeout]);
 });
 
@@ -180,4 +180,56 @@ test("at most 100,000 calls wait for a leader, and they resume in the turn of it
   state.leader = 2n;
   clock.runTurn();
   assert.equal(resumedCount, 100_000);
+});
+
+test("the leader of four members needs two connected peers for a quorum", () => {
+  const { members, activeSince, state, textAt } = fixture();
+  members.push({ ...members[0]!, id: 4n });
+  state.leader = 1n;
+  const texts = [2n, 3n].map((id) => {
+    activeSince.set(id, 10);
+    return textAt(50);
+  });
+
+  assert.deepEqual(texts, [connectionLost, timeout]);
+});
+
+test("a leader is missing from three election timeouts after its loss until the next one is known", () => {
+  const { clock, state, history } = fixture();
+  const isMissingAfter = (ms: number, leader = 0n) => {
+    clock.advance(ms);
+    state.leader = leader;
+    history.tick();
+    return history.isMissing;
+  };
+
+  const missing = [history.isMissing, isMissingAfter(500), isMissingAfter(2999), isMissingAfter(1)];
+  assert.deepEqual([...missing, isMissingAfter(1, 2n)], [false, false, false, true, false]);
+});
+
+test("at most 100,000 calls wait until a leader is missing, and an election resumes them in its turn", () => {
+  const { clock, history } = fixture();
+  history.elected();
+  assert.equal(clock.turnPending, false);
+
+  let resumedCount = 0;
+  const resume = () => void resumedCount++;
+  for (let i = 1; i < 100_000; i++) history.awaitLeaderOrMissing(resume);
+  assert.deepEqual([history.awaitLeaderOrMissing(resume), history.awaitLeaderOrMissing(resume)], [true, false]);
+
+  history.elected();
+  clock.runTurn();
+  assert.equal(resumedCount, 100_000);
+});
+
+test("an election resumes both kinds of waiting calls", () => {
+  const { clock, history } = fixture();
+  const resumed: string[] = [];
+  history.elected();
+  history.awaitLeader(() => resumed.push("leader"));
+  history.awaitLeaderOrMissing(() => resumed.push("or missing"));
+  history.elected();
+  clock.runTurn();
+
+  assert.deepEqual(resumed, ["leader", "or missing"]);
 });

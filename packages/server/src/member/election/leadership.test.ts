@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ProgressStatus } from "@etcd-ts/raft";
-import { silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../ports/testing/index.ts";
+import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { Leadership } from "./leadership.ts";
 
@@ -34,12 +33,13 @@ function fixture() {
     voters: members.filter(({ isLearner }) => !isLearner),
     member: (id: bigint) => members.find((one) => one.id === id),
   };
+  const log = new RecordedLog();
   const leadership = new Leadership({
     memberId: 1n,
     membership,
     network: { activeSinceMs: (id) => since.get(id) },
     clock,
-    log: silentLogger,
+    log,
     timeoutMs: 7_000,
     electionMs: 1_000,
     leaderId: () => state.leader,
@@ -69,7 +69,7 @@ function fixture() {
     assert.ok(settled, "waited in vain");
     return watched;
   };
-  return { clock, state, matches, since, obedient, leadership, finish, membership };
+  return { clock, log, state, matches, since, obedient, leadership, finish, membership };
 }
 
 test("leadership goes to the voter that has been connected longest, if all have the committed entries", async () => {
@@ -169,9 +169,59 @@ test("a voter waits an election timeout to take over from a leader that is being
   const { clock, state, membership, leadership, finish } = fixture();
   state.leader = 2n;
   await finish(leadership.release(2n));
-  assert.ok(clock.nowMs() >= 2_000 && clock.nowMs() < 2_200, `${clock.nowMs()} ms`);
+  assert.equal(clock.nowMs(), 2_000);
 
   membership.voters.shift();
   await finish(leadership.release(2n));
   assert.deepEqual(state.transfers, [1n]);
+});
+
+test("the only connected voter is tried twice, and only failed transfers are logged as warnings", async () => {
+  const { log, state, since, obedient, leadership, finish } = fixture();
+  since.delete(3n);
+  obedient.clear();
+  await finish(leadership.transferToSuccessor());
+  obedient.add(2n);
+  await finish(leadership.transferToSuccessor());
+
+  const error = "etcdserver: request timed out, leader transfer took too long";
+  assert.deepEqual(state.transfers, [2n, 2n, 2n]);
+  assert.deepEqual(log.take(/^warn/), Array(2).fill(["warn: leadership transfer failed", { error }]));
+});
+
+test("the only voter attempts no transfer", async () => {
+  const { log, membership, leadership, finish } = fixture();
+  membership.voters.length = 1;
+  await finish(leadership.transferToSuccessor());
+  assert.deepEqual(log.take(), []);
+});
+
+test("the successor is neither the leader itself nor a voter of unknown progress, and success does not count against it", async () => {
+  const { state, matches, since, leadership, finish } = fixture();
+  since.set(1n, 0).set(2n, 30);
+  for (const isKnown of [true, true, false]) {
+    if (!isKnown) matches.delete(3n);
+    state.leader = 1n;
+    await finish(leadership.transferToSuccessor());
+  }
+  assert.deepEqual(state.transfers, [3n, 3n, 2n]);
+});
+
+test("an operator's transfer fails after the request timeout, or as soon as its target is disconnected", async () => {
+  for (const isConnected of [true, false]) {
+    const { clock, since, obedient, leadership, finish } = fixture();
+    obedient.clear();
+    if (!isConnected) since.delete(2n);
+
+    assert.match(String(await finish(leadership.moveTo(2n))), /leader transfer took too long/);
+    assert.equal(Math.round(clock.nowMs() / 1000) - 1, isConnected ? 7 : 0);
+  }
+});
+
+test("a voter stops waiting as soon as it has taken over from a leader that is being removed", async () => {
+  const { clock, state, obedient, leadership, finish } = fixture();
+  state.leader = 2n;
+  obedient.add(1n);
+  await finish(leadership.release(2n));
+  assert.ok(clock.nowMs() < 1_200, `${clock.nowMs()} ms`);
 });

@@ -139,3 +139,28 @@ test("an embedded leader keeps its leadership after a stall that its peers share
     assert.equal(state.given, 0);
   }
 });
+
+test("a hung write is timed from its own start, however long the disk was idle and however many writes follow", () => {
+  const { state, append, pass } = fixture();
+  pass(5_000);
+  for (let writes = 0; writes < 10; writes++) {
+    append();
+    pass(100);
+  }
+  assert.equal(state.given, 0);
+
+  pass(100);
+  assert.equal(state.given, 1);
+});
+
+test("a quick mass deletion does not shorten the time for which the peers are busy with a slow one", () => {
+  const { clock, state, guard } = fixture();
+  for (const tookMs of [1_000, 10]) {
+    guard.applyBegan();
+    state.keys -= 20_000;
+    clock.advance(tookMs);
+    guard.applyEnded();
+  }
+  clock.advance(1_900);
+  assert.equal(guard.arePeersBusy, true);
+});

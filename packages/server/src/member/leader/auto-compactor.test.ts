@@ -154,3 +154,20 @@ describe("AutoCompactor with auto compaction off", () => {
     assert.deepEqual(compacted, []);
   });
 });
+
+describe("AutoCompactor with nothing to compact", () => {
+  it("a compactor that is off sets no timer, and can be stopped", () => {
+    const { clock, compactor } = scripted({ mode: "off" });
+    assert.equal(clock.pendingTimers, 0);
+    compactor.stop();
+  });
+
+  it("a store with exactly the retained revisions is not compacted", () => {
+    const { clock, state, compacted } = scripted({ mode: "revision", retentionRevisions: 8 });
+    for (const revision of [9, 8]) {
+      state.frozenAt = revision;
+      clock.advance(5 * minuteMs);
+    }
+    assert.deepEqual(compacted, [[5, 1]]);
+  });
+});

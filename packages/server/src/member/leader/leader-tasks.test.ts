@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
 import type { PeerRelease } from "../../ports/index.ts";
+import type { ReadDone } from "../requests/read-queue.ts";
 import { BareHost } from "../testing/index.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { V2Expiry } from "./v2-expiry.ts";
@@ -82,4 +83,41 @@ test("a follower expires v2 keys only under a leader that has no v2 store", asyn
     return lead.mock.callCount();
   });
   assert.deepEqual(counts, [0, 0, 1]);
+});
+
+test("a leader withdraws its checkpoints if any peer runs Go etcd, but not while a release is only unknown", async (t) => {
+  const { member, pass } = await leaderWithLease(60);
+  await pass(2500);
+  override(member.membership, "members", [...member.membership.members, memberOf(2n), memberOf(3n)]);
+
+  const checkpointsWith = async (third: PeerRelease | undefined) => {
+    t.mock.method(member.network, "releaseOf", (id: bigint) => (id === 3n ? third : undefined));
+    await pass(1000);
+    return member.lessor.withdrawals(9).length;
+  };
+  assert.deepEqual(
+    [await checkpointsWith(undefined), await checkpointsWith({ version: "3.7.1", isOurs: false })],
+    [1, 0],
+  );
+});
+
+test("a member renews no lease after it has lost its leadership, or while its quorum check fails", async (t) => {
+  const { member, pass } = await leaderWithLease(60);
+  const renewalAfter = async (isSelf: boolean) => {
+    override(member.leader, "isSelf", isSelf);
+    member.events.leaderChanged.emit();
+    await pass(100);
+    return member.lessor.keepAlive(7n).outcome;
+  };
+  assert.deepEqual([await renewalAfter(false), await renewalAfter(true)], ["notLeader", "renewed"]);
+
+  const read = t.mock.method(member.requests, "linearizableRead", (done: ReadDone) => done(new Error("timeout")));
+  assert.equal(await renewalAfter(true), "notLeader");
+
+  // The read succeeds, but through the next leader.
+  read.mock.mockImplementation((done: ReadDone) => {
+    override(member.leader, "isSelf", false);
+    done(undefined);
+  });
+  assert.equal(await renewalAfter(true), "notLeader");
 });

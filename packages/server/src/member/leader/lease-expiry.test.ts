@@ -17,6 +17,7 @@ function fixture() {
   const lessor = Lessor.open({ ...common, backend: new MemoryBackend(), options: { minTtl: 1 } });
   const asked: ((leads: boolean) => void)[] = [];
   const revoked: bigint[] = [];
+  const checkpointed: string[] = [];
   const cluster: { hasGoMember: boolean | undefined } = { hasGoMember: false };
   const expiry = new LeaseExpiry({
     clock,
@@ -25,14 +26,16 @@ function fixture() {
     proposeRevoke: (request) => void revoked.push(LeaseRevokeRequest.decode(request).id),
     hasGoMember: () => cluster.hasGoMember,
     proposeCheckpoint: (request) => {
-      for (const one of LeaseCheckpointRequest.decode(request).checkpoints) lessor.checkpoint(one.id, one.remainingTtl);
+      const { checkpoints } = LeaseCheckpointRequest.decode(request);
+      checkpointed.push(checkpoints.map(({ id, remainingTtl }) => `${id}: ${remainingTtl}`).join());
+      for (const one of checkpoints) lessor.checkpoint(one.id, one.remainingTtl);
     },
   });
   expiry.lead(0);
   asked.pop()!(true);
   lessor.grant(1n, 10);
   lessor.grant(2n, 10);
-  return { clock, expiry, lessor, asked, revoked, cluster };
+  return { clock, expiry, lessor, asked, revoked, checkpointed, cluster };
 }
 
 test("expired leases are revoked only after a quorum has confirmed the leader", () => {
@@ -102,4 +105,29 @@ test("a quorum check that succeeds after the loss of leadership starts no expiry
   expiry.follow();
   asked.pop()!(true);
   assert.equal(clock.pendingTimers, 0);
+});
+
+test("a renewed lease loses its checkpoint even while a member's release is unknown, and no proposal is empty", () => {
+  const { clock, lessor, checkpointed, cluster } = fixture();
+  cluster.hasGoMember = undefined;
+  lessor.checkpoint(1n, 5);
+  lessor.keepAlive(1n);
+  clock.advance(2_000);
+
+  assert.deepEqual(checkpointed, ["1: 0"]);
+});
+
+test("a renewal must withdraw a checkpoint that has been proposed, even if it is not applied yet", (t) => {
+  const { clock, lessor } = fixture();
+  lessor.grant(3n, 3600);
+  t.mock.method(lessor, "checkpoint", () => true);
+  clock.advance(301_000);
+
+  assert.deepEqual(lessor.keepAlive(3n), { outcome: "renewed", ttl: 3600, withdrawCheckpoint: true });
+});
+
+test("a member that stops leading leaves no timer, and renews no lease", () => {
+  const { clock, expiry, lessor } = fixture();
+  expiry.follow();
+  assert.deepEqual([clock.pendingTimers, lessor.keepAlive(1n).outcome], [0, "notLeader"]);
 });

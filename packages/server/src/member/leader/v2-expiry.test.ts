@@ -38,3 +38,20 @@ test("a re-elected leader does not wait for a SYNC request of its earlier term",
   clock.advance(500);
   assert.equal(proposed.length, 2);
 });
+
+test("a leader has one timer however often it is told to lead, and a follower has none", () => {
+  const { clock, leader } = expiry();
+  leader.lead();
+  leader.lead();
+  assert.equal(clock.pendingTimers, 1);
+
+  leader.follow();
+  assert.equal(clock.pendingTimers, 0);
+});
+
+test("no SYNC request is proposed while no key has a TTL", () => {
+  const clock = new FakeClock();
+  new V2Expiry({ clock, v2: { hasTtlKeys: false }, propose: () => assert.fail("proposed") }).lead();
+  clock.advance(2_000);
+  assert.equal(clock.pendingTimers, 1);
+});

@@ -139,3 +139,32 @@ test("the leader asks each peer for its version at etcd's route", async () => {
 
   assert.deepEqual(asked, ["2 GET /version"]);
 });
+
+test("a follower asks no peer, and a leader that is deposed while it asks proposes nothing", async () => {
+  for (const wasLeader of [false, true]) {
+    const state = { isLeader: wasLeader, requests: 0 };
+    const request = async () => {
+      Object.assign(state, { isLeader: false, requests: state.requests + 1 });
+      return responseOf(200, '{"etcdserver":"3.7.1"}');
+    };
+    const { look, actions } = fixture(undefined, "", { isLeader: () => state.isLeader, network: { request } });
+    await look();
+
+    assert.deepEqual([state.requests, actions], [Number(wasLeader), []]);
+  }
+});
+
+test("a response without a version leaves the peer's version unknown, and is no failure", async () => {
+  const network = { request: async () => responseOf(404, "") };
+  assert.deepEqual(await fixture("3.6.0", "", { network }).look(), []);
+});
+
+test("a cluster without a version gets its first one even during a downgrade", async () => {
+  const { look, actions } = fixture(undefined, "3.6.0");
+  await look();
+  assert.deepEqual(actions, ["3.7.0"]);
+});
+
+test("a monitor that has never checked can be stopped", () => {
+  assert.doesNotThrow(() => fixture(undefined).monitor.stop());
+});

@@ -21,7 +21,7 @@ function fixture(entries: readonly Entry[], voters = [1n, 2n]) {
   });
   const limits = mock.method(node, "limitCommit");
   const changes = new ChangeCommits({ node, memberId: 1n, raftLog });
-  return { changes, limit: () => limits.mock.calls.at(-1)?.arguments[0] };
+  return { changes, node, limit: () => limits.mock.calls.at(-1)?.arguments[0] };
 }
 
 test("the commit is limited to just below the first change that no synced commit index covers", () => {
@@ -61,4 +61,33 @@ test("only an append of the current term that covers the leader's own removal fr
     "a pair of other members": commitOf({}, removalOf(1n), [2n, 3n]),
   };
   for (const [name, commit] of Object.entries(others)) assert.equal(commit, undefined, name);
+});
+
+test("a change stays pending across later appends, and a committed one is not pending after a restart", () => {
+  const { changes, node, limit } = fixture([change]);
+  changes.appended([]);
+  changes.appended(from(12, emptyEntry));
+  assert.equal(limit(), 10);
+
+  const restarted = new ChangeCommits({ node, memberId: 1n, raftLog: raftLogOf([change, emptyEntry], { commit: 11 }) });
+  assert.equal(restarted.isCoveredBy(12), false);
+});
+
+test("reads cover the highest index that was announced as committed, until the term ends", () => {
+  const { changes, node } = fixture([removalOf(1n)]);
+  assert.equal(changes.readIndexFor(10), 10);
+
+  for (const index of [13, 12])
+    changes.asCommitting({ ...newMessage(MessageType.app, 2n), term: 1, index, logTerm: 1 });
+  assert.deepEqual([changes.readIndexFor(10), changes.readIndexFor(14)], [13, 14]);
+
+  node.campaign();
+  assert.equal(changes.readIndexFor(10), 10);
+});
+
+test("no commit is announced early in a joint configuration", () => {
+  const { changes, node } = fixture([removalOf(1n)]);
+  node.applyConfChange({ transition: 2, changes: [{ type: 3, nodeId: 4n }], context: noBytes });
+
+  assert.equal(changes.asCommitting({ ...newMessage(MessageType.app, 2n), term: 1, index: 11, logTerm: 1 }), undefined);
 });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Entry, type Message, MessageType, newMessage, noBytes, type Snapshot } from "@etcd-ts/raft";
+import { forwardTypes } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import type { WalBatch } from "../../storage/wal/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
@@ -200,10 +201,11 @@ test("later writes wait for a paused apply, which may fail, or end after the sto
 });
 
 test("a follower whose disk hangs drops the leader's appends before the WAL's queue is full", () => {
-  const { writes, receive, complete } = fixture();
+  const { writes, sent, receive, complete } = fixture();
   const append = { ...atEnd, entries: [twelfth] };
   for (let probe = 0; probe < 5_000; probe++) receive("app", append);
-  assert.equal(writes.length, 4096);
+  receive("heartbeat", {});
+  assert.deepEqual([writes.length, sent.at(-1)?.type], [4096, MessageType.heartbeatResp]);
 
   complete();
   receive("app", append);
@@ -340,4 +342,85 @@ test("a lost proposal is repeated only when an entry of a later term has really 
   };
 
   assert.deepEqual([repeatsWith({}), repeatsWith({ apply() {} })], [1, 0]);
+});
+
+const pendingBatch = { isPending: () => true, takeForResend: () => [], repeat() {} };
+
+test("a new leader resumes its own and its followers' named requests when it has applied its first entry", () => {
+  let retries = 0;
+  const consumer = { retryProposals: () => void retries++ };
+  const { replica, clock, raftLog, receive, complete } = fixture({ voters: [1n, 2n], consumer });
+  replica.campaign();
+  complete();
+  receive("voteResp", { term: 2 });
+  replica.step([{ ...newMessage(forwardTypes.namedForward, 1n), from: 2n, logTerm: 2, entries: [emptyEntry] }]);
+  clock.runTurn();
+  complete();
+  assert.equal(replica.propose([noBytes], undefined, { ...pendingBatch, isNamed: true }), "dropped");
+  assert.deepEqual([raftLog.lastIndex(), retries], [12, 0]);
+
+  receive("appResp", { term: 2, index: 12 });
+  complete();
+  assert.deepEqual([raftLog.lastIndex(), retries, replica.checksRequestIds], [13, 1, true]);
+});
+
+test("a leader that has announced its own removal as committed gives no read an earlier index", () => {
+  const { replica, sent, receive } = leading();
+  replica.proposeConfChange(ownRemoval);
+  receive("readIndex", { term: 0, logTerm: 2, entries: [emptyEntry] });
+
+  assert.deepEqual(
+    sent.map(({ type, index }) => [type, index]),
+    [[MessageType.readIndexResp, 13]],
+  );
+});
+
+test("an idle replica writes nothing on a tick, and a stopped one asks for no forward", () => {
+  const { replica, writes, sent, receive } = fixture();
+  replica.tick();
+  assert.deepEqual(writes, []);
+
+  receive("heartbeat", {});
+  replica.propose([noBytes], undefined, { ...pendingBatch, isNamed: true });
+  replica.stop();
+  sent.length = 0;
+  for (let tick = 0; tick < 3; tick++) replica.tick();
+  assert.deepEqual(sent, []);
+});
+
+test("the messages that follow a fatal one are not processed", () => {
+  const { replica, clock } = fixture();
+  const heartbeat = { ...newMessage(MessageType.heartbeat, 1n), from: 2n };
+  replica.step([
+    { ...heartbeat, term: 1, commit: 99 },
+    { ...heartbeat, term: 5 },
+  ]);
+  clock.runTurn();
+
+  assert.equal(replica.basicStatus().term, 1);
+});
+
+test("a broken invariant of the Raft core is thrown, and is not reported as a fault of the log", () => {
+  const { fatal, receive } = fixture();
+  assert.throws(() => receive("app", { ...atEnd, entries: [{ ...emptyEntry, index: 14 }] }), {
+    name: "RaftInvariantError",
+  });
+  assert.deepEqual(fatal, []);
+});
+
+test("appends that arrive together are acknowledged with one message", () => {
+  const { replica, clock, sent, complete } = fixture();
+  const append = { ...newMessage(MessageType.app, 1n), from: 2n, term: 1, logTerm: 1 };
+  replica.step([11, 12].map((index) => ({ ...append, index, entries: [{ ...emptyEntry, index: index + 1 }] })));
+  clock.runTurn();
+  complete();
+
+  assert.deepEqual(
+    sent.map(({ index }) => index),
+    [13],
+  );
+});
+
+test("only the leader can tell a member that it may leave", () => {
+  assert.deepEqual([leading().replica.announceDeparture(2n), fixture().replica.announceDeparture(2n)], [true, false]);
 });

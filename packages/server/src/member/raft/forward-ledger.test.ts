@@ -57,3 +57,21 @@ test("a full ForwardLedger evicts the session with the lowest commit index, and 
     );
   }
 });
+
+test("a session keeps the highest commit index of its forwards, so that a late forward does not get it evicted", () => {
+  const ledger = new ForwardLedger(1, { sessionsMax: 2 });
+  ledger.accept({ vote: 1n, index: 1, rejectHint: 0, commit: 8 });
+  ledger.accept({ vote: 1n, index: 0, rejectHint: 0, commit: 2 });
+  for (const vote of [2n, 3n]) ledger.accept({ vote, index: 0, rejectHint: 0, commit: 5 });
+
+  assert.deepEqual([ledger.isMissing(1n, 0), ledger.isMissing(2n, 0)], [false, true]);
+});
+
+test("a session has at most a million forwards behind a gap, and gets room when its sender gives some up", () => {
+  const ledger = new ForwardLedger(1);
+  const accept = (index: number, rejectHint = 0) => ledger.accept({ vote: 1n, index, rejectHint, commit: 0 });
+  for (let index = 1; index < 1_000_000; index++) accept(index);
+
+  assert.deepEqual([accept(2_000_000), accept(2_000_001)], [true, false]);
+  assert.equal(accept(2_000_001, 1_500_000), true);
+});

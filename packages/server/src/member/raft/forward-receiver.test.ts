@@ -31,12 +31,19 @@ function fixture() {
   const counted: number[] = [];
   const due: (() => void)[] = [];
   const proposed: number[][] = [];
+  const named = { isReady: true, checked: [] as number[] };
   const receiver = new ForwardReceiver({
     node: {
       basicStatus: () => raft as BasicStatus,
       proposeBatch: (batch) => (proposed.push(batch.map(({ length }) => length)) > 0 ? "accepted" : "dropped"),
     },
-    appender: { checkReady: () => true, proposeBatch: () => assert.fail("no forward is named") },
+    appender: {
+      checkReady: () => named.isReady,
+      proposeBatch: (batch) => {
+        named.checked.push(...batch.map(({ length }) => length));
+        return "accepted";
+      },
+    },
     batches: { add: (run) => void due.push(run), countForwarded: (count) => void counted.push(count) },
     send: (message) => void sent.push(message),
   });
@@ -47,7 +54,16 @@ function fixture() {
     due.pop()!();
     return proposed.splice(0).filter(({ length }) => length > 0);
   };
-  return { raft, sent, counted, receive };
+  /** Lets the leader check names. Returns the sizes of the entries that it then checks, if a batch becomes due. */
+  const resume = () => {
+    named.isReady = true;
+    receiver.resume();
+    if (due.length === 0) return undefined;
+
+    due.pop()!();
+    return named.checked.splice(0);
+  };
+  return { raft, named, sent, counted, receive, resume };
 }
 
 test("each forward is appended once per term, and only in the term that it names", () => {
@@ -89,4 +105,26 @@ test("a query is answered only with the forwards that are missing, and does not 
 
   assert.deepEqual(sent, [{ ...query(0, 2), type: forwardTypes.missing, from: 1n, to: 2n }]);
   assert.deepEqual(counted, [1]);
+});
+
+const namedForward = (sequence: number, sizeBytes = 1) =>
+  forward(sequence, sizeBytes, { type: forwardTypes.namedForward });
+
+test("a named forward waits until the leader can check it, and later forwards wait behind it", () => {
+  const { named, receive, resume } = fixture();
+  named.isReady = false;
+  assert.deepEqual([receive(forward(0, 1)), receive(namedForward(1, 2)), receive(forward(2, 3))], [[[1]], [], []]);
+
+  assert.deepEqual([resume(), resume(), receive(forward(3, 4))], [[2, 3], undefined, [[4]]]);
+});
+
+test("at most 1,024 forwards and 32 MiB wait until the leader can check names", () => {
+  const heldOf = (sizes: number[]) => {
+    const { named, receive, resume } = fixture();
+    named.isReady = false;
+    receive(...sizes.map((size, at) => namedForward(at, size)));
+    return resume()?.length;
+  };
+
+  assert.deepEqual([heldOf(Array<number>(1025).fill(1)), heldOf([32 * 2 ** 20 - 1, 1, 1])], [1024, 2]);
 });

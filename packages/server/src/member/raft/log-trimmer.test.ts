@@ -4,6 +4,7 @@ import { PutRequest } from "@etcd-ts/proto";
 import { EntryType, emptyConfState, MemoryStorage } from "@etcd-ts/raft";
 import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { BareCluster } from "../testing/index.ts";
+import { emptyEntry, raftLogOf } from "../testing/log-entries.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
 
 const mebibyte = 1024 * 1024;
@@ -105,4 +106,15 @@ test("small applied entries are copied, so that they do not retain the large buf
 
   const entries = raftLog.entries(1, 257, Number.POSITIVE_INFINITY);
   assert.ok(typeof entries !== "string" && entries.every((entry) => entry.data.buffer !== data.buffer));
+});
+
+test("entries count once, and not at all if a snapshot has replaced them", () => {
+  const raftLog = raftLogOf([{ ...emptyEntry, data }]);
+  const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false };
+  const trimmer = new LogTrimmer({ raftLog, bytesMax: mebibyte, ...parts });
+
+  assert.deepEqual(
+    [5, 10, 11, 11].map((index) => trimmer.applied(index)),
+    [0, 0, mebibyte, 0],
+  );
 });

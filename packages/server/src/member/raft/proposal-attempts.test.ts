@@ -21,7 +21,7 @@ function fixture(leader: bigint) {
     applied: 5,
     transferee: 0n,
   };
-  const core = { result: "accepted" as ProposeResult, batches: 0 };
+  const core = { result: "accepted" as ProposeResult, batches: 0, checkedBatches: 0 };
   const proposeBatch = () => {
     core.batches++;
     return core.result;
@@ -32,14 +32,20 @@ function fixture(leader: bigint) {
     session: 7n,
     node: { basicStatus: () => status, proposeBatch },
     network: { releaseOf: (id) => (id === 2n ? { version: "3.7.0", isOurs: true, acceptsForwards: true } : undefined) },
-    appender: { proposeBatch },
+    appender: {
+      proposeBatch: () => {
+        core.checkedBatches++;
+        return proposeBatch();
+      },
+    },
     send: (message) => void sent.push(message),
   });
 
   const repeated: string[] = [];
   const ended = new Set<string>();
-  const propose = (name = "") =>
+  const propose = (name = "", isNamed = false) =>
     tracker.propose([noBytes], {
+      isNamed,
       isPending: () => !ended.has(name),
       takeForResend: () => [noBytes],
       repeat: () => void repeated.push(name),
@@ -119,4 +125,44 @@ test("only the batches that the leader reports as missing for this process are s
     sent.map(({ index, rejectHint }) => ({ sequence: index, firstWanted: rejectHint })),
     [{ sequence: 1, firstWanted: 0 }],
   );
+});
+
+test("a leader checks only its named batches, and a follower forwards them in their own type, whatever the leader", () => {
+  const routeOf = (leader: bigint, isNamed: boolean) => {
+    const { core, sent, propose } = fixture(leader);
+    propose("a", isNamed);
+    return [core.checkedBatches, ...sent.map(({ type }) => type)];
+  };
+
+  assert.deepEqual([routeOf(1n, false), routeOf(1n, true), routeOf(2n, false)], [[0], [1], [0, forwardTypes.forward]]);
+  for (const leader of [2n, 3n]) assert.deepEqual(routeOf(leader, true), [0, forwardTypes.namedForward]);
+});
+
+test("request IDs count as checked unless another member leads that is known to ignore them", () => {
+  const checks = [0n, 1n, 2n, 3n].map((leader) => fixture(leader).tracker.checksRequestIds);
+  assert.deepEqual(checks, [true, true, false, true]);
+});
+
+test("a forward names its term, its session and the commit index, and carries no term for Raft", () => {
+  const { sent, propose } = fixture(2n);
+  propose();
+
+  const entries = [{ ...emptyEntry, term: 0 }];
+  assert.deepEqual(sent, [
+    { ...newMessage(forwardTypes.forward, 2n), from: 1n, logTerm: 2, vote: 7n, commit: 5, entries },
+  ]);
+});
+
+test("a batch is not repeated if a snapshot has been installed since, or if it has ended in its own term", () => {
+  const { tracker, repeated, ended, propose } = fixture(2n);
+  propose("before");
+  tracker.snapshotInstalled();
+  propose("after");
+  tracker.applied(3);
+  assert.deepEqual(repeated, ["after"]);
+
+  propose("applied");
+  ended.add("applied");
+  tracker.applied(2);
+  assert.deepEqual(repeated, ["after"]);
 });

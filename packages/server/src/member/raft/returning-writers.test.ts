@@ -65,3 +65,52 @@ test("the leader soon stops waiting for a sixth writer that, unless it is waited
   }
   assert.ok(waits < 8, `${waits} waits`);
 });
+
+/** Commits a batch, and returns the number of proposals for which the leader then waits. */
+function expectedAt(writers: ReturningWriters, nowMs: number): number {
+  writers.batchCommitted(nowMs);
+  let expected = 0;
+  for (; writers.areMissing; expected++) writers.arrived(1);
+  writers.arrived(8 - expected);
+  writers.batchBegan();
+  return expected;
+}
+
+/** Lets waits time out until the leader stops waiting, and returns their number. The late writers join their batch. */
+function timeOutsUntilPause(writers: ReturningWriters, nowMs: number): number {
+  for (let count = 0; count < 100; count++) {
+    writers.batchCommitted(nowMs);
+    const { areMissing } = writers;
+    writers.giveUp(nowMs);
+    writers.arrived(8);
+    writers.batchBegan();
+    if (!areMissing) return count;
+  }
+  return Infinity;
+}
+
+test("after every eighth commit, the leader tries to do with one writer fewer", () => {
+  const writers = behindBatchesOf(8);
+  const expected = Array.from({ length: 13 }, () => expectedAt(writers, 0));
+  assert.deepEqual(expected, [8, 8, 8, 8, 7, 8, 8, 8, 8, 8, 8, 8, 7]);
+});
+
+test("eight successful waits pay for one more timeout, up to nine, and then the leader stops waiting for a second", () => {
+  for (const [successes, timeOuts] of [
+    [7, 2],
+    [8, 3],
+    [200, 9],
+  ] as const) {
+    const writers = behindBatchesOf(8);
+    for (let i = 0; i < successes; i++) expectedAt(writers, 0);
+
+    assert.equal(timeOutsUntilPause(writers, 5000), timeOuts);
+    assert.deepEqual([expectedAt(writers, 5999), expectedAt(writers, 6000) > 0], [0, true]);
+  }
+});
+
+test("a change of leader costs no credit unless writers are missing", () => {
+  const writers = behindBatchesOf(8);
+  writers.giveUp(0);
+  assert.equal(timeOutsUntilPause(writers, 0), 2);
+});

@@ -132,3 +132,20 @@ test("a snapshot file in etcd's format contains no witness setting", async () =>
   const file = new TextDecoder().decode(joined(pieces));
   assert.ok(file.includes("members_removed") && !file.includes("witness"));
 });
+
+test("a follower that announces its departure may leave once the leader holds the witness", async () => {
+  const { cluster, leader, follower } = await start(2);
+  const mayLeave = () => linkOf(leader).announceDeparture(follower.member!.memberId);
+  assert.equal(mayLeave(), false);
+
+  await cluster.until(mayLeave);
+  assert.equal(linkOf(leader).role, "holding");
+});
+
+test("a witness that is set without onlyFirst replaces a removed one", async () => {
+  const { cluster, leader } = await start(2);
+  await cluster.finish(linkOf(leader).remove());
+  await cluster.finish(linkOf(leader).set({ ...setting, id: 2n }));
+
+  assert.equal(linkOf(leader).setting?.id, 2n);
+});

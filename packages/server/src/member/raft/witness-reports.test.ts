@@ -117,3 +117,30 @@ test("messages are filtered, requests sent and epochs proposed only while a witn
   await drainMicrotasks();
   assert.deepEqual([link.filter(messages), link.epoch, state.proposals, reports], [messages, 0, 0, []]);
 });
+
+test("a client may ask for a longer timeout, and a request that has ended leaves no timer", async () => {
+  const { link, clock, log, state } = fixture();
+  link.connect(() => Promise.reject("refused"), { timeoutMsMin: 8000 });
+  state.ask(hold);
+  assert.equal(clock.nextTimerMs(), 8000);
+
+  await drainMicrotasks();
+  assert.equal(clock.pendingTimers, 0);
+  assert.deepEqual(log.take(), [
+    ["warn: request to the witness failed; retrying", { request: "hold", error: "refused" }],
+  ]);
+});
+
+test("every message is admitted by default, and a stopped link leaves no timer", () => {
+  const { link, clock, state } = fixture();
+  const messages = [newMessage(MessageType.vote, 1n)];
+  state.ask(hold);
+  link.stop();
+
+  assert.deepEqual([link.filter(messages), clock.pendingTimers], [messages, 0]);
+});
+
+test("a change of the old witnesses is proposed", async () => {
+  const { link, state } = fixture();
+  assert.deepEqual([await link.changeOld({ type: "clear" }), state.proposals], [undefined, 1]);
+});

@@ -18,7 +18,7 @@ function fixture() {
     for (let i = 0; i < ticks; i++) monitor.tick();
     return monitor.stall;
   };
-  return { log, member, stallAfter };
+  return { log, cluster, member, stallAfter };
 }
 
 test("an entry that waits for three election timeouts is a stall, which is logged once and ends with the next entry", () => {
@@ -43,4 +43,14 @@ test("there is no stall without waiting entries, without a leader, or while comm
     Object.assign(member, state);
     assert.equal(stallAfter(20), undefined);
   }
+});
+
+test("a member whose log has no WAL blames the other members", () => {
+  const { cluster, member, stallAfter } = fixture();
+  Object.assign(cluster, { isWritingLog: undefined });
+  member.hasUnapplied = false;
+  assert.equal(stallAfter(6), undefined);
+
+  member.hasUnapplied = true;
+  assert.match(stallAfter(6) ?? "", /no quorum stores them/);
 });

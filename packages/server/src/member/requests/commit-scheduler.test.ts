@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
-import { CommitScheduler } from "./commit-scheduler.ts";
+import { CommitScheduler, commitSchedule } from "./commit-scheduler.ts";
 
 function fixture() {
   const clock = new FakeClock();
@@ -115,4 +115,29 @@ test("staged writes schedule no commit while one is running, or after a stop", (
     commitScheduler.staged();
     assert.equal(clock.pendingTimers, 0);
   }
+});
+
+test("further small writes do not postpone a commit", () => {
+  const { clock, backend, commitScheduler } = fixture();
+  backend.stagedBytes = 10;
+  commitScheduler.staged();
+  clock.advance(250);
+  commitScheduler.staged();
+
+  assert.deepEqual([clock.nextTimerMs(), clock.pendingTimers], [300, 1]);
+});
+
+test("commit() replaces the scheduled commit, and callers that wait for a commit share the next one", async () => {
+  const { clock, commits, commitScheduler } = fixture();
+  commitScheduler.staged();
+  for (let i = 0; i < 3; i++) void commitScheduler.commit();
+  commits[0]!.resolve();
+  await settled();
+
+  assert.deepEqual([commits.length, clock.pendingTimers], [2, 0]);
+});
+
+test("by default, a commit is due after a second, after 100 ms from 1 MiB on, and at once from 32 MiB on", () => {
+  const expected = { delayMaxMs: 1000, intervalMs: 100, worthwhileBytes: 2 ** 20, stagedBytesMax: 32 * 2 ** 20 };
+  assert.deepEqual(commitSchedule, expected);
 });

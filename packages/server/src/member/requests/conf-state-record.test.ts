@@ -22,3 +22,13 @@ test("the ConfState is stored as etcd's JSON, including IDs beyond 2^53", () => 
   );
   assert.deepEqual(readConfState(backend), confState);
 });
+
+test("a joint configuration is stored with etcd's field names", () => {
+  const backend = new MemoryBackend();
+  const confState = { voters: [], learners: [], votersOutgoing: [1n, 2n], learnersNext: [2n], autoLeave: true };
+  writeConfState(backend, confState);
+
+  const stored = new TextDecoder().decode(backend.get(buckets.meta, new TextEncoder().encode("confState")));
+  assert.equal(stored, '{"voters_outgoing":[1,2],"learners_next":[2],"auto_leave":true}');
+  assert.deepEqual(readConfState(backend), confState);
+});

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdError } from "@etcd-ts/proto";
+import { etcdError, wrapInternalRequest } from "@etcd-ts/proto";
 import {
   ConfChangeType,
   type ConfChangeV2,
@@ -10,19 +10,32 @@ import {
   encodeConfChange,
   noBytes,
 } from "@etcd-ts/raft";
-import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import type { Slices } from "../../lib/slices.ts";
+import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
 import type { StateMachine } from "../../state/apply/index.ts";
+import { type AppliedRequest, UnknownRequestError } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import { MemberEvents } from "../member-events.ts";
 import type { OpenedLog } from "../replicated-log.ts";
 import type { MemberState } from "../start/member-state.ts";
+import { drainMicrotasks } from "../testing/index.ts";
+import { v2Entry, v3Entry } from "../testing/log-entries.ts";
+import { readConfState } from "./conf-state-record.ts";
 import { EntryApplier, type EntryApplierParts } from "./entry-applier.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 
 /** The errors of the requests in the entries at these indexes. */
 const errors: Record<number, Error> = { 3: etcdError("compacted"), 4: etcdError("leaseNotFound") };
+
+const beginAtOnce = (entry: Entry): AppliedRequest => [1n, { error: errors[entry.index], response: undefined }, "put"];
+
+interface ApplierOptions extends Partial<EntryApplierParts> {
+  readonly held?: number;
+  readonly refuses?: readonly bigint[];
+  readonly begin?: StateMachine["begin"];
+  readonly replicatedLog?: object;
+}
 
 /**
  * Returns an applier whose store has applied up to index `held`, and an array of the node IDs whose membership changes
@@ -30,7 +43,7 @@ const errors: Record<number, Error> = { 3: etcdError("compacted"), 4: etcdError(
  */
 function applier(
   backend: MemoryBackend,
-  { held, refuses, ...more }: { held: number; refuses: readonly bigint[] } & Partial<EntryApplierParts>,
+  { held = 0, refuses = [], begin = beginAtOnce, replicatedLog = {}, ...more }: ApplierOptions,
 ) {
   const nodes: bigint[] = [];
   const applyConfChange = ({ changes }: ConfChangeV2) => {
@@ -42,21 +55,22 @@ function applier(
     return { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] };
   };
   const store = { appliedIndex: held, setApplied: () => {} };
+  const log = new RecordedLog();
   const parts = {
     state: {
-      machine: { applyChange, begin: (entry: Entry) => [1n, { error: errors[entry.index] }, "put"], stage: () => {} },
+      machine: { applyChange, begin, stage: () => {} },
       store,
       backend,
       membership: { members: [] },
       watchHub: { flush: () => {} },
-      log: silentLogger,
+      log,
     } as unknown as MemberState,
     clock: new FakeClock(),
     events: new MemberEvents(),
     lifetime: new Lifetime(),
     warningApplyMs: 100,
     slowApplies: new RecordedMetrics().counter({ name: "slow", help: "" }),
-    opened: { applyConfChange, onApplied: () => {}, replicatedLog: {} } as unknown as OpenedLog,
+    opened: { applyConfChange, onApplied: () => {}, replicatedLog } as unknown as OpenedLog,
     applyTimes: { observe: () => {} },
     responseTimes: { observe: () => {} },
     pending: { requestOf: () => undefined, settle: () => undefined },
@@ -64,7 +78,7 @@ function applier(
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} } as unknown as ReadRounds,
   };
-  return { applier: new EntryApplier({ ...parts, ...more }), nodes };
+  return { applier: new EntryApplier({ ...parts, ...more }), nodes, log };
 }
 
 function removal(index: number, nodeId: bigint): Entry {
@@ -155,4 +169,106 @@ test("only the removal of the last voter is kept from the Raft core", () => {
     one.apply([removal(2, removed)]);
     assert.deepEqual(nodes, [passed]);
   }
+});
+
+test("a request that this release does not know fails the member at that entry, and any other error is thrown", () => {
+  const events = new MemberEvents();
+  const failures: string[] = [];
+  events.failed.subscribe(({ message }) => failures.push(message));
+  const begin = (entry: Entry) => {
+    if (entry.index === 1) return beginAtOnce(entry);
+    throw entry.index === 2 ? new UnknownRequestError(entry.data) : new Error("bug");
+  };
+
+  const one = applier(new MemoryBackend(), { events, begin }).applier;
+  one.apply([1, 2, 3].map(request));
+  assert.throws(() => applier(new MemoryBackend(), { events, begin }).applier.apply([request(3)]), /bug/);
+
+  assert.equal(one.appliedIndex, 1);
+  assert.deepEqual(failures, [
+    "entry 2 of the log is no request, which this release cannot apply. Skipping it would make this member diverge " +
+      "from the cluster: upgrade this member, or remove it from the cluster",
+  ]);
+});
+
+test("an entry that takes longer than the warning duration is counted and logged as in etcd", () => {
+  const clock = new FakeClock();
+  clock.advance(1000);
+  const settle = () => void clock.advance(100.5);
+  let slowCount = 0;
+  const parts = {
+    clock,
+    pending: { requestOf: () => undefined, settle },
+    slowApplies: { inc: () => void slowCount++ },
+  };
+  const { applier: one, log } = applier(new MemoryBackend(), parts);
+  one.apply([{ ...v2Entry("PUT", "/1/a"), index: 1 }, removal(2, 7n)]);
+
+  const fields = { took: "100.500ms", "expected-duration": "100ms", prefix: "" };
+  const described = 'header:<ID:1 > v2:<method:"PUT" path:"/1/a" val_size:0 >';
+  assert.equal(slowCount, 2);
+  assert.deepEqual(log.take(), [
+    ["warn: apply request took too long", { ...fields, request: described, "raft-index": 1 }],
+    ["warn: apply request took too long", { ...fields, request: "conf_change", "raft-index": 2 }],
+  ]);
+});
+
+test("a replay records the names of requests without their results, and does not store its configurations", () => {
+  const backend = new MemoryBackend();
+  const recorded: unknown[] = [];
+  const named = {
+    startAt() {},
+    record: (index: number, _: unknown, result: unknown) => recorded.push([index, result]),
+  };
+  const data = wrapInternalRequest({ headerId: 1n, field: "put", raw: noBytes, name: new Uint8Array(32) });
+  const entries = [request(0), v3Entry("put"), v2Entry("PUT", "/1/a"), { ...request(0), data }, removal(0, 7n)];
+
+  const one = applier(backend, { held: 5, named }).applier;
+  one.apply(entries.map((entry, at) => ({ ...entry, index: at + 1 })));
+  assert.deepEqual([recorded, readConfState(backend), one.confState.voters], [[[4, undefined]], undefined, [1n, 2n]]);
+
+  one.apply([removal(6, 8n)]);
+  assert.deepEqual(readConfState(backend), one.confState);
+});
+
+/** Applies the entries 1 to 3 of term 1, of which the second takes two slices. Returns what happens, in order. */
+async function appliedInSlices({ term = 1, isStopping = false, resumes = false }): Promise<string[]> {
+  const steps: string[] = [];
+  function* slices(entry: Entry): Slices<AppliedRequest> {
+    steps.push("slice");
+    yield;
+    steps.push("slice");
+    return beginAtOnce(entry);
+  }
+  const resumeBatch = (applyRest: () => void) => {
+    steps.push("resume");
+    applyRest();
+  };
+  const reads = { release: (index: number) => steps.push(`reads ${index}`), releaseUrgent: () => steps.push("urgent") };
+  const clock = new FakeClock();
+  const one = applier(new MemoryBackend(), {
+    clock,
+    lifetime: Object.assign(new Lifetime(), { isStopping }),
+    reads: reads as unknown as ReadRounds,
+    begin: (entry) => (entry.index === 2 ? slices(entry) : beginAtOnce(entry)),
+    replicatedLog: { leader: { term }, ...(resumes && { resumeBatch }) },
+  }).applier;
+
+  one.apply([1, 2, 3].map(request));
+  for (let turn = 0; turn < 3; turn++) {
+    clock.advance(0);
+    await drainMicrotasks();
+  }
+  assert.equal(one.paused, undefined);
+  return steps;
+}
+
+test("between the slices of an entry, urgent reads are released only if the entry is of the current term", async () => {
+  assert.deepEqual(await appliedInSlices({}), ["urgent", "reads 1", "slice", "urgent", "slice", "reads 3"]);
+  assert.deepEqual(await appliedInSlices({ term: 2 }), ["reads 1", "slice", "slice", "reads 3"]);
+});
+
+test("a stopping member completes a sliced entry, and the rest of the batch only if its log requires that", async () => {
+  assert.deepEqual((await appliedInSlices({ isStopping: true })).slice(-2), ["slice", "reads 2"]);
+  assert.deepEqual((await appliedInSlices({ isStopping: true, resumes: true })).slice(-2), ["resume", "reads 3"]);
 });

@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { indexMarkerPath, recordClusterVersion } from "../../state/v2/index.ts";
+import { indexMarkerPath, recordClusterVersion, recordIndexMarker, type V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
+import { createIndexMarkerSharing } from "./index-marker-sharing.ts";
 
 const post = Request.create({ method: "POST", path: "/1/queue", val: "item" });
 
@@ -68,4 +69,22 @@ test("in a cluster that imported no v2 tree, a v2 write increases the v2 index b
   const before = cluster.leader!.member!.v2.index;
   await write(cluster, cluster.leader!);
   assert.equal(cluster.leader!.member!.v2.index, before + 1);
+});
+
+test("only a local index marker is shared, with one proposal at a time", () => {
+  const marker = { value: "local" };
+  const proposed: (() => void)[] = [];
+  const share = createIndexMarkerSharing({ peek: () => marker } as unknown as V2Store, (request, done) => {
+    assert.deepEqual(request, recordIndexMarker("shared"));
+    proposed.push(done);
+  });
+  const countAfter = (value: string) => {
+    marker.value = value;
+    share();
+    share();
+    proposed.at(-1)?.();
+    return proposed.length;
+  };
+
+  assert.deepEqual(["local", "local", "shared"].map(countAfter), [1, 2, 2]);
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PendingRequests } from "./pending-requests.ts";
+import { Request } from "@etcd-ts/proto";
+import { PendingRequests, RequestIds } from "./pending-requests.ts";
 
 function collect() {
   const seen: string[] = [];
@@ -46,4 +47,21 @@ test("add() rejects an ID that is already pending", () => {
   const pending = new PendingRequests({ timeoutMs: 100, countMax: 2 });
   pending.add(1n, { done() {}, nowMs: 0 });
   assert.throws(() => pending.add(1n, { done() {}, nowMs: 0 }), /already waiting/);
+});
+
+test("a request ID has etcd's layout: two bytes of the member's ID, five of the start time, and a counter", () => {
+  const ids = new RequestIds({ memberId: 0xab_1234n, wallMs: 0x1_56_789a_bcde });
+  assert.deepEqual([ids.next(), ids.next()], [0x1234_5678_9abc_de01n, 0x1234_5678_9abc_de02n]);
+});
+
+test("a v2 request is reused only for the very bytes that were proposed, and has no response time", () => {
+  const pending = new PendingRequests({ timeoutMs: 100, countMax: 2 });
+  const v2 = { data: Uint8Array.of(1), request: Request.create({}) };
+  pending.add(1n, { done() {}, nowMs: 0, v2 });
+  pending.add(2n, { done() {}, nowMs: 0 });
+
+  assert.equal(pending.requestOf(1n, v2.data), v2.request);
+  assert.equal(pending.requestOf(1n, v2.data.slice()), undefined);
+  for (const id of [2n, 3n]) assert.equal(pending.requestOf(id, v2.data), undefined);
+  assert.equal(pending.settle(1n, { error: undefined, response: undefined }), undefined);
 });

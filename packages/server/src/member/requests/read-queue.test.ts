@@ -82,3 +82,32 @@ test("a second confirmation of a round does not lower a read's index", () => {
   reads.release(8);
   assert.deepEqual(seen, []);
 });
+
+test("a round needs a read, and completes even if an earlier round waits for a higher index", () => {
+  const { reads, add, seen } = queue();
+  assert.throws(() => reads.startRound(0), /a round needs a read/);
+
+  for (const [name, index] of [
+    ["a", 9],
+    ["b", 5],
+    ["c", 5],
+  ] as const) {
+    add(name);
+    reads.confirm(reads.startRound(0), index);
+  }
+  reads.release(5);
+  assert.deepEqual([seen, reads.unconfirmed], [["b", "c"], undefined]);
+});
+
+test("a failed read is not answered again, and makes room in the queue", () => {
+  const { reads, add, seen } = queue();
+  add("a");
+  const round = reads.startRound(0);
+  add("b");
+  add("c");
+  reads.failAll(() => new Error("stopped"));
+  reads.confirm(round, 1);
+  reads.release(1);
+
+  assert.deepEqual([seen.length, reads.collecting, reads.full], [3, false, false]);
+});

@@ -120,3 +120,25 @@ test("a read is refused while the queue is full, and an idle member requests no 
   for (let i = 0; i <= 10; i++) read(String(i));
   assert.deepEqual(seen, ["10: etcdserver: too many requests"]);
 });
+
+test("the reads of one turn schedule one round, and those held back start theirs with the confirmation", (t) => {
+  const { clock, rounds, asked, read } = fixture(1n);
+  const scheduled = t.mock.method(clock, "endOfTurn");
+  rounds.add(() => {});
+  read("a");
+  assert.equal(scheduled.mock.callCount(), 1);
+
+  read("b");
+  assert.equal(asked.length, 1);
+  rounds.confirm([{ context: asked[0]!, index: 1 }]);
+  assert.equal(asked.length, 2);
+});
+
+test("a context that is only the beginning of this member's completes no read", () => {
+  const { rounds, seen, asked, read } = fixture(1n);
+  read("a");
+  rounds.confirm([{ context: asked[0]!.slice(0, 8), index: 1 }]);
+  rounds.release(1);
+
+  assert.deepEqual(seen, []);
+});

@@ -1,7 +1,7 @@
 // Tests the exact limits of the proposer, the commit scheduler and the quota's usage.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type EtcdError, etcdError } from "@etcd-ts/proto";
+import { type EtcdError, etcdError, Request } from "@etcd-ts/proto";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { Submission } from "../replicated-log.ts";
@@ -13,7 +13,13 @@ import { QuotaUsage } from "./quota-usage.ts";
 /** Returns a proposer whose entries may have ten bytes. `add` returns the code of an immediate refusal. */
 function proposerOf() {
   const clock = new FakeClock();
-  const state = { applyLag: 0, writePause: undefined as string | undefined, repeats: 0 };
+  const state = {
+    applyLag: 0,
+    writePause: undefined as string | undefined,
+    repeats: 0,
+    overloaded: false,
+    checksRequestIds: true,
+  };
   const submissions: Submission[] = [];
   const observed: unknown[] = [];
   const outcomes: (Error | undefined)[] = [];
@@ -28,7 +34,7 @@ function proposerOf() {
       replicatedLog,
       lifetime: new Lifetime(),
       leader: { id: 1n },
-      commitScheduler: { overloaded: false },
+      commitScheduler: state,
       services: state,
       responseTimes: { observe: (...args) => void observed.push(args) },
       repeats: { inc: (by = 1) => void Object.assign(state, { repeats: state.repeats + by }) },
@@ -174,4 +180,79 @@ test("the queue holds 256 MiB, including repeated proposals, and timed-out propo
   assert.equal(room(), 0);
   proposer.expire(() => etcdError("timeout"));
   assert.equal(room(), 4);
+});
+
+test("a batch is named if any of its proposals is, and a named proposal fails if the leader ignores names", () => {
+  const { clock, state, submissions, outcomes, add } = proposerOf();
+  for (const checksRequestIds of [true, false]) {
+    state.checksRequestIds = checksRequestIds;
+    add(1);
+    add(1, { isNamed: true });
+    clock.runTurn();
+  }
+
+  assert.deepEqual(
+    submissions.map(({ isNamed }) => isNamed),
+    [true, false],
+  );
+  assert.deepEqual(outcomes, [etcdError("requestIdUnsupported")]);
+});
+
+test("proposals wait while the store is overloaded, and are late once the oldest has waited for over 100 ms", () => {
+  const latenessAfter = (waitMs: number) => {
+    const { proposer, clock, state, submissions, add } = proposerOf();
+    const lateness: boolean[] = [];
+    clock.advance(5000);
+    state.overloaded = true;
+    add(1);
+    clock.advance(waitMs);
+    assert.equal(submissions.length, 0);
+
+    state.overloaded = false;
+    add(1, { isAwaited: (isLate) => lateness.push(isLate) > 0 });
+    proposer.tick();
+    clock.runTurn();
+    return lateness;
+  };
+
+  assert.deepEqual([latenessAfter(100), latenessAfter(101)], [[false], [true]]);
+});
+
+test("a repeated proposal always counts as late, and is cancelled if its client has gone", () => {
+  const { clock, submissions, outcomes, add } = proposerOf();
+  const lateness: boolean[] = [];
+  add(1, { isAwaited: (isLate) => lateness.push(isLate) < 3 });
+  clock.runTurn();
+  submissions[0]!.repeat();
+  clock.runTurn();
+
+  assert.deepEqual([lateness, outcomes], [[false, true, true], [etcdError("canceled")]]);
+});
+
+test("the log is asked for one batch at a time, and for none while nothing is queued", (t) => {
+  const { proposer, clock, add } = proposerOf();
+  const asked = t.mock.method(clock, "endOfTurn");
+  proposer.tick();
+  assert.equal(asked.mock.callCount(), 0);
+
+  add(1);
+  add(1);
+  assert.equal(asked.mock.callCount(), 1);
+});
+
+test("a batch may have exactly 1 MiB", () => {
+  const { proposer, clock, submissions } = proposerOf();
+  for (const id of [1n, 2n]) proposer.add({ id, data: new Uint8Array(2 ** 19) }, () => {}, Infinity);
+  clock.runTurn();
+
+  assert.equal(submissions.length, 1);
+});
+
+test("the decoded form of a v2 proposal is kept for its entry", () => {
+  const { proposer, add } = proposerOf();
+  const data = Uint8Array.of(1);
+  const request = Request.create({});
+  add(1, { data, request });
+
+  assert.equal(proposer.pending.requestOf(1n, data), request);
 });

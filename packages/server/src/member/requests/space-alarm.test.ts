@@ -28,3 +28,16 @@ test("an alarm that was disarmed is raised again by the next request that the qu
   member.admits(1000);
   await host.until(() => member.alarms.isActive(AlarmType.NOSPACE));
 });
+
+test("a member raises its own alarm once, even if another member has one", async () => {
+  const host = new BareHost();
+  const member = await host.start({ quotaBackendBytes: 1 });
+  const other = AlarmRequest.create({ action: 1, memberId: 9n, alarm: AlarmType.NOSPACE });
+  await host.done((done) => member.propose("alarm", AlarmRequest.encode(other), done));
+  member.admits(1000);
+  await host.until(() => member.alarms.get(AlarmType.NOSPACE).length === 2);
+
+  const pendingBefore = member.requests.pendingCount;
+  member.admits(1000);
+  assert.equal(member.requests.pendingCount, pendingBefore);
+});

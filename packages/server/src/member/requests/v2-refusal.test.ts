@@ -7,13 +7,13 @@ const ours = { version: "3.7.1", isOurs: true };
 const etcd = (version: string) => ({ version, isOurs: false });
 
 /** Returns member 1's refusal of a request, if any, while members 2, 3, … run `releases`. */
-function answer(releases: readonly (typeof ours | undefined)[], method = "PUT"): string | undefined {
+function answer(releases: readonly (typeof ours | undefined)[], method = "PUT", path = "/1/a"): string | undefined {
   const members = [undefined, ...releases].map((_, at) => {
     const name = at === 2 ? "" : `m${at + 1}`;
     return { id: BigInt(at + 1), name, peerUrls: [], clientUrls: [], isLearner: false };
   });
   const network = { releaseOf: (id: bigint) => releases[Number(id) - 2] };
-  const request = Request.create({ method, path: "/1/a" });
+  const request = Request.create({ method, path });
   const failure = refusalOfV2(request, { memberId: 1n, membership: { members }, network, v2: { index: 5 } });
   if (failure === undefined) return undefined;
   assert.deepEqual([failure.code, failure.index], [107, 5]);
@@ -41,4 +41,8 @@ test("a member whose release is unknown blocks v2 writes only if a Go etcd membe
     answer([etcd("3.5.21"), undefined])!,
     /^3 has been unreachable since this member started, .* or remove it$/,
   );
+});
+
+test("members can publish their attributes in a cluster with etcd 3.7", () => {
+  assert.equal(answer([etcd("3.7.1")], "PUT", "/0/members/1/attributes"), undefined);
 });
