@@ -65,3 +65,16 @@ test("nothing is due for a lease that was removed, or after the queue was cleare
     assert.deepEqual([queue.dueCheckpoints(10_000, 9), queue.expired(60_000, 9)], [[], []]);
   }
 });
+
+test("one call visits at most 20,000 renewed leases, and the next call continues behind them", () => {
+  const { queue, leases } = fixture(...Array<number>(20_000).fill(20));
+  const last = { ...createLease(0n, { ttl: 21, remainingTtl: 0 }), expiryMs: 21_000 };
+  queue.add(last, 1);
+
+  for (const lease of leases) queue.renew(lease, 15_000);
+  assert.deepEqual(
+    [queue.dueCheckpoints(15_000, 9), queue.dueCheckpoints(15_000, 9)],
+    [[], [{ id: 0n, remainingTtl: 6 }]],
+  );
+  assert.deepEqual([queue.expired(21_000, 9), queue.expired(21_000, 9)], [[], [0n]]);
+});

@@ -61,3 +61,17 @@ test("a leap of the member's clock counts in full, and hides no pause", () => {
   source.realMs += 1000;
   assert.equal(clock.nowMs(), 65_200);
 });
+
+test("while renewals overlap, each one that completes lets the lease clock run for another 200 ms", async () => {
+  const { clock, run } = fixture();
+  run(1000);
+  void clock.during(new Promise(() => {}));
+  run(5000);
+  const later = clock.during(Promise.reject(new Error("timeout")));
+  run(5000);
+  assert.equal(clock.nowMs(), 1200);
+
+  await assert.rejects(later, /timeout/);
+  run(5000);
+  assert.equal(clock.nowMs(), 1400);
+});

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { buckets } from "../../ports/index.ts";
+import { buckets, type HistogramOptions } from "../../ports/index.ts";
 import { FakeClock, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { chooseLeaseId, LeaseCorruptError, Lessor, type LessorOptions, minLeaseTtl } from "./index.ts";
@@ -373,5 +373,62 @@ test("the lease metrics have etcd's names and descriptions", (t) => {
       "etcd_debugging_server_lease_expired_total: The total number of expired leases.",
       "etcd_debugging_lease_ttl_total: Bucketed histogram of lease TTLs.",
     ],
+  );
+});
+
+test("a lease that is being revoked is not renewed, but counts as expired only under the leader that found it so", () => {
+  const { lessor, metrics } = setUp();
+  lessor.promote(0);
+  lessor.grant(1n, 2);
+  assert.deepEqual([lessor.expired(2000), lessor.keepAlive(1n).outcome], [[1n], "leaseNotFound"]);
+
+  lessor.demote();
+  lessor.revoke(1n);
+  assert.equal(metrics.value("etcd_debugging_server_lease_expired_total"), 0);
+});
+
+test("a follower has no checkpoints due, and gives a lease no countdown", () => {
+  const { lessor } = setUp();
+  lessor.grant(1n, 600);
+  assert.deepEqual([lessor.dueCheckpoints(400_000), lessor.isShort(1n)], [[], true]);
+});
+
+test("a checkpoint ends with a TTL of zero or less, with its lease, and with a snapshot that lacks it", () => {
+  const { lessor, open } = setUp();
+  for (const id of [1n, 2n, 3n, 4n]) {
+    lessor.grant(id, 600);
+    lessor.checkpoint(id, 100);
+  }
+  lessor.checkpoint(1n, -5);
+  lessor.revoke(2n);
+  const checkpointed = () => lessor.withdrawals(9).map(({ id }) => id);
+  assert.deepEqual([checkpointed(), lessor.isShort(1n)], [[3n, 4n], true]);
+
+  open().checkpoint(3n, 0);
+  lessor.reload();
+  assert.deepEqual(checkpointed(), [4n]);
+});
+
+test("held() returns the keys of a lease with their bounds", () => {
+  const { lessor } = setUp();
+  lessor.grant(1n, 60);
+  for (const key of ["b", "a"]) lessor.attach(1n, bytes(key));
+  assert.deepEqual(lessor.held(1n), { keys: new Set(["a", "b"]), first: "a", last: "b" });
+});
+
+test("the histogram of TTLs has etcd's buckets, from one second to three months", (t) => {
+  const { metrics, open } = setUp();
+  const histogram = t.mock.method(metrics, "histogram");
+  open();
+
+  const { buckets: bounds } = histogram.mock.calls[0]!.arguments[0] as HistogramOptions;
+  assert.deepEqual([bounds[0], bounds[1], bounds.at(-1)], [1, 2, 2 ** 23]);
+});
+
+test("a chosen lease ID is above 2^32, and has no sign bit", () => {
+  const draws = [2n ** 32n, 2n ** 63n + 2n ** 32n + 1n];
+  assert.equal(
+    chooseLeaseId({ below: () => 0, uint64: () => draws.shift()! }, () => false),
+    2n ** 32n + 1n,
   );
 });

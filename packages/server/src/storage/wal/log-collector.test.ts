@@ -104,3 +104,17 @@ test("a snapshot record is valid once the last hard state has committed its inde
     [4, 5],
   );
 });
+
+test("an older snapshot's record is not compared with the entries, and a decoding error is kept as the cause", () => {
+  assert.deepEqual(positions(entry(6, 2), snapshot(4, 1), state(2, 6)), ["6/2"]);
+  assert.throws(
+    () => replay([recordTypes.state, Uint8Array.of(0xff)]),
+    (error: Error) => error.cause instanceof Error,
+  );
+});
+
+test("the record of the empty snapshot discards no entry, wherever it stands", () => {
+  const collector = new LogCollector({ index: 0, term: 0 });
+  for (const [type, data] of [entry(0, 1), entry(1, 1), snapshot(0, 0)]) collector.visit(type, data, at);
+  assert.equal(collector.entries.length, 1);
+});

@@ -102,3 +102,38 @@ test("a record that no reader would accept is never encoded", () => {
   const tooLarge = new Uint8Array(256 * 2 ** 20 + 1);
   assert.throws(() => new RecordEncoder(0).metadata(tooLarge), /a record is larger than any reader accepts/);
 });
+
+test("the zeros that end a segment are checked up to the end of their sector, also across short reads", async () => {
+  const readInPieces = (tail: number[]) => {
+    const whole = padded(tail);
+    const readAt = async (into: Uint8Array, position: number) => {
+      const part = whole.subarray(position, position === 0 ? bytes.length + 8 : position + into.length);
+      into.set(part);
+      return part.length;
+    };
+    const file = { path: "segment", sizeBytes: async () => whole.length, read: readAt };
+    return new RecordReader(() => {}).readSegment(file, { isLast: true });
+  };
+  const zeros = Array<number>(512 - bytes.length).fill(0);
+
+  assert.deepEqual(await readInPieces([...zeros, 1]), { offset: bytes.length, torn: false });
+  await assert.rejects(readInPieces(zeros.with(-1, 1)), { found: "data behind a zero frame" });
+});
+
+test("a damaged record that ends exactly with the file is corrupt, not torn", async () => {
+  for (let sizeBytes = 20; sizeBytes < 28; sizeBytes++) {
+    const whole = segment({ sizeBytes }).bytes;
+    await assert.rejects(read(whole.with(entryAt + 30, 9)), { found: /^checksum/ });
+  }
+});
+
+test("a segment must continue the checksum of one that has only its first record, or lacks that record", async () => {
+  for (const add of ["chainedCrc", "metadata"] as const) {
+    const encoder = new RecordEncoder(0);
+    encoder[add](walMetadata);
+    const reader = new RecordReader(() => {});
+    await read(encoder.bytes(), { reader });
+
+    await assert.rejects(read(segment({ crc: 5 }).bytes, { reader }), { found: "5" });
+  }
+});

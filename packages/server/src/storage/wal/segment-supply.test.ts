@@ -76,3 +76,13 @@ test("a segment that another process has locked is not created again", async () 
   await createSegmentFile(disk, "member/segment", 512);
   await assert.rejects(createSegmentFile(disk, "member/segment", 512), { code: "ELOCKED", message: /lock/ });
 });
+
+test("preallocation makes no step beyond the segment's size, and a failed one does not fail the close", async () => {
+  const whole = fixture(8 * mebibyte);
+  await preparedBytes(whole);
+  assert.equal(whole.disk.trace().match(/^preallocate/gm)?.length, 2);
+
+  const { supply } = fixture(512, { fault: ({ kind }) => (kind === "sync" ? "EIO" : undefined) });
+  supply.prepare();
+  await supply.close();
+});

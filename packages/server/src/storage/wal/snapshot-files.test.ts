@@ -188,3 +188,22 @@ test("pruning is durable and never removes the newest file, and no snapshot is e
   await files.prune(1);
   assert.deepEqual(await disk.cutPower({ survival: "none" }).readdir(dir), ["0000000000000001-0000000000000006.snap"]);
 });
+
+test("files whose names only contain that of a snapshot are neither loaded, pruned nor removed", async () => {
+  const { disk, files } = await setUp();
+  const name = "0000000000000001-0000000000000009.snap";
+  const others = [`0${name}`, `${name}.db`, `${name.slice(0, 17)}${name.slice(18)}`, `x${name}.tmp`];
+  for (const other of others) disk.place(`${dir}/${other}`, Uint8Array.of(1));
+
+  await files.prune(1);
+  assert.equal(await files.loadNewest(), undefined);
+  assert.deepEqual(await disk.readdir(dir), others.sort());
+});
+
+test("a snapshot that is larger than the buffer for its checksum is read back whole", async () => {
+  const { files } = await setUp();
+  const data = new Uint8Array(2 ** 20 + 100).fill(3);
+  await files.saveStream(snapshotOf(9).metadata, piecesOf(data));
+
+  assert.equal(Buffer.compare(await files.readData(snapshotOf(9)), data), 0);
+});

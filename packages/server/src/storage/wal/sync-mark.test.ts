@@ -70,3 +70,37 @@ test("a mark that cannot be created is retried after a second, and failures are 
     [true],
   );
 });
+
+test("a mark that could not be written is written on close, and a failure to close is logged", async () => {
+  const { disk, log, mark, failing, synced } = fixture();
+  await synced(8);
+  failing.add("write");
+  await synced(16, 10);
+  failing.clear();
+  await mark.close();
+  assert.deepEqual([(await readSyncMark(disk, wal))?.offset, log.take().length], [16, 1]);
+
+  const unclosable = fixture();
+  await unclosable.synced(8);
+  unclosable.failing.add("close");
+  await unclosable.mark.close();
+  assert.deepEqual(unclosable.log.takeTexts(), [
+    "warn: failed to write the WAL's sync mark; retrying with later syncs",
+  ]);
+});
+
+test("a flush with nothing to write does not delay the next mark", async () => {
+  const { disk, mark, synced } = fixture();
+  mark.flush();
+  assert.deepEqual(await disk.readdir("member"), ["placed"]);
+  assert.equal(await synced(8), 8);
+});
+
+test("the mark has its stored layout: sequence, first index and offset, little-endian, and a checksum", async () => {
+  const { disk, synced } = fixture();
+  await synced(0x108);
+  const bytes = disk.contents("member/synced.tmp");
+
+  const fields = ["02", "1e", "0801"].map((hex) => hex.padEnd(16, "0"));
+  assert.deepEqual([Buffer.from(bytes.slice(0, 24)).toString("hex"), bytes.length], [fields.join(""), 28]);
+});

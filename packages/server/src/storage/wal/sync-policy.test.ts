@@ -60,3 +60,30 @@ test("a write of 512 KiB, a direct sync of 5 ms and a pool sync of 1 ms still co
   policy.tookPool(1, 60);
   assert.equal(policy.choosesDirect(1, 0), true);
 });
+
+test("on a slow disk without stalls, fsyncs stay in the thread pool for 50 ms", () => {
+  const policy = new SyncPolicy("adaptive");
+  let directCount = 0;
+  for (; policy.choosesDirect(1, 0) && directCount < 99; directCount++) policy.tookDirect(2, 1000);
+  assert.equal(directCount, 11);
+
+  const choices = [1049, 1050].map((nowMs) => {
+    policy.tookPool(0.1, nowMs);
+    return policy.choosesDirect(1, 0);
+  });
+  assert.deepEqual(choices, [false, true]);
+});
+
+test("the average latency is lowered to half the limit only on the return from the thread pool", () => {
+  const directCountAfter = (pastMs: number[]) => {
+    const policy = new SyncPolicy("adaptive");
+    for (const tookMs of pastMs) policy.tookDirect(tookMs, 0);
+    policy.tookPool(0.1, 9000);
+
+    let count = 0;
+    for (; policy.choosesDirect(1, 0) && count < 99; count++) policy.tookDirect(2, 9000);
+    return count;
+  };
+
+  assert.deepEqual([[100], [6], [5, 5, 5]].map(directCountAfter), [7, 8, 2]);
+});

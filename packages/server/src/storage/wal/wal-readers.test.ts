@@ -177,3 +177,37 @@ test("segments before a gap, which an interrupted removal leaves, are not search
     [5],
   );
 });
+
+test("committed entries are passed on while the log is read, and no segment beyond the range is opened", async () => {
+  const { disk } = await filled();
+  const batches: number[][] = [];
+  const consume = async (entries: readonly { index: number }[]) => void batches.push(entries.map(({ index }) => index));
+  const before = disk.trace().length;
+  await readCommittedEntries(disk, walDir, { firstIndex: 1, lastIndex: 2, consume });
+
+  const opened = disk.trace().slice(before);
+  assert.deepEqual([batches, opened.match(/^open /gm)?.length], [[[1, 2]], 1]);
+
+  batches.length = 0;
+  await readCommittedEntries(disk, walDir, { firstIndex: 1, lastIndex: 9, consume });
+  assert.deepEqual([batches.flat(), batches.length > 1], [[1, 2, 3, 4, 5], true]);
+});
+
+test("a gap in the entries, or a leader's snapshot at the first wanted index, ends the reading", async () => {
+  const gap = await filled();
+  await appended(gap.wal, { entries: [entryOf(8)], hardState: committed(8) });
+  assert.equal(await gap.read(5, 9), "5/1");
+
+  const replaced = await filled();
+  await replaced.wal.saveSnapshot(snapshotAt(6, 2));
+  assert.equal(await replaced.read(6, 9), "");
+});
+
+test("an inspection refuses a log that lacks committed entries, or the record of any snapshot", async () => {
+  const { disk, wal } = await filled();
+  await appended(wal, { hardState: committed(9) });
+  await assert.rejects(inspectWal(disk, walDir), { expected: "entries up to the committed index 9" });
+
+  await disk.remove(`${walDir}/${(await segmentNames(disk))[0]}`);
+  await assert.rejects(inspectWal(disk, walDir), { expected: "a segment that begins at or before index 0" });
+});

@@ -102,3 +102,38 @@ test("no copy is kept of a segment that is intact, or only short", async () => {
 
   assert.equal(await fakes.disk.stat(`${path}.broken`), undefined);
 });
+
+test("opening a WAL rewrites only what follows its sync mark, and leaves intact free space alone", async () => {
+  const { fakes } = await written();
+  const before = fakes.disk.trace().length;
+  await openWal(fakes, tuning);
+
+  assert.doesNotMatch(fakes.disk.trace().slice(before), /^(write|truncate|preallocate) /m);
+});
+
+test("a loss that has been accepted once is not reported again", async () => {
+  const { fakes, zero, start } = await written();
+  zero(start);
+  await (await openWal(fakes, { ...tuning, acceptsShortWal: true })).wal.close();
+
+  assert.equal((await openWal(fakes, tuning)).entries.length, 1);
+});
+
+test("a WAL that ends early, but has data further on, is damaged and not only short", async () => {
+  const { fakes, path, zero, start } = await written();
+  zero(start);
+  fakes.disk.flip(path, { position: 8189, mask: 1 });
+
+  await assert.rejects(openWal(fakes, { ...tuning, acceptsShortWal: true }), { name: "WalCorruptionError" });
+});
+
+test("a bug while the damaged segment is copied is not taken for a disk fault", async (t) => {
+  const { fakes, zero } = await written();
+  zero(2048);
+  const open = fakes.disk.open.bind(fakes.disk);
+  t.mock.method(fakes.disk, "open", (...[path, mode]: Parameters<typeof open>) =>
+    path.endsWith(".broken") ? Promise.reject(new TypeError("bug")) : open(path, mode),
+  );
+
+  await assert.rejects(openWal(fakes, { ...tuning, acceptsLostEnd: true }), TypeError);
+});

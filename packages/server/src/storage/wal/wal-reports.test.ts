@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfState } from "@etcd-ts/raft";
-import type { HistogramOptions } from "../../ports/index.ts";
+import type { HistogramOptions, MetricOptions } from "../../ports/index.ts";
 import { type DiskOperation, RecordedLog } from "../../ports/testing/index.ts";
 import { SnapshotFiles } from "./snapshot-files.ts";
 import { appended, createWal, entryOf, segmentNames, walDir, walFakes } from "./testing/wal-fixture.ts";
-import { WalCorruptionError } from "./wal-errors.ts";
+import { ShortWalError, WalCorruptionError } from "./wal-errors.ts";
 
 const snapshotAt = (index: number) => ({
   data: Uint8Array.of(7),
@@ -170,4 +170,61 @@ test("a WAL that cannot be read is blamed on a snapshot file only if it records 
     assert.deepEqual([file, expected], [snapPath(2), "a snapshot file"]);
     assert.match(found, /unreadable without it \(wal lacks a segment\)/);
   }
+});
+
+test("the metrics have etcd's names, descriptions and buckets", async (t) => {
+  const fakes = fixture();
+  const declarations = [t.mock.method(fakes.metrics, "histogram"), t.mock.method(fakes.metrics, "gauge")];
+  await createWal(fakes, { segmentSizeBytes: 512 });
+  await new SnapshotFiles(fakes, { dir: "member" }).prune(1);
+
+  const declared = declarations.flatMap(({ mock }) => mock.calls.map(({ arguments: [options] }) => options));
+  const describe = ({ help, buckets, isFine }: MetricOptions & Partial<HistogramOptions>) =>
+    [help, buckets?.[0], buckets?.at(-1), isFine].join(" ").trim();
+  assert.deepEqual(declared.map(describe), [
+    "The latency distributions of fsync called by WAL. 0.001 8.192 true",
+    "The latency distributions of write called by WAL. 0.001 8.192",
+    "The latency distributions of fsync called by snap. 0.001 8.192",
+    "The marshalling cost distributions of save called by snapshot. 0.001 8.192",
+    "Total number of bytes written in WAL.",
+  ]);
+});
+
+test("the fsyncs of a switch of segments are timed too", async () => {
+  const fakes = fixture();
+  const wal = await createWal(fakes, { segmentSizeBytes: 512 });
+  fakes.slow.set("datasync", 500);
+  await appended(wal, { entries: [entryOf(1, 1, 600)] });
+  await appended(wal, { mustSync: false });
+
+  assert.deepEqual(fakes.observed, ["disk_wal_write 0", "disk_wal_fsync 0.5", "disk_wal_fsync 0.5"]);
+});
+
+test("the encoding of a snapshot is timed in seconds", async (t) => {
+  const fakes = fixture();
+  let nowMs = 1000;
+  t.mock.method(fakes.clock, "nowMs", () => {
+    nowMs += 250;
+    return nowMs;
+  });
+  await new SnapshotFiles(fakes, { dir: "member" }).save(snapshotAt(1));
+
+  assert.equal(fakes.observed[0], "debugging_snap_save_marshalling 0.25");
+});
+
+test("a WAL that is only short is never blamed on a snapshot file", () => {
+  const short = new ShortWalError({ file: "wal", offset: 0, expected: "records", found: "none" });
+  const tried = { known: [snapshotAt(1).metadata], snapshot: undefined };
+
+  assert.equal(new SnapshotFiles(fixture(), { dir: "member" }).explain(short, tried), short);
+  assert.equal(short.name, "ShortWalError");
+});
+
+test("the error of a failed WAL names its segment, and tells how to repair the disk", async () => {
+  const fakes = fixture();
+  const wal = await createWal(fakes, { segmentSizeBytes: 512 });
+  fakes.failing.add("datasync");
+  const path = `${walDir}/${(await segmentNames(fakes.disk))[0]}`;
+
+  await assert.rejects(appended(wal, {}), { message: new RegExp(`^writing ${path} failed .*Check the disk`) });
 });

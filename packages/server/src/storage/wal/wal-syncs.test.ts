@@ -1,8 +1,18 @@
 // Tests when the WAL writes and syncs, and what it does if that fails.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { DiskOperation } from "../../ports/testing/index.ts";
-import { appended, createWal, entryOf, openWal, walDir, walFakes, walMetadata } from "./testing/wal-fixture.ts";
+import {
+  appended,
+  createWal,
+  entryOf,
+  openWal,
+  segmentNames,
+  walDir,
+  walFakes,
+  walMetadata,
+} from "./testing/wal-fixture.ts";
 import { Wal } from "./wal.ts";
 import { WalFailedError } from "./wal-errors.ts";
 
@@ -86,4 +96,109 @@ test("records that need no sync are written once they take 64 KiB, and a sync wi
     assert.equal(await fakes.disk.stat(`${walDir}/synced.tmp`), undefined);
     assert.deepEqual(await operationsOf({}), ["datasync"]);
   }
+});
+
+/** Returns an entry without the cost of filling its data. */
+const blank = (index: number, sizeBytes: number) => ({ ...entryOf(index), data: new Uint8Array(sizeBytes) });
+
+/** Returns an entry whose record takes exactly `recordBytes`, a multiple of eight, if it is of 16 KiB to 2 MiB. */
+const filling = (index: number, recordBytes: number) => blank(index, recordBytes - 32);
+
+test("a group ends with the batch that takes it to 4 MiB", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes, { syncMode: "direct" });
+  const release = wal.hold()!;
+  for (let index = 1; index <= 5; index++) wal.append({ entries: [filling(index, 2 ** 20)], mustSync: true }, () => {});
+  const before = fakes.disk.trace().length;
+  release();
+
+  const trace = fakes.disk.trace().slice(before);
+  assert.deepEqual(trace.match(/(?<=^write \S+\.wal\S* \d+\+)\d+/gm)?.map(Number), [4 * 2 ** 20, 2 ** 20]);
+  await wal.close();
+});
+
+test("in the thread pool's mode, a write of up to 512 KiB is still made at once, and one of 64 KiB is not buffered", async () => {
+  for (const [recordBytes, isBusy] of [
+    [2 ** 16, false],
+    [2 ** 19, false],
+    [2 ** 19 + 8, true],
+  ] as const) {
+    const fakes = walFakes((clock) => ({ clock, delayMs: ({ range }) => (range?.sizeBytes === recordBytes ? 5 : 0) }));
+    const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 2 ** 21 });
+    wal.append({ entries: [filling(1, recordBytes)], mustSync: false }, () => {});
+
+    assert.deepEqual([wal.isBusy, fakes.disk.trace().includes(`+${recordBytes}\n`)], [isBusy, true]);
+  }
+});
+
+test("the fifth fsync in a row moves to the thread pool, so that the event loop gets a turn", async () => {
+  const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isDatasync(operation) ? 5 : 0) }));
+  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
+  let syncedCount = 0;
+  const appendNext = (): void =>
+    wal.append({ entries: [], mustSync: true }, () => {
+      if (++syncedCount < 9) appendNext();
+    });
+
+  appendNext();
+  assert.equal(syncedCount, 4);
+});
+
+test("fsyncs move to the thread pool after a stall, and back when the disk is fast again", async () => {
+  const disk = { stallMs: 20 };
+  const fakes = walFakes((clock) => ({
+    clock,
+    delayMs: (operation) => (isDatasync(operation) ? 1 : 0),
+    fault: (operation) => void (isDatasync(operation) && clock.advance(disk.stallMs)),
+  }));
+  fakes.clock.advance(5000);
+  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
+
+  const inPool = [1, 200, 1, 1].map((pauseMs) => {
+    wal.append({ entries: [], mustSync: true }, () => {});
+    const { isBusy } = wal;
+    disk.stallMs = 0;
+    fakes.clock.advance(pauseMs);
+    return isBusy;
+  });
+  assert.deepEqual(inPool, [false, true, true, false]);
+});
+
+test("at most 65,536 batches wait for the disk", async () => {
+  const wal = await createWal(walFakes(), { segmentSizeBytes: 512 });
+  const append = () => wal.append({ entries: [], mustSync: false }, () => {});
+  wal.hold();
+  for (let i = 0; i < 65_536; i++) append();
+
+  assert.throws(append, /the log's queue is full/);
+});
+
+test("the next segment is named after the last entry, or after a later snapshot from the leader", async () => {
+  for (const [snapshotIndex, name] of [
+    [1, "0000000000000001-0000000000000003.wal"],
+    [9, "0000000000000001-000000000000000a.wal"],
+  ] as const) {
+    const fakes = walFakes();
+    const wal = await createWal(fakes, { segmentSizeBytes: 512 });
+    await appended(wal, { entries: [entryOf(1), entryOf(2)] });
+    await wal.saveSnapshot({ index: snapshotIndex, term: 1, confState });
+    for (let commit = 0; commit < 20; commit++) await appended(wal, { hardState: { term: 1, vote: 0n, commit } });
+
+    assert.equal((await segmentNames(fakes.disk))[1], name);
+  }
+});
+
+test("the next segment is prepared when the current one is half full, and used when it is exactly full", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes, { segmentSizeBytes: 2 ** 17 });
+  const headBytes = Number(/^write \S+ 0\+(\d+)/m.exec(fakes.disk.trace())?.[1]);
+  const namesAfter = async (index: number, recordBytes: number) => {
+    await appended(wal, { entries: [filling(index, recordBytes)] });
+    await setImmediate();
+    return (await fakes.disk.readdir(walDir)).filter((name) => name !== "synced.tmp").map((name) => name.slice(-5));
+  };
+
+  assert.deepEqual(await namesAfter(1, 2 ** 15 - headBytes), ["0.wal"]);
+  assert.deepEqual((await namesAfter(2, 2 ** 15)).sort(), ["0.tmp", "0.wal"]);
+  assert.deepEqual(await namesAfter(3, 2 ** 16), ["0.wal", "4.wal"]);
 });

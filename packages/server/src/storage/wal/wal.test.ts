@@ -35,7 +35,7 @@ test("appended entries are read back", async () => {
 test("create() refuses a directory that has a log", async () => {
   const fakes = walFakes();
   await (await createWal(fakes)).close();
-  await assert.rejects(createWal(fakes), { code: "EEXIST" });
+  await assert.rejects(createWal(fakes), { code: "EEXIST", message: /create/ });
   assert.equal(await Wal.exists(fakes.disk, walDir), true);
   assert.equal(await Wal.exists(fakes.disk, "member/other"), false);
 });
