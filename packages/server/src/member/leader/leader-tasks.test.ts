@@ -34,7 +34,7 @@ for (const [key, value, event] of [
     override(member.local.services, key, value);
     member.events[event].emit();
     await pass(3000);
-    assert.equal(member.lessor.size, 1);
+    assert.deepEqual([member.lessor.size, member.lessor.keepAlive(7n).outcome], [1, "notLeader"]);
 
     override(member.local.services, key, undefined);
     member.events[event].emit();

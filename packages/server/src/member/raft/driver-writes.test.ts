@@ -1,7 +1,15 @@
 // Tests what the driver of a replica writes and syncs, and that nothing leaves it before the write has completed.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Entry, type Message, MessageType, newMessage, noBytes, type Snapshot } from "@etcd-ts/raft";
+import {
+  type Entry,
+  MemoryStorage,
+  type Message,
+  MessageType,
+  newMessage,
+  noBytes,
+  type Snapshot,
+} from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import type { WalBatch } from "../../storage/wal/index.ts";
@@ -16,6 +24,7 @@ const twelfth = { ...emptyEntry, index: 12 };
 interface FixtureOptions {
   readonly eleventh?: Entry;
   readonly voters?: bigint[];
+  readonly raftLog?: MemoryStorage;
   readonly consumer?: Partial<LogConsumer>;
 }
 
@@ -23,9 +32,9 @@ interface FixtureOptions {
  * Returns a follower in term 1 whose entry 11 is stored and not committed. Its WAL writes complete only when the test
  * says so.
  */
-function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {} }: FixtureOptions = {}) {
+function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {}, ...more }: FixtureOptions = {}) {
   const clock = new FakeClock();
-  const raftLog = raftLogOf([eleventh], { voters });
+  const raftLog = more.raftLog ?? raftLogOf([eleventh], { voters });
   const config = { id: 1n, electionTick: 10, heartbeatTick: 1, asyncStorageWrites: true, random: { below: () => 0 } };
   const seen = { writes: [] as WalBatch[], sent: [] as Message[], applied: [] as number[], fatal: [] as string[] };
   const leaders: bigint[] = [];
@@ -59,7 +68,7 @@ function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {} }
   const complete = (error?: Error) => {
     for (const done of pending.splice(0)) done(error);
   };
-  return { ...seen, leaders, replica, clock, raftLog, stalls, receive, complete };
+  return { ...seen, leaders, pending, replica, clock, raftLog, stalls, receive, complete };
 }
 
 /** Returns the leader of a pair in term 2. Both members have its first entry, 12, and it has no write in flight. */
@@ -233,6 +242,10 @@ test("the leader of a pair sends its own removal as committed only after its own
     [],
   );
   assert.deepEqual(
+    commitsSent(({ pending }) => pending.pop()!(new Error("EIO"))),
+    [],
+  );
+  assert.deepEqual(
     commitsSent(({ replica, complete }) => [replica.stop(), complete()]),
     [],
   );
@@ -368,10 +381,14 @@ test("a leader that has announced its own removal as committed gives no read an 
   const { replica, sent, receive } = leading();
   replica.proposeConfChange(ownRemoval);
   receive("readIndex", { term: 0, logTerm: 2, entries: [emptyEntry] });
+  replica.tick();
 
   assert.deepEqual(
     sent.map(({ type, index }) => [type, index]),
-    [[MessageType.readIndexResp, 13]],
+    [
+      [MessageType.readIndexResp, 13],
+      [MessageType.heartbeat, 0],
+    ],
   );
 });
 
@@ -423,4 +440,32 @@ test("appends that arrive together are acknowledged with one message", () => {
 
 test("only the leader can tell a member that it may leave", () => {
   assert.deepEqual([leading().replica.announceDeparture(2n), fixture().replica.announceDeparture(2n)], [true, false]);
+});
+
+test("a replica works without a listener for the witness, and with a consumer that does not retry proposals", () => {
+  const { replica, receive, complete, raftLog } = fixture({ voters: [1n, 2n] });
+  replica.setWitness(1);
+  replica.campaign();
+  complete();
+  for (let tick = 0; tick < 3; tick++) replica.advanceTick();
+
+  receive("voteResp", { term: 2 });
+  complete();
+  replica.propose([noBytes], undefined, { ...pendingBatch, isNamed: true });
+  receive("appResp", { term: 2, index: 12 });
+  assert.deepEqual([raftLog.lastIndex(), replica.applyLag], [12, 0]);
+});
+
+test("a member with an empty log syncs its first term, although it has committed nothing", () => {
+  const { writes, receive } = fixture({ raftLog: new MemoryStorage() });
+  receive("heartbeat", { term: 2 });
+  assert.deepEqual(writes, [{ hardState: { term: 2, vote: 0n, commit: 0 }, entries: [], mustSync: true }]);
+});
+
+test("a replica without a consumer has applied nothing, and cannot deliver entries", () => {
+  const { replica, receive } = fixture();
+  replica.attach(undefined as never);
+
+  assert.equal(replica.hasUnapplied, true);
+  assert.throws(() => receive("heartbeat", { commit: 11 }), /a consumer is attached before the log is used/);
 });

@@ -62,3 +62,12 @@ test("EntryPacker copies only data of up to 64 KiB that wastes more than half it
   assert.deepEqual([isCopied(151, 0, 100), isCopied(150, 0, 100)], [true, false]);
   assert.deepEqual([isCopied(200, 0, 65), isCopied(200, 1, 65), isCopied(200, 0, 64)], [true, true, false]);
 });
+
+test("EntryPacker leaves entries with buffers of their own alone, and they do not count towards a group", () => {
+  const own = { type: EntryType.normal, term: 1, index: 0, data: new Uint8Array(100) };
+  const { data } = own;
+  const packer = new EntryPacker();
+  for (const entry of [own, ...entriesInSlabs({ dataBytes: 100, strideBytes: 1024 })]) packer.add(entry);
+
+  assert.equal(own.data, data);
+});

@@ -6,9 +6,9 @@ import { LogTrimmer } from "./log-trimmer.ts";
 const mebibyte = 2 ** 20;
 
 test("the log is trimmed down to exactly its tail, but never below it", () => {
-  const firstIndexWith = (bytesMax: number) => {
-    // With its overhead of 200 bytes, each entry counts as one mebibyte.
-    const entry = { ...emptyEntry, data: new Uint8Array(mebibyte - 200) };
+  const firstIndexWith = (bytesMax: number, entryBytes = mebibyte) => {
+    // Each entry counts with an overhead of 200 bytes.
+    const entry = { ...emptyEntry, data: new Uint8Array(entryBytes - 200) };
     const raftLog = raftLogOf([entry, entry]);
     const trimmer = new LogTrimmer({
       raftLog,
@@ -24,4 +24,5 @@ test("the log is trimmed down to exactly its tail, but never below it", () => {
   };
 
   assert.deepEqual([firstIndexWith(mebibyte), firstIndexWith(mebibyte + 1)], [12, 11]);
+  assert.equal(firstIndexWith(1, mebibyte / 2), 11, "entries are dropped a mebibyte at a time");
 });

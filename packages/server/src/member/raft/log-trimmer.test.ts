@@ -40,6 +40,7 @@ test("the retained log tail grows with the store's size, from 8 to 64 MiB, and a
   assert.equal(apply(100), 8);
   const snapshot = raftLog.snapshot();
   assert.ok(typeof snapshot !== "string" && snapshot.metadata.index >= raftLog.firstIndex() - 1);
+  assert.equal(snapshot.data.length, 0);
   member.storeBytes = 2048 * mebibyte;
   assert.equal(apply(100), 32);
   member.storeBytes = 20_000 * mebibyte;
@@ -73,7 +74,7 @@ test("trimming resumes after a snapshot from the leader has replaced the log", (
   const { raftLog, apply } = fixture();
   apply(20);
   raftLog.applySnapshot({ data: new Uint8Array(0), metadata: { index: 1000, term: 1, confState: emptyConfState() } });
-  assert.deepEqual([apply(5), apply(20)], [5, 8]);
+  assert.deepEqual([apply(0), apply(5), apply(20)], [0, 5, 8]);
 });
 
 test("a member that is behind the trimmed log of a new leader catches up from a snapshot", async () => {

@@ -59,8 +59,8 @@ test("a newer acknowledgement replaces the one that waits", () => {
   assert.deepEqual(sent, [newer, heartbeatResponse]);
 });
 
-test("a rejection, a vote, and an acknowledgement for another leader or term are sent at once", () => {
-  for (const news of [{ reject: true }, { type: MessageType.voteResp }, { to: 3n }, { term: 4 }]) {
+test("a rejection, a vote, and an acknowledgement for another leader, term or index are sent at once", () => {
+  for (const news of [{ reject: true }, { type: MessageType.voteResp }, { to: 3n }, { term: 4 }, { index: 6 }]) {
     const { outbox, sent } = fixture();
     outbox.respond({ ...acknowledgement, ...news });
     assert.equal(sent.length, 1);

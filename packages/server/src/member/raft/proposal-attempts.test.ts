@@ -2,15 +2,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type BasicStatus, type Message, newMessage, noBytes, type ProposeResult } from "@etcd-ts/raft";
-import { forwardTypes } from "../../ports/index.ts";
+import { forwardTypes, type PeerRelease } from "../../ports/index.ts";
 import { emptyEntry } from "../testing/log-entries.ts";
 import { ProposalTracker } from "./proposal-tracker.ts";
+
+const usualReleaseOf = (id: bigint): PeerRelease | undefined =>
+  id === 2n ? { version: "3.7.0", isOurs: true, acceptsForwards: true } : undefined;
 
 /**
  * Returns the tracker of member 1 in term 2. Member 2 accepts numbered forwards, and the release of member 3 is
  * unknown.
  */
-function fixture(leader: bigint) {
+function fixture(leader: bigint, releaseOf = usualReleaseOf) {
   const status: BasicStatus = {
     id: 1n,
     term: 2,
@@ -31,7 +34,7 @@ function fixture(leader: bigint) {
     memberId: 1n,
     session: 7n,
     node: { basicStatus: () => status, proposeBatch },
-    network: { releaseOf: (id) => (id === 2n ? { version: "3.7.0", isOurs: true, acceptsForwards: true } : undefined) },
+    network: { releaseOf },
     appender: {
       proposeBatch: () => {
         core.checkedBatches++;
@@ -139,8 +142,9 @@ test("a leader checks only its named batches, and a follower forwards them in th
 });
 
 test("request IDs count as checked unless another member leads that is known to ignore them", () => {
-  const checks = [0n, 1n, 2n, 3n].map((leader) => fixture(leader).tracker.checksRequestIds);
-  assert.deepEqual(checks, [true, true, false, true]);
+  const earlier = { version: "3.7.0", isOurs: true };
+  const checks = [0n, 1n, 2n].map((leader) => fixture(leader, () => earlier).tracker.checksRequestIds);
+  assert.deepEqual([...checks, fixture(3n).tracker.checksRequestIds], [true, true, false, true]);
 });
 
 test("a forward names its term, its session and the commit index, and carries no term for Raft", () => {

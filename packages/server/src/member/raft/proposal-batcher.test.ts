@@ -133,3 +133,10 @@ test("parked proposals are given up two seconds after the first of them, and bey
   release();
   assert.deepEqual(stepped, [[32 * 2 ** 20]]);
 });
+
+test("a writer starts no batch by itself unless it is the last one that was missing", () => {
+  const { batcher, stepped, forward } = fixture();
+  forward(1);
+  batcher.countOwn();
+  assert.deepEqual(stepped, []);
+});

@@ -65,6 +65,8 @@ test("after a pause, each write waits for a cancellation that is read in a later
   addCancellable(3);
   add(4, halfClosed);
   add(5);
+  clock.runTurn();
+  assert.equal(clock.pendingTimers, 1);
   clock.advance(2);
   assert.deepEqual(submitted, [2]);
 

@@ -4,6 +4,7 @@ import { etcdError, wrapInternalRequest } from "@etcd-ts/proto";
 import {
   ConfChangeType,
   type ConfChangeV2,
+  type ConfState,
   type Entry,
   EntryType,
   emptyConfState,
@@ -20,7 +21,7 @@ import { MemberEvents } from "../member-events.ts";
 import type { OpenedLog } from "../replicated-log.ts";
 import type { MemberState } from "../start/member-state.ts";
 import { drainMicrotasks } from "../testing/index.ts";
-import { v2Entry, v3Entry } from "../testing/log-entries.ts";
+import { changeEntry, v2Entry, v3Entry } from "../testing/log-entries.ts";
 import { readConfState } from "./conf-state-record.ts";
 import { EntryApplier, type EntryApplierParts } from "./entry-applier.ts";
 import type { ReadRounds } from "./read-rounds.ts";
@@ -28,7 +29,11 @@ import type { ReadRounds } from "./read-rounds.ts";
 /** The errors of the requests in the entries at these indexes. */
 const errors: Record<number, Error> = { 3: etcdError("compacted"), 4: etcdError("leaseNotFound") };
 
-const beginAtOnce = (entry: Entry): AppliedRequest => [1n, { error: errors[entry.index], response: undefined }, "put"];
+const beginAtOnce = (entry: Pick<Entry, "index">): AppliedRequest => [
+  1n,
+  { error: errors[entry.index], response: undefined },
+  "put",
+];
 
 interface ApplierOptions extends Partial<EntryApplierParts> {
   readonly held?: number;
@@ -54,7 +59,8 @@ function applier(
     const isRefused = refuses.includes(raft.changes[0]!.nodeId);
     return { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] };
   };
-  const store = { appliedIndex: held, setApplied: () => {} };
+  const stored: number[] = [];
+  const store = { appliedIndex: held, setApplied: (index: number) => void stored.push(index) };
   const log = new RecordedLog();
   const parts = {
     state: {
@@ -78,7 +84,7 @@ function applier(
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} } as unknown as ReadRounds,
   };
-  return { applier: new EntryApplier({ ...parts, ...more }), nodes, log };
+  return { applier: new EntryApplier({ ...parts, ...more }), nodes, stored, log };
 }
 
 function removal(index: number, nodeId: bigint): Entry {
@@ -95,6 +101,7 @@ test("a rejected membership change does not reach the Raft core, even when the l
   const replay = applier(backend, { held: 3, refuses: [] });
   replay.applier.apply(entries);
   assert.deepEqual(replay.nodes, [0n, 8n, 0n]);
+  assert.deepEqual([first.stored, replay.stored], [[1, 2, 3], []]);
 });
 
 test("a stopping member that has applied only part of a batch applies no later batch", async () => {
@@ -175,7 +182,7 @@ test("a request that this release does not know fails the member at that entry, 
   const events = new MemberEvents();
   const failures: string[] = [];
   events.failed.subscribe(({ message }) => failures.push(message));
-  const begin = (entry: Entry) => {
+  const begin: StateMachine["begin"] = (entry) => {
     if (entry.index === 1) return beginAtOnce(entry);
     throw entry.index === 2 ? new UnknownRequestError(entry.data) : new Error("bug");
   };
@@ -234,7 +241,7 @@ test("a replay records the names of requests without their results, and does not
 /** Applies the entries 1 to 3 of term 1, of which the second takes two slices. Returns what happens, in order. */
 async function appliedInSlices({ term = 1, isStopping = false, resumes = false }): Promise<string[]> {
   const steps: string[] = [];
-  function* slices(entry: Entry): Slices<AppliedRequest> {
+  function* slices(entry: Pick<Entry, "index">): Slices<AppliedRequest> {
     steps.push("slice");
     yield;
     steps.push("slice");
@@ -271,4 +278,19 @@ test("between the slices of an entry, urgent reads are released only if the entr
 test("a stopping member completes a sliced entry, and the rest of the batch only if its log requires that", async () => {
   assert.deepEqual((await appliedInSlices({ isStopping: true })).slice(-2), ["slice", "reads 2"]);
   assert.deepEqual((await appliedInSlices({ isStopping: true, resumes: true })).slice(-2), ["resume", "reads 3"]);
+});
+
+test("an update of the only voter reaches the Raft core, and the log gets the configuration for its snapshots", () => {
+  const reported: unknown[] = [];
+  const opened = {
+    applyConfChange: ({ changes }: ConfChangeV2) => ({ ...emptyConfState(), voters: [changes[0]!.nodeId] }),
+    onApplied: (index: number, confState: () => ConfState) => reported.push(index, confState().voters),
+  };
+  const one = applier(new MemoryBackend(), { opened: opened as unknown as OpenedLog }).applier;
+  one.startAt(1, { ...emptyConfState(), voters: [1n] });
+  one.apply([
+    { ...changeEntry({ type: ConfChangeType.updateNode, nodeId: 1n, context: Buffer.from("{}") }), index: 2 },
+  ]);
+
+  assert.deepEqual(reported, [2, [1n]]);
 });

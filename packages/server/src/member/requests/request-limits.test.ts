@@ -256,3 +256,16 @@ test("the decoded form of a v2 proposal is kept for its entry", () => {
 
   assert.equal(proposer.pending.requestOf(1n, data), request);
 });
+
+test("a proposal stays queued when an older one times out", () => {
+  const { proposer, clock, state, submissions, add } = proposerOf();
+  state.overloaded = true;
+  add(1);
+  clock.advance(1000);
+  add(1);
+  proposer.expire(() => etcdError("timeout"));
+
+  state.overloaded = false;
+  clock.runTurn();
+  assert.equal(submissions.length, 1);
+});

@@ -144,7 +144,7 @@ test("a setting is proposed in the name of its requester, once every member know
 });
 
 test("request IDs are supported if the log checks them, and no other member is known to ignore them", async (t) => {
-  const { member, requests, outcomes, done, addPeer, nameOf } = await fixture(t);
+  const { member, requests, outcomes, done, proposed, addPeer, nameOf } = await fixture(t);
   const supported = [ours, undefined, { ...ours, checksRequestIds: true } as const].map((release) => {
     addPeer(release);
     return requests.supportsRequestIds;
@@ -153,6 +153,8 @@ test("request IDs are supported if the log checks them, and no other member is k
 
   override(member.log.replicatedLog, "checksRequestIds", undefined);
   requests.propose("put", message, done);
+  assert.deepEqual([outcomes, proposed()?.isNamed], [[], false]);
+
   requests.propose("put", message, done, { name: nameOf("1") });
   assert.deepEqual([requests.supportsRequestIds, outcomes], [false, [etcdError("requestIdUnsupported")]]);
 });
@@ -178,4 +180,27 @@ test("a named request without a result of its own gets that of its first attempt
   requests.failAll();
   const results = outcomes.map((one) => (one instanceof Error ? one : (one as PutResponse).header?.revision));
   assert.deepEqual(results, [2, etcdError("requestIdTooOld"), 2, etcdError("stopped")]);
+});
+
+test("the v2 index marker is shared before the first v2 key is written, and not before later ones", async (t) => {
+  const { host, requests } = await fixture(t);
+  const shares = t.mock.method(requests, "shareIndexMarker");
+  const sharesBefore = async (path: string) => {
+    const before = shares.mock.callCount();
+    const written = host.done((done) => requests.proposeV2(Request.create({ method: "PUT", path }), done));
+    const count = shares.mock.callCount() - before;
+    await written;
+    return count;
+  };
+
+  assert.deepEqual([await sharesBefore("/1/a"), await sharesBefore("/1/b")], [1, 0]);
+});
+
+test("an entry is not applied while a service holds it back", async (t) => {
+  const { host, member, requests, outcomes, done } = await fixture(t);
+  t.mock.method(member.local.services, "beforeEntry", () => new Promise(() => {}));
+  requests.propose("put", message, done);
+  for (let turn = 0; turn < 5; turn++) await host.pass(10);
+
+  assert.deepEqual(outcomes, []);
 });
