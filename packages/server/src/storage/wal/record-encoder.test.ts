@@ -97,4 +97,5 @@ test("readFrameHeader() returns the sizes of an encoded record, and undefined fo
   const frame = readFrameHeader(encoder.bytes(), 0)!;
   assert.equal(8 + frame.recordBytes + frame.paddingBytes, encoder.length);
   assert.equal(readFrameHeader(new Uint8Array(8), 0), undefined);
+  assert.deepEqual(readFrameHeader(new Uint8Array(8).with(7, 0x81), 0), { recordBytes: 0, paddingBytes: 1 });
 });

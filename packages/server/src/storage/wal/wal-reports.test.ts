@@ -114,6 +114,7 @@ test("a held WAL writes nothing until it is released, and a closed one accepts n
 
   release();
   await written;
+  await wal.saveSnapshot({ index: 0, term: 0, confState: undefined });
   assert.throws(
     () => wal.saveSnapshot({ index: 1, term: 1, confState: undefined }),
     /a snapshot is recorded with its members/,
