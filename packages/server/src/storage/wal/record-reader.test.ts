@@ -137,3 +137,8 @@ test("a segment must continue the checksum of one that has only its first record
     await assert.rejects(read(segment({ crc: 5 }).bytes, { reader }), { found: "5" });
   }
 });
+
+test("a frame may announce a record of exactly 256 MiB", async () => {
+  const largest = bytes.with(entryAt, 0).with(entryAt + 3, 0x10);
+  await assert.rejects(read(largest), { expected: "a record of 268435456 bytes with its checksum" });
+});

@@ -18,6 +18,7 @@ test("only a whole sector of zeros, or the record's whole part of one, shows tha
   assert.equal(evidence(record().fill(0, 513)), "none");
   assert.equal(evidence(record().fill(0, 112, 624), 400), "zeros");
   assert.equal(evidence(record().fill(0, 112, 624), 408), "none");
+  assert.equal(evidence(record().fill(0, 112, 623), 400), "none");
 });
 
 test("fields that disagree with the frame show corruption, unless an unwritten sector may have cut them", () => {
@@ -25,6 +26,7 @@ test("fields that disagree with the frame show corruption, unless an unwritten s
   assert.equal(evidence(record().fill(0, 16), 496, 999), "contradiction");
   assert.equal(evidence(record().fill(0, 8), 504, 999), "zeros");
 
+  assert.equal(evidence(record().with(3, 0x80)), "none");
   for (const at of [0, 2, 5]) assert.equal(evidence(record().with(at, 0x20)), "contradiction");
   for (const at of [1, 3, 6]) assert.equal(evidence(record().fill(0x80, at, at + 5)), "contradiction");
 });

@@ -137,3 +137,24 @@ test("a bug while the damaged segment is copied is not taken for a disk fault", 
 
   await assert.rejects(openWal(fakes, { ...tuning, acceptsLostEnd: true }), TypeError);
 });
+
+test("without a sync mark, opening a WAL rewrites exactly its records", async () => {
+  const { fakes, path, end } = await written();
+  await fakes.disk.remove(`${walDir}/synced.tmp`);
+  const before = fakes.disk.trace().length;
+  await openWal(fakes, tuning);
+
+  const trace = fakes.disk.trace().slice(before);
+  assert.deepEqual(trace.match(/^write .*/gm), [`write ${path} 0+${end}`]);
+});
+
+test("a segment that exceeds a lowered segment size is followed by a new one, and a cut in it is then corruption", async () => {
+  const { fakes, path } = await written();
+  const { wal } = await openWal(fakes, { segmentSizeBytes: 1024 });
+  for (const index of [3, 4]) await appended(wal, { entries: [entryOf(index)] });
+  await wal.close();
+  assert.equal((await segmentNames(fakes.disk)).length, 2);
+
+  fakes.disk.place(path, fakes.disk.contents(path).slice(0, -16));
+  await assert.rejects(openWal(fakes, tuning), { name: "WalCorruptionError", file: path });
+});

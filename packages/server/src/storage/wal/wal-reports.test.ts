@@ -165,6 +165,7 @@ test("a WAL that cannot be read is blamed on a snapshot file only if it records 
 
   assert.equal(files.explain(corrupt, { known, snapshot: snapshotAt(2) }), corrupt);
   assert.equal(files.explain(corrupt, { known: [], snapshot: undefined }), corrupt);
+  assert.notEqual(files.explain(corrupt, { known: known.slice(1), snapshot: undefined }), corrupt);
   assert.equal(files.explain(other, { known, snapshot: undefined }), other);
   for (const snapshot of [undefined, snapshotAt(1)]) {
     const { file, expected, found } = files.explain(corrupt, { known, snapshot }) as WalCorruptionError;
