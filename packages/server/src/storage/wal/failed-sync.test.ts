@@ -44,3 +44,25 @@ test("entries whose fsync failed are durable after a restart, if the sync mark i
   assert.equal((await openWal({ ...fakes, disk }, tuning)).entries.length, 2);
   assert.equal(new DurableWal(disk, walDir).read().last.index, 2);
 });
+
+test("entries in a segment whose name the previous process did not sync survive a power cut", async () => {
+  let isRenamed = false;
+  const fakes = walFakes(() => ({
+    fault: ({ kind, path }) => {
+      isRenamed ||= kind === "rename" && path.includes("/0.tmp");
+      return isRenamed && kind === "syncdir" ? "EIO" : undefined;
+    },
+  }));
+  const tuning = { segmentSizeBytes: 4_096 };
+  const wal = await createWal(fakes, tuning);
+  await appended(wal, { entries: [entryOf(1, 1, 5_000)] });
+  await assert.rejects(appended(wal, { mustSync: false }), /EIO/);
+
+  isRenamed = false;
+  const disk = fakes.disk.killProcess();
+  const reopened = await openWal({ ...fakes, disk }, tuning);
+  await appended(reopened.wal, { entries: [entryOf(2)] });
+
+  const { entries } = await openWal({ ...fakes, disk: disk.cutPower({ survival: "none" }) }, tuning);
+  assert.equal(entries.length, 2);
+});

@@ -148,6 +148,11 @@ export class Wal extends LogWriter {
       const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
       const tail = segments.at(-1)!;
       const fullAtBytes = await makeWritable(deps, { ...options, tail, metadata, end, segmentSizeBytes });
+
+      // The previous process may have ended between the rename of the last segment and the fsync of its name.
+      await deps.disk.syncDirectory(dir);
+      await syncParent(deps.disk, dir);
+
       const start = { segments, offset: end.offset, fullAtBytes, crc: reader.crc, metadata, hardState, lastIndex };
       return { wal: Wal.#writing(deps, options, start), metadata, hardState, entries };
     } catch (error) {
