@@ -26,6 +26,8 @@ interface FixtureOptions {
   readonly voters?: bigint[];
   readonly raftLog?: MemoryStorage;
   readonly consumer?: Partial<LogConsumer>;
+  /** Returns the error with which a WAL write fails at once, if it does. */
+  readonly failure?: () => Error | undefined;
 }
 
 /**
@@ -48,7 +50,15 @@ function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {}, 
     session: 1n,
     named: { reserve: () => true, release() {} },
     raftLog,
-    wal: { append: (batch, done) => void (seen.writes.push(batch) && pending.push(done)), hold: () => undefined },
+    wal: {
+      append(batch, done) {
+        const error = more.failure?.();
+        seen.writes.push(batch);
+        if (error === undefined) pending.push(done);
+        else done(error);
+      },
+      hold: () => undefined,
+    },
     network: { send: (message) => void seen.sent.push(message), flush() {}, releaseOf: () => undefined },
     heartbeats: { sending() {} },
     clock,
@@ -207,6 +217,22 @@ test("later writes wait for a paused apply, which may fail, or end after the sto
   assert.deepEqual(await pause(Promise.resolve()), [2, []]);
   assert.deepEqual(await pause(Promise.resolve(), true), [1, []]);
   assert.deepEqual(await pause(Promise.reject(new Error("broken"))), [1, ["broken"]]);
+});
+
+test("if a write fails after a paused apply, the entries that have waited behind it are not applied", async () => {
+  let failure: Error | undefined;
+  const { applied, fatal, clock, receive } = fixture({
+    raftLog: raftLogOf([emptyEntry, twelfth], { voters: [1n, 2n, 3n] }),
+    consumer: { paused: () => Promise.resolve() },
+    failure: () => failure,
+  });
+  receive("heartbeat", { commit: 11 });
+  receive("heartbeat", { commit: 12 });
+
+  failure = new Error("broken");
+  await drainMicrotasks();
+  clock.runTurn();
+  assert.deepEqual([applied, fatal], [[11], ["broken"]]);
 });
 
 test("a follower whose disk hangs drops the leader's appends before the WAL's queue is full", () => {

@@ -284,8 +284,7 @@ export class RaftDriver {
       entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
     const releaseWal = respondsFirst ? this.#parts.wal.hold() : undefined;
 
-    // A WAL failure during this loop stops the driver, and `onFatal` may have closed what the remaining messages need.
-    for (let i = 0; i < messages.length && !this.#stopped; i++) {
+    for (let i = 0; i < messages.length; i++) {
       if (!isSuperseded(messages, i)) this.#dispatch(messages[i]!);
     }
     if (this.#afterSync.length > 0) this.#sendAfterSync();
@@ -329,6 +328,8 @@ export class RaftDriver {
 
   /** Sends a message to a peer, or handles it locally if it is addressed to `appendThread` or `applyThread`. */
   #dispatch(message: Message): void {
+    // The previous message may have made the WAL fail, and `onFatal` may have closed what this one needs.
+    if (this.#stopped) return;
     if (message.to !== appendThread && message.to !== applyThread) return this.#sendToPeer(message);
     if (this.#deferred !== undefined) {
       this.#deferred.push(message);
