@@ -78,7 +78,7 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
     await new Terminal(world).etcdctlAt([leader], ["witness", "set", witnessUrl]);
   }
 
-  for (const machine of machines.filter(needsReplacement)) {
+  for (const machine of machines.filter((one) => needsReplacement(one, leader))) {
     excuses.count("manual replacement of a member without --join");
     await replaceMember(world, machine);
   }
@@ -133,9 +133,13 @@ async function chooseTimeline({ storage, excuses }: OperationsWorld, leader: Mem
   await setDefaultTimeline(own, all);
 }
 
-/** Returns whether a member has exited without `--join`, because it was removed or has lost its data. */
-function needsReplacement({ flags, process, hasExited }: Machine): boolean {
-  return !flags().some((flag) => flag.startsWith("--join=")) && hasExited && process?.waiting === undefined;
+/**
+ * Returns whether a member without `--join` has exited, because it was removed or has lost its data, or has never
+ * served and belongs to the cluster that a restore has replaced. `etcdutl recover` says to replace such members.
+ */
+function needsReplacement({ flags, process, hasExited, member }: Machine, leader: Machine): boolean {
+  if (flags().some((flag) => flag.startsWith("--join=")) || process?.waiting !== undefined) return false;
+  return hasExited || (member?.serving === false && member.clusterId !== leader.member?.clusterId);
 }
 
 /** Stops a machine, gives its data up with `etcdutl recover --keep cluster`, and starts it with its usual flags. */
