@@ -127,6 +127,13 @@ test("a WAL that ends early, but has data further on, is damaged and not only sh
   await assert.rejects(openWal(fakes, { ...tuning, acceptsShortWal: true }), { name: "WalCorruptionError" });
 });
 
+test("a segment that is cut between two records is only short", async () => {
+  const { fakes, path, start } = await written();
+  fakes.disk.place(path, fakes.disk.contents(path).slice(0, start));
+
+  await assert.rejects(openWal(fakes, tuning), { name: "ShortWalError" });
+});
+
 test("a bug while the damaged segment is copied is not taken for a disk fault", async (t) => {
   const { fakes, zero } = await written();
   zero(2048);
