@@ -37,6 +37,8 @@ const releaseChecks: readonly ReleaseCheck[] = [
   { name: "exports", isExclusive: true, run: checkExports },
   { name: "flags", isExclusive: true, run: checkFlags },
   { name: "rolling upgrade", run: (release) => checkRollingUpgrade(release) },
+  { name: "waiting members", since: "c80cd9f1", isInSample: false, run: checkWaitingUpgrade },
+  { name: "fenced members", since: "c80cd9f1", isInSample: false, run: checkFencedUpgrade },
   { name: "members with --join", since: "0a243e62", run: checkJoinUpgrade },
   { name: "two members and a witness", since: "0a243e62", run: checkWitnessUpgrade },
   { name: "a witness that is moved", since: "0a243e62", until: "0a243e62", run: checkWitnessMove },
@@ -59,24 +61,18 @@ export const main = defineSuite({
 
   checks({ options, fixture }) {
     const releases = releasedCommits.map((one) => ({ commit: one.commit, build: fixture(() => buildRelease(one)) }));
-    const buildWaiting = fixture(() => buildRelease({ commit: "c80cd9f1", hasAuth: true, isStoreMigrated: false }));
     if (options["build-only"]) {
       const builds = releases.map(({ commit, build }) => ({ name: `${commit} build`, run: build }));
       return [...builds, { name: "another Node release", run: installOtherNode }];
     }
 
-    const waiting = [
-      { name: "c80cd9f1 waiting members", run: async (on: Resources) => checkWaitingUpgrade(await buildWaiting(), on) },
-      { name: "c80cd9f1 fenced members", run: async (on: Resources) => checkFencedUpgrade(await buildWaiting(), on) },
-    ];
     const indexOf = (wanted: Commit) => releases.findIndex(({ commit }) => commit === wanted);
-    const checks = releaseChecks.flatMap(({ since, until, ...check }) =>
+    return releaseChecks.flatMap(({ since, until, ...check }) =>
       releases.slice(since && indexOf(since), until && indexOf(until) + 1).map(({ commit, build }) => ({
         ...check,
         name: `${commit} ${check.name}`,
         run: async (resources: Resources) => check.run(await build(), resources),
       })),
     );
-    return [...waiting.map((check) => ({ ...check, isInSample: false })), ...checks];
   },
 });
