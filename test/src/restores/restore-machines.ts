@@ -41,6 +41,9 @@ export async function restoreMachines(cell: Cell, { dir, defer }: CheckContext):
   const { members } = cluster;
   const last = members.at(-1)!;
 
+  // A copy from before the first upload names no timeline, and so cannot be compared with the backup.
+  if (cell.hasBackup) for (const member of members) await awaitBackup(member);
+
   const load = new AbortController();
   defer(() => load.abort());
   const writing = writeUntil(load.signal, members);
@@ -74,6 +77,14 @@ export async function restoreMachines(cell: Cell, { dir, defer }: CheckContext):
 
   if (chosen) return "served after one command, because the backup has more";
   return `served by itself; ${members.filter(({ process }) => process!.output.includes("going on with")).length} resumed`;
+}
+
+async function awaitBackup({ endpoint }: ClusterMember): Promise<void> {
+  const status = () => runProgram(bin("etcdctl"), ["--endpoints", endpoint, "snapshot", "backup-status"]);
+  await eventually(
+    "the backup has begun",
+    async () => /newest restorable: rev/.test((await status()).stdout) || undefined,
+  );
 }
 
 function flagsOf({ size, hasBackup }: Cell, dir: string): string[] {
