@@ -4,7 +4,7 @@ import { type ConfChange, ConfChangeType, type ProgressStatus, type Status } fro
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { type ChangeOutcome, MembershipChanges } from "./membership-changes.ts";
+import { type ChangeOutcome, MembershipChanges, type ProposedChange } from "./membership-changes.ts";
 
 const tooFewStarted = "etcdserver: re-configuration failed due to not enough started members";
 
@@ -68,6 +68,17 @@ test("a voter is added only if the connected members form a quorum of the enlarg
   since.delete(2n);
   assert.equal(textOf(await changes.add(newMember)), "etcdserver: unhealthy cluster");
   assert.equal(configured.length, 1);
+});
+
+test("a removal that has waited behind other changes is not proposed if it would remove the last voter", async () => {
+  const { members, configured, changes } = fixture();
+  await changes.remove(1n);
+  const { isWanted } = configured[0] as ProposedChange;
+
+  members.splice(1, 1);
+  assert.equal(isWanted?.(), true);
+  members.splice(1, 1);
+  assert.equal(isWanted?.(), false);
 });
 
 test("a peer counts as healthy for adding a member only after it has been connected for more than five seconds", async () => {

@@ -105,7 +105,10 @@ export class MembershipChanges {
 
   /** Removes a member from the cluster permanently. */
   async remove(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
-    const isWanted = this.#guard(options);
+    // The proposal can wait behind another change, after which this member may be the last voter.
+    const { strict, membership } = this.#parts;
+    const leavesVoter = () => !strict || membership.voters.some((voter) => voter.id !== id);
+    const isWanted = this.#guard(options) ?? leavesVoter;
     const refusal = this.#mayRemove(id);
     if (refusal !== undefined) return this.#refuse("rejecting member remove request", refusal);
 
