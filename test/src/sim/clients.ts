@@ -88,6 +88,7 @@ export class Clients {
     if (life.clock.dead || call.returnedAt !== Number.POSITIVE_INFINITY) return;
     call.returnedAt = this.#world.nextSequence();
     call.returnedMs = this.#world.clock.nowMs();
+    if (call.kind === "timeToLive") call.servedMs = life.clock.nowMs();
     if (!response.ok) call.error = response.text;
     else {
       call.response = response.response as never;

@@ -59,6 +59,8 @@ export interface Call<Kind extends CallKind = CallKind> {
   /** The sequence number of the response, or Infinity while there is no response. */
   returnedAt: number;
   returnedMs: number;
+  /** The time of the response on the member's clock, which a blocking fsync puts ahead of `returnedMs`. */
+  servedMs?: number;
   response: CallTypes[Kind][1] | undefined;
   /** Text of the error, if the call failed. */
   error: string | undefined;

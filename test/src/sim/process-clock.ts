@@ -5,6 +5,9 @@
 import type { Clock, Timer } from "@etcd-ts/server";
 import { type FakeClock, PowerCutError } from "@etcd-ts/server/testing";
 
+/** The duration above which a blocking call counts as a pause, as it does for the member. */
+const pauseMsMin = 250;
+
 /** The `Clock` of one simulated process. Its timers stop firing when the process ends. */
 export class ProcessClock implements Clock {
   readonly #world: FakeClock;
@@ -28,7 +31,7 @@ export class ProcessClock implements Clock {
     return this.#dead;
   }
 
-  /** The number of times that the process has resumed after a pause. */
+  /** The number of times that the process has resumed after a pause, or after a long blocking call. */
   get resumeCount(): number {
     return this.#resumeCount;
   }
@@ -111,6 +114,7 @@ export class ProcessClock implements Clock {
     this.#world.setTimer(untilMs - this.#world.nowMs(), () => {
       if (this.#blockedUntilMs !== untilMs) return;
       this.#blockedUntilMs = undefined;
+      if (forMs > pauseMsMin) this.#resumeCount++;
       this.#runHeld();
     });
   }

@@ -81,7 +81,7 @@ class LeaseCheck {
       return;
     }
     if (lease.overBefore(call.calledAt)) this.#complain(call, "names a lease that was over");
-    const leastSeconds = Math.floor((lease.livesUntilMs(call.calledAt) - call.returnedMs) / 1000);
+    const leastSeconds = Math.floor((lease.livesUntilMs(call.calledAt) - (call.servedMs ?? call.returnedMs)) / 1000);
     if (response.ttl < leastSeconds || response.ttl > response.grantedTtl + extensionSeconds) {
       this.#complain(
         call,
