@@ -63,11 +63,15 @@ export async function keepThis(
 
 /** Runs `etcdutl recover --keep backup` on a machine whose server waits. */
 export async function keepBackup(world: OperationsWorld, machine: Machine): Promise<void> {
-  const replay = await world.storage.archive.restore().catch(() => undefined);
-  const kept = replay && historyOf(replay.state);
-  replay?.close();
+  // The tool waits before it restores, and meanwhile another recovery can change what the backup has.
+  let kept: readonly number[] | undefined;
+  const beforeRestore = async () => {
+    const replay = await world.storage.archive.restore().catch(() => undefined);
+    kept = replay && historyOf(replay.state);
+    replay?.close();
+  };
 
-  const report = await world.finish(runRecover(world, { machine, keep: "backup" })).catch(refusalIn);
+  const report = await world.finish(runRecover(world, { machine, keep: "backup", beforeRestore })).catch(refusalIn);
   if (report instanceof Error) return world.note(`> ${report.message}`);
 
   world.count("choices of the backup");

@@ -25,6 +25,7 @@ export interface RecoverCommand {
   readonly machine: Machine;
   readonly keep?: Keep | undefined;
   readonly acceptsLoss?: boolean;
+  beforeRestore?(): Promise<void>;
 }
 
 const lockAttemptsMax = 25;
@@ -40,7 +41,13 @@ export async function runRecover(world: OperationsWorld, command: RecoverCommand
     output.push(...lines);
     world.note(`> ${lines.join(" ")}`);
   };
-  await chooseHistory(toolPortsOf(world, machine), { dataDir, keep, acceptsLoss, onReport });
+  const ports = toolPortsOf(world, machine);
+  ports.restoreBackup = async () => {
+    await command.beforeRestore?.();
+    return restoreBackup(world, machine);
+  };
+
+  await chooseHistory(ports, { dataDir, keep, acceptsLoss, onReport });
   return output.join("\n");
 }
 
