@@ -4,7 +4,7 @@
  * excuse (a tolerated failure).
  */
 import type { Diagnosis, Member } from "@etcd-ts/server";
-import { setDefaultTimeline } from "@etcd-ts/server/testing";
+import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
 import { checkBackup, checkDoctor } from "./check-doctor.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
@@ -71,6 +71,7 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
   const leader = leaders.length > 0 ? world.pick(leaders) : undefined;
   if (leader?.member === undefined) return;
   if (findings.includes("stop the members of the wrong one")) return chooseSide(world, leader);
+  if (machines.some((machine) => isRemnant(machine, findings))) return chooseSide(world, leader);
   if (findings.includes("snapshot set-default")) await chooseTimeline(world, leader.member);
 
   if (findings.includes("cannot use the witness") || (findings.includes("Add a third") && machines.length === 2)) {
@@ -96,6 +97,11 @@ function extendJoinList({ excuses }: OperationsWorld, machine: Machine): void {
   const { flags } = machine;
   machine.flags = () => flags().map((flag) => (flag.startsWith("--join=") ? `${flag},${urls}` : flag));
   machine.crash();
+}
+
+/** Returns whether a machine runs what is left of another history, which has lost its quorum since the split. */
+function isRemnant({ member }: Machine, findings: string): boolean {
+  return member?.leaderId === 0n && findings.includes(`leads to ${formatId(member.memberId)}, which is not a member`);
 }
 
 /** Resolves a split brain by replacing every member that does not follow `leader`. */

@@ -98,7 +98,7 @@ function troubleAt(result: EndpointResult, view: ClusterView): string | undefine
   }
 
   if (memberId !== undefined && !view.members.some(({ id }) => id === memberId))
-    return `leads to ${formatId(memberId)}, which is not a member of the cluster and may have other data. Keep clients away from it`;
+    return `leads to ${formatId(memberId)}, which is not a member of the cluster and may have other data. Keep clients away from it. To give that data up, stop its server and run etcdutl recover --keep cluster there`;
 
   // If no endpoint commits, the quorum check reports that, even if it is skipped.
   const failure = examination?.commit?.error;
