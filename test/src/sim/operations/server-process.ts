@@ -139,6 +139,8 @@ export class ServerProcess {
     } catch (error) {
       // A shutdown before the member has found a leader is not a failure. Real failures are reported through `onFatal`.
       if (member.lifetime.isOver && member.lifetime.failure === undefined) return;
+      // As in a real server, a member that has stored a quarantine is started again.
+      if (this.#joining?.wantsRestart === true) return;
       throw error;
     }
 
