@@ -29,7 +29,8 @@ for (const [module, suffix] of [[fs, "Sync"], [fs.promises, ""]]) {
     const original = module[name];
     module[name] = (path, ...rest) => {
       if (String(path).startsWith(${JSON.stringify(dataDir)})) {
-        fs.writeFileSync(${JSON.stringify(at("count"))}, String(++count));
+        fs.writeFileSync(${JSON.stringify(at("count.new"))}, String(++count));
+        fs.renameSync(${JSON.stringify(at("count.new"))}, ${JSON.stringify(at("count"))});
         if (count === Number(process.env.KILL_AT)) process.kill(process.pid, "SIGKILL");
       }
       return original(path, ...rest);
