@@ -47,6 +47,8 @@ export function pathsInMember(member: string) {
 
     /** The progress of the first start with `--join`. */
     joinIntent: `${member}/join.json`,
+    /** The members that a restore in place has left behind. */
+    formerPeers: `${member}/former-peers`,
     /** A token for each run of this directory, which a copy or a reverted disk lacks. */
     incarnation: `${member}/incarnation.json`,
     /** Samples of the log's recent terms. */

@@ -31,6 +31,7 @@ export {
   type Keep,
   moveAside,
   PeerAuth,
+  recordFormerPeers,
   requestRejoin,
   requestReplacement,
   type WaitingReport,
@@ -48,6 +49,7 @@ export {
   type RecoveryOptions,
   type RecoveryResult,
   RecoveryTrigger,
+  readSurvivor,
   requestRecovery,
 } from "../features/recovery/index.ts";
 export { MemoryArchive } from "../features/testing/index.ts";

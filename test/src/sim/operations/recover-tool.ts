@@ -14,6 +14,8 @@ import {
   locateTarget,
   moveAside,
   RecordedMetrics,
+  readSurvivor,
+  recordFormerPeers,
   restoreMember,
 } from "@etcd-ts/server/testing";
 import type { Machine } from "./machine.ts";
@@ -81,7 +83,8 @@ export function toolPortsOf(world: OperationsWorld, machine: Machine): ChoicePor
   };
 }
 
-async function restoreBackup({ clock, random, storage }: OperationsWorld, machine: Machine): Promise<string[]> {
+async function restoreBackup(world: OperationsWorld, machine: Machine): Promise<string[]> {
+  const { clock, random, storage } = world;
   const { name, peerUrl, volume } = machine;
   const { disk } = volume;
   const { timeline } = await locateTarget(storage.archive.connect(), {});
@@ -99,6 +102,9 @@ async function restoreBackup({ clock, random, storage }: OperationsWorld, machin
     await replay.commit();
     return replay.point.revision;
   });
+
+  const replaced = await readSurvivor(toolPortsOf(world, machine), { dataDir, walDir: undefined });
+  if (replaced !== undefined) await recordFormerPeers(disk, scratch.dataDir, replaced);
 
   await moveAside(disk, { dataDir, walDir: undefined }, `member-${Math.floor(clock.wallMs())}`);
   await copyFolder(disk, { from: `${scratch.dataDir}/member`, to: `${dataDir}/member` });

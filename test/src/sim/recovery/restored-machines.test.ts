@@ -280,21 +280,46 @@ test("--keep backup on a second waiting member is refused, also right after the 
   await assert.rejects(site.choose(machines[1]!, "backup"), /a cluster serves on m0: join it with --keep cluster/);
 });
 
-test("a second member that has restored the backup waits if --join leads to the first", async () => {
-  const { site, machines } = await restoredAtOnce(3, { joins: true });
-  const [first, second] = machines as [Machine, Machine];
-  for (const machine of [first, second]) await site.choose(machine, "backup");
+for (const joins of [true, false]) {
+  test(`a second member that has restored the backup waits beside the first, ${joins ? "with" : "without"} --join`, async () => {
+    const { site, machines } = await restoredAtOnce(3, { joins });
+    const [first, second] = machines as [Machine, Machine];
+    for (const machine of [first, second]) await site.choose(machine, "backup");
 
-  await site.startAlone(first);
-  second.start();
-  await site.waits(second, "second-cluster");
+    await site.startAlone(first);
+    second.start();
+    await site.waits(second, "second-cluster");
 
-  await site.choose(second, "cluster");
-  await site.until(() => first.member?.membership.voters.length === 2);
-  await site.put(first, "later");
-  assert.ok(site.has(second, "lost"));
-  assert.equal(second.member!.clusterId, first.member!.clusterId);
-});
+    await site.choose(second, "cluster");
+    await site.until(() => first.member?.membership.voters.length === 2);
+    await site.put(first, "later");
+    assert.ok(site.has(second, "lost"));
+    assert.equal(second.member!.clusterId, first.member!.clusterId);
+  });
+}
+
+for (const keeps of [
+  ["backup", "backup"],
+  ["backup", "this"],
+  ["this", "backup"],
+] as const) {
+  test(`--keep ${keeps.join(" and --keep ")} on two stopped members make at most one cluster`, async () => {
+    for (const delayMs of [0, 1, 5, 20, 100, 1_000, 10_000]) {
+      const { site, machines } = await restoredAtOnce(3, { joins: false });
+      const [first, second] = machines as [Machine, Machine];
+      await site.choose(first, keeps[0]);
+      await site.choose(second, keeps[1]);
+
+      first.start();
+      await site.pass(delayMs);
+      second.start();
+      await site.pass(30_000);
+
+      const leaders = machines.filter(({ member }) => member !== undefined && member.leaderId === member.memberId);
+      assert.ok(leaders.length <= 1, `two members lead if they start ${delayMs} ms apart`);
+    }
+  });
+}
 
 test("restored machines that start one by one elect no leader beside a backup with more, until --keep this", async () => {
   const { site, machines } = await restoredAtOnce(3);

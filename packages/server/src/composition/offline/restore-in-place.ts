@@ -2,7 +2,7 @@
  * Implements `etcdutl recover --keep backup`: replaces a member's data with the newest point of its continuous backup.
  * The restore goes to a scratch folder first, so a failure leaves the member as it was. The old data is set aside.
  */
-import { moveAside } from "../../features/joining/index.ts";
+import { moveAside, recordFormerPeers } from "../../features/joining/index.ts";
 import { type Locations, locationsOf, type RequestPorts, readSurvivor } from "../../features/recovery/index.ts";
 import { memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
@@ -34,7 +34,7 @@ export async function restoreInPlace(
 
   const survivor = await readSurvivor(ports, { dataDir, walDir }).catch(() => undefined);
   const self = survivor?.membership.member(survivor.memberId);
-  if (!self?.name)
+  if (survivor === undefined || !self?.name)
     throw new Error(
       `cannot read the member's name and URLs: move ${dataDir} away, and run etcdutl snapshot restore BACKUP-URL ` +
         "with its --data-dir, --name, --initial-advertise-peer-urls and --initial-cluster (docs/backup.md)",
@@ -58,6 +58,8 @@ export async function restoreInPlace(
       revisionBump,
     },
   );
+
+  await recordFormerPeers(disk, scratch.dataDir, survivor);
 
   // The restored cluster replaces only the timeline that it continues, so that one must first replace all others.
   if (timeline !== undefined)

@@ -17,6 +17,7 @@ import {
   type Quarantine,
   removalQuarantine,
   revertedQuarantine,
+  rivalQuarantine,
 } from "./wait-causes.ts";
 
 /** The facts in a data directory that the decision needs. */
@@ -49,6 +50,8 @@ export interface RestartEvidence extends DirectoryFacts {
   /** The responses at the URLs of `--join`, and at those in the member list. */
   readonly listed: readonly StatusResponse[];
   readonly known: readonly StatusResponse[];
+  /** The responses of the members that a restore in place has left behind, with their copies. */
+  readonly former: readonly StatusResponse[];
   /** The responses at the URLs that the peers have for this member. */
   readonly atRecorded: readonly StatusResponse[];
   /** The quarantine that an old witness or a second cluster calls for. */
@@ -68,7 +71,16 @@ export type RestartDecision =
   | { readonly kind: "wait"; readonly quarantine: Quarantine };
 
 /** The checks in their order. The first that returns a decision ends the search. */
-const checks = [checkFirstStart, checkRemoval, checkCopy, checkShortLog, checkAddress, checkOtherHistory, checkBackup];
+const checks = [
+  checkFirstStart,
+  checkRemoval,
+  checkCopy,
+  checkShortLog,
+  checkAddress,
+  checkFormerPeers,
+  checkOtherHistory,
+  checkBackup,
+];
 
 /** Returns the next step of a starting server. */
 export function decideRestart(evidence: RestartEvidence): RestartDecision {
@@ -146,6 +158,21 @@ function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
   return { kind: "unlisted", reason };
 }
 
+/**
+ * Finds a history that was chosen on another member, before a restored one first serves. A single member counts before
+ * it leads, and shows its copy before it asks. So of two that start together, at least one waits.
+ */
+function checkFormerPeers({ former, clusterId }: RestartEvidence): RestartDecision | undefined {
+  for (const { url, status } of former) {
+    if (status === undefined || status.waiting !== undefined) continue;
+    if (status.state === "recovering") return { kind: "peerRecovers" };
+
+    const rivalId = status.copy?.clusterId ?? status.clusterId;
+    const leads = status.isLeader || status.copy?.members.length === 1;
+    if (leads && rivalId !== clusterId) return wait(rivalQuarantine({ clusterId: rivalId, url }));
+  }
+  return undefined;
+}
 function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | undefined {
   return superseded && wait(superseded);
 }

@@ -1,6 +1,6 @@
 /**
  * The second step of a start: asks the peers, the old witnesses and the backup about an inspected data directory. It
- * asks only what can change the decision, so a member without `--join`, a backup or a new address starts at once.
+ * asks only what can change the decision, so an ordinary restart without `--join` or a backup is immediate.
  */
 import { within } from "../../lib/wait.ts";
 import type { MemberPorts } from "../../member/index.ts";
@@ -46,9 +46,10 @@ export async function gatherEvidence(
   const requester = { id: facts.self.id, clusterId: facts.clusterId };
   const memberUrls = facts.members.flatMap(({ peerUrls }) => peerUrls);
   const unlisted = join === undefined ? [] : memberUrls.filter((url) => !join.urls.includes(url));
-  const [listed, known, superseded, backup] = await Promise.all([
+  const [listed, known, former, superseded, backup] = await Promise.all([
     ask(join?.urls ?? [], requester),
     ask(hasLeftPeers(facts) ? memberUrls : unlisted, requester),
+    ask(start === "forced" ? [] : facts.formerUrls, { wantsCopy: true }),
     start === "forced" ? undefined : findOtherHistory(inspection, gathering),
     start === "plain"
       ? findLaterBackup(inspection, { ...gathering, ask: () => ask(memberUrls, { wantsCopy: true }) })
@@ -57,7 +58,8 @@ export async function gatherEvidence(
 
   const recorded = listed.flatMap(({ status }) => (status?.clusterId === facts.clusterId ? status.requesterUrls : []));
   const atRecorded = await ask(recorded, {});
-  return { ...facts, join, acceptsShortLog: start !== "plain", listed, known, atRecorded, superseded, backup };
+  const responses = { listed, known, former, atRecorded };
+  return { ...facts, ...responses, join, acceptsShortLog: start !== "plain", superseded, backup };
 }
 
 /** Returns the quarantine that an old witness calls for, or a cluster beside which this member was restored alone. */

@@ -8,6 +8,7 @@ export {
 } from "./choose-history.ts";
 export { clusterNameOf } from "./cluster-name.ts";
 export type { JoinConfig } from "./first-start.ts";
+export { recordFormerPeers } from "./former-peers.ts";
 export { Joining, type JoiningOptions } from "./joining.ts";
 export { moveAside } from "./old-data.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";

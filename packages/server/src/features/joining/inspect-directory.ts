@@ -18,6 +18,7 @@ import { currentTimelineIn, type ForcedStartPorts, type Survivor, survivorIn } f
 import { readOverruledSurvivors } from "../witness/index.ts";
 import type { DirectoryFacts } from "./decide-restart.ts";
 import { readStoredNotes, type StoredNotes } from "./describe-copy.ts";
+import { readFormerPeers } from "./former-peers.ts";
 import { type IncarnationRecord, readIncarnations } from "./incarnation.ts";
 import { planOf, readIntent, writeIntent } from "./join-intent.ts";
 import { type Placement, participantOf } from "./protocol.ts";
@@ -31,6 +32,8 @@ export interface Inspection extends DirectoryFacts {
   readonly placement: Placement | undefined;
   readonly incarnations: IncarnationRecord;
   readonly notes: StoredNotes;
+  /** The URLs of the members that a restore in place has left behind, until the restored member has run. */
+  readonly formerUrls: readonly string[];
 }
 
 type Ports = MemberPorts & ForcedStartPorts;
@@ -83,6 +86,7 @@ async function readFiles({ disk }: Ports, { options, directory, joins }: Reading
   const stored = await readIntent(disk, options);
   const intent = stored?.self.id === id && stored.placement !== undefined ? stored : undefined;
   if (stored !== undefined && !stored.hasWal) await writeIntent(disk, options, { ...stored, hasWal: true });
+  const incarnations = await readIncarnations(disk, options);
 
   return {
     directory: { ...directory, plan: intent ? planOf(intent) : directory.plan },
@@ -91,7 +95,8 @@ async function readFiles({ disk }: Ports, { options, directory, joins }: Reading
     placement: intent?.placement,
     isInterrupted: joins && fresh && intent === undefined,
     overruledIds: await readOverruledSurvivors({ disk, memberDir: memberPaths(options).member }),
-    incarnations: await readIncarnations(disk, options),
+    incarnations,
+    formerUrls: incarnations.own === undefined ? await readFormerPeers(disk, options.dataDir) : [],
     notes: await readStoredNotes(disk, options),
   };
 }

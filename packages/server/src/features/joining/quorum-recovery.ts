@@ -252,6 +252,8 @@ export class QuorumRecovery {
       const isOwn = status?.self?.peerUrls.some((one) => options.advertisePeerUrls.includes(one)) === true;
       if (status?.isLeader === true && status.clusterId === formatId(survivor.clusterId))
         return `${url} is a leader with a quorum`;
+      if (status?.isLeader === true && urls.includes(url) && !skipsPeers)
+        return `${url} leads another cluster: stop it, or join it with --keep cluster`;
       if (status?.state === "recovering" && !isOwn) return `${url} is recovering too`;
     }
 

@@ -57,7 +57,8 @@ export const waitCauses = {
     keptBy: "restart",
   },
   "second-cluster": {
-    summary: "It is empty or was restored alone, but another cluster has a member at its address or at a `--join` URL.",
+    summary:
+      "It is empty or was restored alone, but another cluster has a member at its address, at a former peer's, or at a `--join` URL.",
     endsBy: "otherHistoryGone",
     mayHaveOwnWrites: false,
     keptBy: "restart",
