@@ -12,9 +12,6 @@ phases=(
   "1 integration node-lts conformance upgrade clients journal backup dashboard chaos witness kubelet self-management crash abuse"
 )
 
-# The stages that run only if they are named.
-on_demand=(kubelet)
-
 # The tools of each stage, as .ci/tools.sh names them.
 declare -A needs=(
   [abuse]="etcd node-lts"

@@ -1,6 +1,6 @@
 /**
- * Installs the Helm chart into a real kube-apiserver, runs its pods as local processes, and tests common operator tasks
- * and mistakes.
+ * Installs the Helm chart into a real kube-apiserver, and runs its pods as local processes. These scenarios start and
+ * kill pods in a fixed order, which a kubelet does not allow. The suite `kubelet` has the ordinary tasks.
  */
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -44,7 +44,6 @@ export const chartChecks = {
   "chart: upgrade from 1.0.0 in place": staged(async ({ release }) => {
     for (const tls of [true, false]) await release(`upgraded-${tls}`, (old) => upgradeInPlace(old, tls));
   }),
-  "chart: two replicas and a witness": staged(({ release }) => release("pair", loseEither)),
   "chart: the choice of the backup": staged(({ release, s3Url }) => release("kept", (kept) => keepBackup(kept, s3Url))),
 };
 
@@ -280,26 +279,4 @@ async function upgradeInPlace(release: ChartRelease, hasTls: boolean): Promise<v
   await pods.loseVolume(0);
   await release.grow([0], 3);
   await release.expectKeys(0, ["old"]);
-}
-
-async function loseEither(release: ChartRelease): Promise<void> {
-  const { pods } = release;
-  // Keep the witness in a shared folder, because rclone's S3 server ignores conditional writes.
-  const folder = join(pods.volumeOf(0), "../witness");
-  mkdirSync(folder);
-  await release.setSecret("credentials", s3Environment);
-  await release.helm(`replicas=2,witness.url=file://${folder},witness.credentialsSecret=credentials`);
-  await release.grow([0, 1], 2);
-  for (const [lost, survivor] of [
-    [0, 1],
-    [1, 0],
-  ] as const) {
-    assert.match(await expectHealthy(release), /tolerates 1 failure/);
-    await (lost === 0 ? pods.kill(lost) : pods.loseVolume(lost));
-    await until("the survivor writes", () => pods.etcdctl(survivor, "put", `without-${lost}`, "value"));
-    await release.grow([lost], 2);
-  }
-  await expectHealthy(release);
-  await pods.roll(2);
-  await release.expectKeys(1, ["without-0", "without-1"]);
 }

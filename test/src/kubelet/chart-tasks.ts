@@ -26,13 +26,13 @@ export const chartTasks: Record<string, (release: Release) => Promise<unknown>> 
   },
 
   "a rolling restart": (release) =>
-    underWriter(release, async () => {
+    withoutFailedWrite(release, async () => {
       await release.kubectl("rollout", "restart", "statefulset/etcd");
       await release.settle();
     }),
 
   "an upgrade keeps the size from kubectl scale": (release) =>
-    underWriter(release, async () => {
+    withoutFailedWrite(release, async () => {
       await release.kubectl("scale", "statefulset/etcd", "--replicas=5");
       await release.install(`--set=${memoryLimit},networkPolicy.enabled=true`);
       assert.equal(await release.field("statefulset/etcd", ".spec.replicas"), "5");
@@ -97,6 +97,10 @@ export const chartTasks: Record<string, (release: Release) => Promise<unknown>> 
 
 async function underWriter(release: Release, change: () => Promise<void>): Promise<string> {
   return release.whileWriting(await release.target({ hasTls: true }), change);
+}
+
+async function withoutFailedWrite(release: Release, change: () => Promise<void>): Promise<string> {
+  return release.whileWriting(await release.target({ hasTls: true }), change, { isPlanned: true });
 }
 
 async function podsOf(release: Release): Promise<Message[]> {

@@ -92,6 +92,8 @@ kind: KubeletConfiguration
 staticPodPath: /etc/kubernetes/manifests
 cgroupDriver: cgroupfs
 cgroupsPerQOS: false
+# Without a cgroup for each pod, the kubelet 1.34 panics if it tries to resize a pod that was just deleted by force.
+featureGates: { InPlacePodVerticalScaling: false }
 enforceNodeAllocatable: []
 failSwapOn: false
 oomScoreAdj: 0
@@ -107,9 +109,10 @@ END
   wait_for curl --silent --fail http://127.0.0.1:2381/readyz
 }
 
-# Restarts the API server whenever it has exited.
+# Restarts the API server whenever it has exited, except while the file api-stopped exists.
 keep_api_server_running() {
   while sleep 1; do
+    [ ! -e api-stopped ] || continue
     kube-apiserver --advertise-address $node --service-cluster-ip-range 10.96.0.0/12 --authorization-mode Node,RBAC \
       --etcd-servers https://127.0.0.1:2379 --etcd-cafile $pki/etcd/ca.crt \
       --etcd-certfile $pki/apiserver-etcd-client.crt --etcd-keyfile $pki/apiserver-etcd-client.key \
@@ -118,6 +121,7 @@ keep_api_server_running() {
       --service-account-issuer https://kubernetes.default.svc.cluster.local \
       --kubelet-client-certificate $pki/apiserver-kubelet-client.crt --kubelet-client-key $pki/apiserver-kubelet-client.key \
       --kubelet-preferred-address-types InternalIP >>apiserver.log 2>&1 &
+    echo $! >api-server.pid
     wait $! || true
   done
 }

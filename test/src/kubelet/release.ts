@@ -136,9 +136,13 @@ export class Release {
 
   /**
    * Runs `change` under a writer, asserts that no acknowledged write and no lease is lost, and describes the writer's
-   * run.
+   * run. With `isPlanned`, no write may fail either.
    */
-  async whileWriting(target: WriterTarget, change: () => Promise<unknown>): Promise<string> {
+  async whileWriting(
+    target: WriterTarget,
+    change: () => Promise<unknown>,
+    { isPlanned = false } = {},
+  ): Promise<string> {
     const command = [process.execPath, fileURLToPath(new URL("writer-main.js", import.meta.url))];
     const writer = this.cluster.spawn([...command, JSON.stringify(target)], { input: "", keepsInputOpen: true });
     await until("the writer starts", async () => writer.stdout.includes("started") || !writer.alive || undefined);
@@ -152,6 +156,7 @@ export class Release {
 
     const report: WriterReport = JSON.parse(writer.stdout.trim().split("\n").at(-1)!);
     assert.deepEqual(report.lost, []);
+    if (isPlanned) assert.equal(report.failedCount, 0, "writes have failed");
     return `${report.acknowledgedCount} writes, none lost, ${report.failedCount} failed, longest pause ${report.longestPauseMs} ms`;
   }
 }

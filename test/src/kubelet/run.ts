@@ -9,7 +9,7 @@ import { checkApisixValues, checkBitnamiMove } from "./bitnami-move.ts";
 import { chartFeatures, previousRelease } from "./chart-features.ts";
 import { chartTasks, memoryLimit } from "./chart-tasks.ts";
 import { Cluster, clusterTools } from "./cluster.ts";
-import { checkStaticPodKill } from "./control-plane.ts";
+import { checkStaticPodKill, checkStaticPodRestore } from "./control-plane.ts";
 import { Release } from "./release.ts";
 
 const timeoutMs = 15 * 60_000;
@@ -49,6 +49,8 @@ export function checksOn(cluster: () => Promise<Cluster>, fixture: SuiteContext[
       ([name, run]): Check => ({ name: `defaults: ${name}`, run: async () => run(await defaultRelease()) }),
     ),
     { name: "kubeadm: a kill", run: async () => checkStaticPodKill(await cluster()) },
+    // The restore comes last, because the controllers are not restarted after it.
+    { name: "kubeadm: a restore", run: async () => checkStaticPodRestore(await cluster()) },
   ];
   return checks.map(({ name, run }) => ({
     name,

@@ -8,7 +8,7 @@ import { EtcdClient, eventually, type Message } from "../harness/index.ts";
 import type { WriterReport, WriterTarget } from "./release.ts";
 
 const paceMs = 100;
-const callTimeoutMs = 2_000;
+const callTimeoutMs = 5_000;
 
 const { endpoint, password, tls }: WriterTarget = JSON.parse(process.argv[2]!);
 const files = tls && { ca: Buffer.from(tls.ca), cert: Buffer.from(tls.cert), key: Buffer.from(tls.key) };

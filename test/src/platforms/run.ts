@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { output } from "../deploy/index.ts";
 import { type Check, defineSuite } from "../harness/index.ts";
 import { workingTree } from "../upgrade/index.ts";
+import { checkArm64Failover } from "./arm64.ts";
 import { checkNodeRelease } from "./node-releases.ts";
 import { checkArchiveOnOldGlibc, checkPrebuiltOnOldGlibc } from "./old-glibc.ts";
 import { checkPackageManager } from "./package-managers.ts";
@@ -33,6 +34,7 @@ export const main = defineSuite({
       ...packageManagers.map(
         (name): Check => ({ name, run: async ({ dir }) => checkPackageManager(dir, name, await release()) }),
       ),
+      { name: "arm64", run: async (resources) => checkArm64Failover(resources, await release()) },
       { name: "PostgreSQL 18", run: ({ dir }) => checkPostgres18(dir) },
       { name: "systemd", run: async ({ dir }) => checkUnderSystemd(dir, await release()) },
       { name: "publishing", run: async (resources) => checkPublishing(resources, await release()) },

@@ -84,13 +84,12 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.deepEqual(stdout.match(/^service .* stop$/gm), ["service pgbouncer stop"]);
   });
 
-  test("every CI stage in .ci/stages.sh is either listed once or on demand", async () => {
+  test("every CI stage in .ci/stages.sh is in exactly one phase", async () => {
     const script = readFileSync(join(ciFolder, "stages.sh"), "utf8");
     const defined = Array.from(script.matchAll(/^stage_(\w+)\(\)/gm), ([, name = ""]) => name.replaceAll("_", "-"));
 
-    const onDemand = /^on_demand=\((.*)\)$/m.exec(script)?.[1]?.match(/\S+/g) ?? [];
     const { stdout } = await runProgram("bash", [join(ciFolder, "run"), "--list"]);
 
-    assert.deepEqual([...stdout.trim().split("\n"), ...onDemand].sort(), defined.sort());
+    assert.deepEqual(stdout.trim().split("\n").sort(), defined.sort());
   });
 });
