@@ -77,17 +77,17 @@ export const chartTasks: Record<string, (release: Release) => Promise<unknown>> 
       await expectServing(release, 1);
     }),
 
-  "the data and a client's certificate outlive helm uninstall": async (release) => {
+  "the data, the address and a client's certificate outlive helm uninstall": async (release) => {
     const { tls } = await release.target({ hasTls: true });
     for (const [name, text] of Object.entries(tls!)) writeFileSync(join(release.cluster.dir, `client.${name}`), text);
     await until("a put succeeds", () => release.etcdctl(0, "put", "kept", "value"));
+    const address = await release.field("service/etcd", ".spec.clusterIP");
 
     await release.helm("uninstall", "etcd", "--wait");
     await until("the pods are gone", async () => (await podsOf(release)).length === 0 || undefined);
     // The pods get new addresses, so this also shows that they find each other without cluster DNS.
     await release.cluster.withoutDns(() => release.install(`--set=${memoryLimit}`));
 
-    const address = await release.field("service/etcd", ".spec.clusterIP");
     const curl = ["curl", "--cacert", "client.ca", "--cert", "client.cert", "--key", "client.key", "--max-time", "20"];
     const request = ["--fail", "--resolve", `etcd:2379:${address}`, "https://etcd:2379/version"];
     await until("the old certificate is accepted", () => release.cluster.run(...curl, ...request));

@@ -4,6 +4,9 @@ kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  annotations:
+    # The volumes outlive `helm uninstall`. A new Service would have a new address, while DNS caches keep the old one.
+    helm.sh/resource-policy: keep
 spec:
   selector: {{- include "etcd-ts.selector" . | nindent 4 }}
   ports:
