@@ -35,6 +35,7 @@ export const miniSearch = {
         limit: "big large maximum",
         lost: "gone",
         member: "node server machine",
+        memory: "ram oom",
         migrate: "switch",
         performance: "fast speed benchmark",
         postgresql: "postgres pg",
@@ -64,7 +65,7 @@ export const miniSearch = {
     /** Ranks the task pages first, then the references, then history and design. */
     boostDocument: (id) => {
       if (!/\/docs\/[^/]+$/.test(id) || /\/(architecture|simulation|upgrade)\.html#(?!roll)/.test(id)) return 0.3;
-      return /(-reference|\/api|\/flags|\/metrics|\/GLOSSARY)\.html/.test(id) ? 0.6 : 1;
+      return /(-reference|\/api|\/flags|\/metrics|\/performance|\/GLOSSARY)\.html/.test(id) ? 0.6 : 1;
     },
   },
 };
