@@ -72,6 +72,7 @@ restore:
   # For example [--to-time=2026-01-31T12:00:00Z].
   extraArgs: []
 
+# Set these only at installation: Kubernetes refuses to change them in a StatefulSet.
 persistence:
   size: 10Gi
   storageClass: ""
