@@ -7,7 +7,7 @@ phases=(
   # These need CPU time and have no real-time deadline. No other stage shares the machine with them.
   "2 simulation lint faults traces"
   # These have only generous timeouts.
-  "2 deploy installed"
+  "2 deploy installed site"
   # These have real-time deadlines, so each has the machine to itself.
   "1 integration node-lts conformance upgrade clients journal backup dashboard chaos witness kubelet self-management crash abuse"
 )
@@ -28,6 +28,7 @@ declare -A needs=(
   [node-lts]="curl etcdctl node-lts openssl"
   [self-management]="openssl"
   [simulation]="cc spin"
+  [site]="chromium"
   [upgrade]="node-lts openssl postgresql"
   [witness]="etcd ip kube-apiserver minio openssl rclone"
 )
@@ -118,6 +119,10 @@ stage_backup() {
 
 stage_dashboard() {
   step suite dashboard
+}
+
+stage_site() {
+  step suite site
 }
 
 stage_installed() {
