@@ -5,7 +5,8 @@
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -49,7 +50,8 @@ export async function checkPatroni(api: PatroniApi, server: Server, options: Pat
     return [`patroni: ${String(error)}`, ...nodes.map(({ name, output }) => `${name}: ${output()}`)];
   } finally {
     await Promise.all(nodes.map((node) => node.kill()));
-    rmSync(folder, { recursive: true, force: true });
+    // This can take seconds, and other checks in this process have leases to renew.
+    await rm(folder, { recursive: true, force: true });
   }
 }
 
