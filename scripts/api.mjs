@@ -92,7 +92,9 @@ function describeMember(member) {
     const shown = (signature.parameters ?? []).filter((one) => !(one.flags.isOptional && plumbing.test(`${one.type}`)));
     const parameters = shown.map(
       (one) =>
-        `${one.flags.isRest ? "..." : ""}${one.name.replace("__namedParameters", "options")}${one.flags.isOptional ? "?" : ""}: ${one.type}`,
+        `${one.flags.isRest ? "..." : ""}${one.name.replace("__namedParameters", "options")}` +
+        `${one.flags.isOptional ? "?" : ""}: ` +
+        `${one.type}`,
     );
     const isConstructor = member.kindOf(ReflectionKind.Constructor);
     const head = isConstructor

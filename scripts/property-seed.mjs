@@ -8,7 +8,8 @@ fc.configureGlobal({
   seed,
   reporter: (run) => {
     if (!run.failed) return;
-    const again = `To reproduce: npm run suite -- properties --seed ${seed} NAME, where NAME is part of the test file's path`;
+    const command = `npm run suite -- properties --seed ${seed} NAME`;
+    const again = `To reproduce: ${command}, where NAME is part of the test file's path`;
     throw new Error(`${fc.defaultReportMessage(run)}\n${again}`, { cause: run.errorInstance });
   },
 });

@@ -158,7 +158,8 @@ test("a client that half-closes gets its response, with and without TLS", async 
   for (const [path, { authorization }, body] of posts)
     for (const socket of [connect(portOf(plain)), connectTls({ ...portOf(secure), ...certificates.nameless.tls })]) {
       socket.end(
-        `POST ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: ${authorization}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+        `POST ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: ${authorization}\r\n` +
+          `Content-Length: ${body.length}\r\n\r\n${body}`,
       );
       assert.match((await socket.toArray()).join(""), /^HTTP\/1.1 20[01] /, path);
     }

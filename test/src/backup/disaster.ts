@@ -67,7 +67,10 @@ export async function runDisaster({ destination, points, random }: DisasterOptio
     assert.doesNotMatch(await snapshot("verify", url), /warning/);
     await checkPoints(url, { changes, safe, points, random });
     await checkRestoredCluster(cluster, { url, revision, hash });
-    return `${safe.length} acknowledged writes restored, hash ${hash} at revision ${revision}; ${points} points equal the model`;
+    return (
+      `${safe.length} acknowledged writes restored, hash ${hash} at revision ${revision}; ` +
+      `${points} points equal the model`
+    );
   } catch (error) {
     for (const { name, process } of cluster.members)
       console.error(name, process?.output.match(/^.*backup.*$/gm)?.slice(-15));

@@ -68,7 +68,10 @@ export async function runFailover(dir: string): Promise<string> {
     await printed(replica.endpoint, "snapshot backup-status", /: uploading\n/);
     assert.match(await snapshot("prune", url, "--older-than", "0s"), /^(deleted timeline .*\n){2}$/);
     await snapshot("verify", url, "--backup-key-file", current);
-    return `all ${owed.length} objects from before the lag of ${lagSeconds} s survive a key rotation, a drill and a promotion`;
+    return (
+      `all ${owed.length} objects from before the lag of ${lagSeconds} s survive a key rotation, ` +
+      "a drill and a promotion"
+    );
   } finally {
     await api.stop();
     await replica?.stop();

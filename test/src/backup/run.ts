@@ -76,5 +76,8 @@ async function runSchedules(firstSeed: number, count: number): Promise<string> {
     totals.unrestorable += unrestorable;
   }
   assert.ok(failed.length === 0, failed.join("\n"));
-  return `${count} schedules; ${totals.restored} revisions equal the model, ${totals.unrestorable} were pruned or not in the timeline; ${excuses.summary()}`;
+  return (
+    `${count} schedules; ${totals.restored} revisions equal the model, ` +
+    `${totals.unrestorable} were pruned or not in the timeline; ${excuses.summary()}`
+  );
 }

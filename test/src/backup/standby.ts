@@ -24,7 +24,8 @@ export async function runStandby(dir: string): Promise<string> {
     await fillPrimary(destination.url);
     await checkReplica(destination.url);
     await checkRestore(destination.url, join(dir, "restored"));
-    return "a replica with a new member, and a restore after a killed one, have the users, the quota and the rate limit";
+    const settings = "the users, the quota and the rate limit";
+    return `a replica with a new member, and a restore after a killed one, have ${settings}`;
   } finally {
     await destination.stop();
   }

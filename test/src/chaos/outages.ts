@@ -72,6 +72,9 @@ export function summaryOf(measured: readonly Measured[]): string[] {
   return faults.map((fault) => {
     const times = measured.filter((one) => one.fault === fault).map(({ outageMs }) => outageMs);
     const most = Math.max(...times);
-    return `${fault}: ${times.length} times, writes away for ${medianOf(times).toFixed(0)} ms in the median, ${most.toFixed(0)} ms at most`;
+    return (
+      `${fault}: ${times.length} times, writes away for ${medianOf(times).toFixed(0)} ms in the median, ` +
+      `${most.toFixed(0)} ms at most`
+    );
   });
 }

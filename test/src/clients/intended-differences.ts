@@ -26,13 +26,17 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     applies: (line) => readsLines(line) && line.stdin.startsWith("\xef\xbb\xbf"),
   },
   {
-    why: "Bytes that are not UTF-8 are kept inside double quotes; Go replaces them with U+FFFD and so names another key.",
+    why:
+      "Bytes that are not UTF-8 are kept inside double quotes; " +
+      "Go replaces them with U+FFFD and so names another key.",
     applies: (line) =>
       readsLines(line) &&
       (line.stdin.match(/"[^"\n]*(?=")/g) ?? []).some((text) => !isUtf8(Buffer.from(text, "latin1"))),
   },
   {
-    why: "ETCDCTL_COMMAND_TIMEOUT always applies, and an invalid one causes a warning; Go reads it too late for most commands.",
+    why:
+      "ETCDCTL_COMMAND_TIMEOUT always applies, and an invalid one causes a warning; " +
+      "Go reads it too late for most commands.",
     applies: ({ env }) => ["30", "1d", "0", "-1s"].includes(env["ETCDCTL_COMMAND_TIMEOUT"] ?? ""),
   },
   {

@@ -111,7 +111,9 @@ function etcdctlChecks({ exec: binary, "with-perf": withPerf }: Settings): Check
     { name: "etcdctl", isExclusive: withPerf, run: () => onBoth((server) => showAll(server, { withPerf })) },
     { name: "etcdctl on clusters", run: () => compareClusters(binary) },
     ...protections.map((protection) => ({
-      name: `etcdctl with ${[protection.isSecure && "TLS", protection.hasUsers && "users"].filter(Boolean).join(" and ")}`,
+      name:
+        "etcdctl " +
+        `with ${[protection.isSecure && "TLS", protection.hasUsers && "users"].filter(Boolean).join(" and ")}`,
       run: () => compare(showSecured(binary, protection), showSecured("etcd", protection)),
     })),
     { name: "etcdctl make-mirror", run: () => withServer(binary, mirrorBothWays) },

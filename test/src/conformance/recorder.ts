@@ -115,5 +115,8 @@ async function recordHttpScenario(
     ({ status, body, headers }) =>
       status === "error" || status === 0 || body === undefined || JSON.stringify([headers, body]).includes('"$any"'),
   );
-  return `${responses.length} responses; steps that are not compared in full: ${lenient.map(({ step }) => step).join(", ") || "none"}`;
+  return (
+    `${responses.length} responses; steps that are not compared in full: ` +
+    `${lenient.map(({ step }) => step).join(", ") || "none"}`
+  );
 }

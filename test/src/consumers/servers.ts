@@ -115,7 +115,8 @@ export async function checkVault(stage: Stage, installed: string): Promise<void>
 export async function checkSeaweedFs(stage: Stage, installed: string): Promise<void> {
   stage.write(
     "filer.toml",
-    `[etcd]\nenabled = true\nservers = "${stage.endpoint}"\nusername = "${username}"\npassword = "${password}"\nkey_prefix = "fs"\n`,
+    `[etcd]\nenabled = true\nservers = "${stage.endpoint}"\nusername = "${username}"\n` +
+      `password = "${password}"\nkey_prefix = "fs"\n`,
   );
   const ports = await freePorts(6);
   const portFlags = ["filer", "master", "volume"].flatMap((part, at) => [

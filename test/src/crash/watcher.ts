@@ -102,7 +102,8 @@ export class Watcher {
     const createRevision = before?.createRevision ?? revision;
     if (after.version !== version || after.createRevision !== createRevision) {
       this.#complain(
-        `${key} at ${revision} has version ${after.version} created ${after.createRevision}, not ${version} and ${createRevision}`,
+        `${key} at ${revision} has version ${after.version} created ${after.createRevision}, ` +
+          `not ${version} and ${createRevision}`,
       );
     }
     this.store.set(key, after);

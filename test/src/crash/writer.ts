@@ -129,7 +129,8 @@ function describeGap(
     .filter((key) => stored.get(key) !== before.get(key))
     .map(
       (key) =>
-        `${key} holds ${brief(stored.get(key))}, acknowledged ${brief(before.get(key))}, in doubt ${brief(after.get(key))}`,
+        `${key} holds ${brief(stored.get(key))}, acknowledged ${brief(before.get(key))}, ` +
+        `in doubt ${brief(after.get(key))}`,
     );
   return lines.slice(0, 5).join("; ");
 }

@@ -12,7 +12,8 @@ const password = "a long secret";
 
 export const incidentScenario: Scenario = {
   title:
-    "an operator sees the addresses, requests, watchers and lock holders of all members, a leader that is never behind, and a lost quorum",
+    "an operator sees the addresses, requests, watchers and lock holders of all members, " +
+    "a leader that is never behind, and a lost quorum",
   run: async ({ browser, binary, shoot }) => {
     const cluster = await ProcessCluster.start(3, { binary, flags: ["--bcrypt-cost", "4"] });
     try {

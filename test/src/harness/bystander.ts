@@ -101,6 +101,8 @@ export class Bystander {
 export function describeBystander(report: BystanderReport): string {
   const { problems, excused, slowestRenewalMs, renewalCount, eventCount } = report;
   const renewals = `${renewalCount} renewals, the slowest ${slowestRenewalMs.toFixed(0)} ms`;
-  const tolerated = `${excused.length} excused, ${report.outageCount} requests failed in outages, paused for ${report.pausedMs.toFixed(0)} ms`;
+  const tolerated =
+    `${excused.length} excused, ${report.outageCount} requests failed in outages, ` +
+    `paused for ${report.pausedMs.toFixed(0)} ms`;
   return `bystander: ${problems.length} problems, ${tolerated}, ${renewals}, ${eventCount} events`;
 }

@@ -11,8 +11,9 @@ const namespaceCount = 50;
 const podsPerNode = 30;
 const epochSeconds = 1_750_000_000;
 const words = (
-  "api auth billing cache cart catalog checkout config edge events gateway index ingest ledger mail media metrics notify orders " +
-  "payments profile queue ranking report search session shipping storage stream sync tenant trace upload users worker"
+  "api auth billing cache cart catalog checkout config edge events gateway index ingest ledger " +
+  "mail media metrics notify orders payments profile queue ranking report search session shipping " +
+  "storage stream sync tenant trace upload users worker"
 ).split(" ");
 const settings = "HOST PORT URL TIMEOUT_MS POOL_SIZE REGION LOG_LEVEL ENABLED TOKEN_PATH RETRIES".split(" ");
 const conditions = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled"];

@@ -44,7 +44,8 @@ async function run(t: TestContext, body: string, { args = [] as string[], artifa
 test("a passing suite prints durations and a closing line, and leaves no file", async (t) => {
   const { code, output, dir } = await run(
     t,
-    `return [{ name: "a", run: async () => { await startMember(); mkdtempSync(tmpdir() + "/left-"); return "3 keys"; } }];`,
+    'return [{ name: "a", run: async () => { await startMember(); mkdtempSync(tmpdir() + "/left-"); ' +
+      'return "3 keys"; } }];',
   );
 
   assert.match(output, /^ok {6}a \(\d+\.\d s\): 3 keys\ndemo: 1 passed, 0 failed\n$/m);

@@ -157,6 +157,9 @@ export class Release {
     const report: WriterReport = JSON.parse(writer.stdout.trim().split("\n").at(-1)!);
     assert.deepEqual(report.lost, []);
     if (isPlanned) assert.equal(report.failedCount, 0, "writes have failed");
-    return `${report.acknowledgedCount} writes, none lost, ${report.failedCount} failed, longest pause ${report.longestPauseMs} ms`;
+    return (
+      `${report.acknowledgedCount} writes, none lost, ${report.failedCount} failed, ` +
+      `longest pause ${report.longestPauseMs} ms`
+    );
   }
 }

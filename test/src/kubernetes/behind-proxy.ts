@@ -72,7 +72,8 @@ export async function compareLists(context: CheckContext): Promise<string> {
   }
 
   const [directMs = 0, proxiedMs = 0] = timesMs.map((times) => times.sort((a, b) => a - b)[listCount >> 1]);
-  const summary = `the median list takes ${proxiedMs.toFixed(1)} ms with the proxy, and ${directMs.toFixed(1)} ms without`;
+  const summary =
+    `the median list takes ${proxiedMs.toFixed(1)} ms with the proxy, ` + `and ${directMs.toFixed(1)} ms without`;
   assert.ok(proxiedMs <= slowdownMax * directMs, summary);
   return summary;
 }

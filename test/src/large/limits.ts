@@ -157,7 +157,10 @@ async function grantLeases(
   await sleep(shortTtlSeconds * 1000);
   while (LeaseLeases.response.decode(await call(client, LeaseLeases.path, list)).leases.length > count)
     await sleep(100);
-  return `${count} leases in ${took}: ${memory} MB; the last of as many that expire together was gone ${since(dueMs)} late`;
+  return (
+    `${count} leases in ${took}: ${memory} MB; ` +
+    `the last of as many that expire together was gone ${since(dueMs)} late`
+  );
 }
 
 async function connect(

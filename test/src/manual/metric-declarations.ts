@@ -171,6 +171,7 @@ function fail(node: ts.Node): never {
   const source = node.getSourceFile();
   const line = source.getLineAndCharacterOfPosition(node.getStart()).line + 1;
   throw new Error(
-    `${source.fileName}:${line}: cannot evaluate \`${node.getText()}\` for docs/metrics.md; write the metric's name and help as literals`,
+    `${source.fileName}:${line}: cannot evaluate \`${node.getText()}\` for docs/metrics.md; ` +
+      "write the metric's name and help as literals",
   );
 }

@@ -122,7 +122,9 @@ test("the rate leaves out only the equivalent mutants that survived", () => {
   const equivalents = { caught: "wrongly listed", same: "no effect" };
 
   assert.deepEqual(summarize([caught, survivor("same", 1, 1), survivor("a", 0, 0), survivor("b", 1, 2)], equivalents), {
-    line: "mutants: 1 of 3 caught (33.3 %), 1 more are equivalent; survivors: 2, of which 1 are not reached and 1 used up the budget",
+    line:
+      "mutants: 1 of 3 caught (33.3 %), 1 more are equivalent; survivors: " +
+      "2, of which 1 are not reached and 1 used up the budget",
     isMet: false,
   });
   assert.equal(summarize([...Array(19).fill(caught), survivor("a", 0, 0)], {}).isMet, true);

@@ -33,13 +33,16 @@ test("--version and etcd_ts_build_info report the package version and commit, an
 test("on Alpine, the server and the embedded server report that they need glibc", async (t) => {
   const preload = join(freshDirectory(t), "alpine.cjs");
   const code =
-    'const fs = require("fs"), { existsSync } = fs; fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);';
+    'const fs = require("fs"), { existsSync } = fs; ' +
+    'fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);';
   writeFileSync(preload, code);
   await assert.rejects(
     ServerProcess.start({ binary, env: { NODE_OPTIONS: `--require ${preload}`, LIBC: "glibc" } }),
     /needs Linux with glibc/,
   );
-  const start = `import(${JSON.stringify(join(root, "dist/embedded.js"))}).then((m) => m.EtcdServer.start({ dataDir: process.argv[1] }))`;
+  const start =
+    `import(${JSON.stringify(join(root, "dist/embedded.js"))}).then((m) => m.EtcdServer.start({ dataDir: ` +
+    "process.argv[1] }))";
   const embedded = await runProgram("env", [
     "LIBC=glibc",
     process.execPath,

@@ -100,7 +100,8 @@ function makeChain(chain: readonly Certificate[], { dir, organization }: { dir: 
     writeFileSync(join(dir, "extensions"), extensionsOf(certificate, at === 0 || at < chain.length - 1));
 
     const signer = at === 0 ? "-key 0.key" : `-force_pubkey ${at}.key -CA ${at - 1}.pem -CAkey ${at - 1}.key`;
-    const command = `x509 -new -subj /O=${organization}/CN=${name} -days ${days} -${digest} -extfile extensions ${signer}`;
+    const command =
+      `x509 -new -subj /O=${organization}/CN=${name} -days ${days} -${digest} -extfile ` + `extensions ${signer}`;
     const pem = execFileSync("openssl", command.split(" "), { cwd: dir, encoding: "utf8", stdio: "pipe" });
     writeFileSync(join(dir, `${at}.pem`), pem);
 

@@ -40,7 +40,8 @@ test("a member with pre-2.0 flags exits if it joins with a name in use or via it
   const before = "error setting up initial cluster: ";
   assert.equal(
     await refusal(machine({ name: "n1", dir: "namesake", ports, peers: [peer] })),
-    `${before}the cluster has a machine n1 at http://127.0.0.1:${peer}: remove that machine first, or choose another name`,
+    `${before}the cluster has a machine n1 at http://127.0.0.1:${peer}: ` +
+      "remove that machine first, or choose another name",
   );
   assert.equal(
     await refusal(machine({ name: "n2", dir: "itself", ports, peers: [otherPeer] })),

@@ -29,7 +29,9 @@ test("the folder, the members and the clients of a generated cluster never disag
 
   const free = await freePorts(6);
   const ports = { client: free.slice(0, 2), peer: free.slice(2, 4), metrics: free.slice(4) };
-  const layout = `m1=127.0.0.1 m2=127.0.0.1 --client-port ${ports.client} --peer-port ${ports.peer} --metrics-port ${ports.metrics}`;
+  const layout =
+    `m1=127.0.0.1 m2=127.0.0.1 --client-port ${ports.client} --peer-port ` +
+    `${ports.peer} --metrics-port ${ports.metrics}`;
   const site = { cluster, dir, layout, ports };
   await cluster.etcdutl(`init DIR ${layout}`);
   await cluster.etcdutl("cert issue DIR alice");

@@ -76,7 +76,10 @@ export async function restoreMachines(cell: Cell, { dir, defer }: CheckContext):
   }
 
   if (chosen) return "served after one command, because the backup has more";
-  return `served by itself; ${members.filter(({ process }) => process!.output.includes("going on with")).length} resumed`;
+  return (
+    "served by itself; " +
+    `${members.filter(({ process }) => process!.output.includes("going on with")).length} resumed`
+  );
 }
 
 async function awaitBackup({ endpoint }: ClusterMember): Promise<void> {

@@ -230,7 +230,8 @@ const clientCertificates: Chapter = {
   steps: [
     {
       start:
-        "./etcd -n node0 -d node0 -clientCAFile=./fixtures/ca/ca.crt -clientCert=./fixtures/ca/server.crt -clientKey=./fixtures/ca/server.key.insecure -f",
+        "./etcd -n node0 -d node0 -clientCAFile=./fixtures/ca/ca.crt -clientCert=./fixtures/ca/server.crt " +
+        "-clientKey=./fixtures/ca/server.key.insecure -f",
       as: "node0",
       url: secureUrl,
     },
@@ -241,7 +242,9 @@ const clientCertificates: Chapter = {
       remark: "the wording of the alert is OpenSSL's; TLS 1.3 says certificate required",
     },
     {
-      run: "curl --key ./fixtures/ca/server2.key.insecure --cert ./fixtures/ca/server2.crt --cacert ./fixtures/ca/server-chain.pem -L https://127.0.0.1:4001/v2/keys/foo -XPUT -d value=bar -v",
+      run:
+        "curl --key ./fixtures/ca/server2.key.insecure --cert ./fixtures/ca/server2.crt --cacert " +
+        "./fixtures/ca/server-chain.pem -L https://127.0.0.1:4001/v2/keys/foo -XPUT -d value=bar -v",
       status: 201,
       stderr: /TLS handshake, CERT verify \(15\)[\s\S]*TLS handshake, Finished \(20\)/,
       json: bar,
@@ -336,7 +339,8 @@ const persistence: Chapter = {
 };
 
 const serverTls =
-  " -serverCAFile=./fixtures/ca/ca.crt -serverCert=./fixtures/ca/server.crt -serverKey=./fixtures/ca/server.key.insecure";
+  " -serverCAFile=./fixtures/ca/ca.crt -serverCert=./fixtures/ca/server.crt " +
+  "-serverKey=./fixtures/ca/server.key.insecure";
 
 const httpsBetweenServers: Chapter = {
   title: "Using HTTPS between servers",
@@ -383,7 +387,10 @@ const clientUsage = "[ ssl_client ]\\n  extendedKeyUsage = clientAuth\\n";
 const serverUsage = "[ ssl_server ]\\n  extendedKeyUsage = serverAuth\\n";
 
 function withCertificate(name: string): string {
-  return `curl --key ${name}.key --cert certs/${name}.crt --cacert ./fixtures/ca/server-chain.pem -L https://127.0.0.1:4001/v2/keys/foo -XPUT -d value=bar -v`;
+  return (
+    `curl --key ${name}.key --cert certs/${name}.crt --cacert ./fixtures/ca/server-chain.pem -L ` +
+    "https://127.0.0.1:4001/v2/keys/foo -XPUT -d value=bar -v"
+  );
 }
 
 const keyUsage: Chapter = {
@@ -395,16 +402,20 @@ const keyUsage: Chapter = {
     { given: "openssl req -newkey rsa:2048 -nodes -keyout node.key -out node.csr -subj /CN=node" },
     { given: "openssl req -newkey rsa:2048 -nodes -keyout other.key -out other.csr -subj /CN=other" },
     {
-      run: "yes | openssl ca -config openssl.cnf -policy policy_anything -extensions ssl_client -out certs/node.crt -infiles node.csr",
+      run:
+        "yes | openssl ca -config openssl.cnf -policy policy_anything -extensions ssl_client " +
+        "-out certs/node.crt -infiles node.csr",
       stderr: /Write out database with 1 new entries/,
     },
     {
       given:
-        "yes | openssl ca -config openssl.cnf -policy policy_anything -extensions ssl_server -out certs/other.crt -infiles other.csr",
+        "yes | openssl ca -config openssl.cnf -policy policy_anything -extensions ssl_server " +
+        "-out certs/other.crt -infiles other.csr",
     },
     {
       start:
-        "./etcd -n node0 -d node0 -clientCAFile=./fixtures/ca/ca.crt -clientCert=./fixtures/ca/server.crt -clientKey=./fixtures/ca/server.key.insecure -f",
+        "./etcd -n node0 -d node0 -clientCAFile=./fixtures/ca/ca.crt -clientCert=./fixtures/ca/server.crt " +
+        "-clientKey=./fixtures/ca/server.key.insecure -f",
       as: "node0",
       url: secureUrl,
     },

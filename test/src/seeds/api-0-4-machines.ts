@@ -142,7 +142,8 @@ const discovery: Chapter = {
 const secureFlags = ["", "peer-"]
   .map(
     (side) =>
-      `-${side}ca-file=./fixtures/ca/ca.crt -${side}cert-file=./fixtures/ca/server.crt -${side}key-file=./fixtures/ca/server.key.insecure`,
+      `-${side}ca-file=./fixtures/ca/ca.crt -${side}cert-file=./fixtures/ca/server.crt ` +
+      `-${side}key-file=./fixtures/ca/server.key.insecure`,
   )
   .join(" ");
 

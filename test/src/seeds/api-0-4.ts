@@ -787,7 +787,9 @@ const clusterConfig: Chapter = {
   steps: [
     ...cluster,
     {
-      run: `curl -L http://127.0.0.1:7001/v2/admin/config -XPUT -d '{"activeSize":3, "removeDelay":1800,"syncInterval":5}'`,
+      run:
+        'curl -L http://127.0.0.1:7001/v2/admin/config -XPUT -d \'{"activeSize":3, ' +
+        '"removeDelay":1800,"syncInterval":5}\'',
       status: 200,
       headers: { "Content-Type": "application/json" },
       json: config,

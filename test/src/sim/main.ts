@@ -117,7 +117,8 @@ async function runMany(plan: Required<PlanOptions>, run: ManyRuns): Promise<numb
 
   const tookSeconds = (performance.now() - begunMs) / 1000;
   print(
-    `${seeds - totals.failed} of ${seeds} schedules of ${plan.seconds} s passed in ${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
+    `${seeds - totals.failed} of ${seeds} schedules of ${plan.seconds} s passed in ` +
+      `${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
       `${totals.calls} calls, ${totals.answered} answered, ${totals.lives} lives, ${totals.events} events`,
   );
   print(excuses.summary());
@@ -152,7 +153,8 @@ async function fail(options: PlanOptions, { report, thread, print }: Failure): P
   print(`seed ${seed} failed: ${report.isStuck ? "it has no end" : `history ${report.hash}`}`);
   printComplaints(report.complaints, print);
   print(
-    `repeat with: npm run suite -- sim --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
+    `repeat with: npm run suite -- sim --seed ${seed} --seconds ${seconds} --hosts ` +
+      `${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
   );
   // Do not shrink a schedule that hangs, because every rerun would take the full timeout again.
   if (report.isStuck) return 1;

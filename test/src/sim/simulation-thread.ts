@@ -153,7 +153,8 @@ export class SimulationThread {
 
   #stuck(): Report {
     const { nowMs } = this.#pulse;
-    const complaint = `at ${nowMs.toFixed(1)} ms: what happens then had no end within ${this.#patienceSeconds} s of real time`;
+    const complaint =
+      `at ${nowMs.toFixed(1)} ms: ` + `what happens then had no end within ${this.#patienceSeconds} s of real time`;
     return {
       complaints: [complaint],
       excused: {},

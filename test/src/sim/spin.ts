@@ -39,7 +39,8 @@ export async function runSpin(search: SpinSearch): Promise<SpinResult> {
   const isClean = /errors: 0/.test(output) && !/not completed|too small/.test(output);
 
   const states = /(\S+) states, stored/.exec(output)?.[1];
-  const summary = `${search.model} ${flagsOf(search).join(" ")}: ${isViolated ? "a" : "no"} violation in ${states} states`;
+  const summary =
+    `${search.model} ${flagsOf(search).join(" ")}: ` + `${isViolated ? "a" : "no"} violation in ${states} states`;
   return { passed: search.expectsViolation ? isViolated : isClean, summary, output };
 }
 

@@ -148,7 +148,8 @@ class WatchCheck {
 
   #complaint(text: string): string {
     const { step, host, life, key, recursive, stream, since, startIndex } = this.#watch;
-    const what = `${key}${recursive ? " and below" : ""}${stream ? ", a stream," : ""} from ${since}, begun at ${startIndex}`;
+    const what =
+      `${key}${recursive ? " and below" : ""}${stream ? ", a stream," : ""} from ${since}, ` + `begun at ${startIndex}`;
     return `v2: watch ${step} on ${host}, life ${life}, of ${what}: ${text}`;
   }
 }

@@ -44,7 +44,8 @@ function checkOrder(history: V2History, log: V2Log): string[] {
     if (call.index! < least) {
       const what = `${call.asked.method} ${call.asked.key} ${show(call.asked.form)}`;
       complaints.push(
-        `v2: step ${call.step} at ${call.calledMs} ms on ${call.host}, ${what}: index ${call.index}, but ${least} is the least`,
+        `v2: step ${call.step} at ${call.calledMs} ms on ${call.host}, ${what}: ` +
+          `index ${call.index}, but ${least} is the least`,
       );
     }
   }

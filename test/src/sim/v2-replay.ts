@@ -160,7 +160,8 @@ export class V2Replay {
     if (found.length === expected.length && differing < 0) return;
     const at = differing < 0 ? found.length : differing;
     this.complaints.push(
-      `v2: the tree of member ${host} at ${ms} ms and index ${index} has ${show(found[at])} where ${show(expected[at])} should be`,
+      `v2: the tree of member ${host} at ${ms} ms and index ${index} has ${show(found[at])} where ` +
+        `${show(expected[at])} should be`,
     );
   }
 

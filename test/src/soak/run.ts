@@ -159,7 +159,8 @@ async function runLoad(
 function reportTrend({ name, noise, samples }: Gauge): boolean {
   const { middle, last, isLevel } = trendOf(samples, noise);
   console.log(
-    `${isLevel ? "level  " : "GROWING"} ${name}: ${middle.toFixed(1)} in the middle third, ${last.toFixed(1)} in the last`,
+    `${isLevel ? "level  " : "GROWING"} ${name}: ${middle.toFixed(1)} in the middle third, ` +
+      `${last.toFixed(1)} in the last`,
   );
   return isLevel;
 }

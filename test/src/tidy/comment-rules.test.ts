@@ -54,7 +54,9 @@ testSamples("deadCodeRule() accepts", deadCodeRule, [
   {
     name: "prose, even with code words and a semicolon",
     path,
-    text: "// return the leader's term, which may be zero;\n// if nobody won (yet), wait\n// for the next tick: see `a = b;`\nb();",
+    text:
+      "// return the leader's term, which may be zero;\n// if nobody won (yet), wait\n" +
+      "// for the next tick: see `a = b;`\nb();",
     expected: [],
   },
   {

@@ -58,14 +58,13 @@ export const deadCodeRule: Rule = (source) => {
   return findings;
 };
 
-/** The maximum width of a line with a comment. It equals the `lineWidth` to which Biome formats the code. */
+/** The maximum width of a line. It equals the `lineWidth` to which Biome formats the code. */
 export const columnsMax = 120;
 const directive = /^\/[/*]\s*(biome-ignore|eslint-|@ts-)/;
 
 /**
  * Rejects a comment that extends beyond `columnsMax`, because Biome does not wrap comments. A lint directive, a table
- * row and a single word, such as a URL, cannot be wrapped. Nor are string literals and test titles ever split, so that
- * a search for a message finds it.
+ * row and a single word, such as a URL, cannot be wrapped.
  */
 export const columnsRule: Rule = (source) => {
   const lines = source.text.split("\n");

@@ -59,7 +59,9 @@ testSamples("globalRule() accepts", globalRule, [
   {
     name: "properties and methods that are named like a banned global",
     path,
-    text: "interface A { process(): void; fetch: number }\na.process();\nconst b = { performance: 1 };\nconst { fetch: c } = a;",
+    text:
+      "interface A { process(): void; fetch: number }\na.process();\nconst b = { performance: 1 };\n" +
+      "const { fetch: c } = a;",
     expected: [],
   },
   {

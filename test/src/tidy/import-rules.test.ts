@@ -158,19 +158,25 @@ testSamples("importRule() accepts", importRule, [
   {
     name: "imports of lower layers through index.ts, and of files in lib/",
     path: `${server}/state/apply/apply.ts`,
-    text: 'import { a } from "../mvcc/index.ts";\nimport { assert } from "../../lib/assert.ts";\nimport { c } from "@etcd-ts/proto";',
+    text:
+      'import { a } from "../mvcc/index.ts";\nimport { assert } from "../../lib/assert.ts";\n' +
+      'import { c } from "@etcd-ts/proto";',
     expected: [],
   },
   {
     name: "direct imports of files in the same folder, a subfolder or the parent folder",
     path: `${server}/api/v3/kv.ts`,
-    text: 'import { a } from "./range.ts";\nimport { b } from "./watch/stream.ts";\nimport { c } from "../authorise.ts";',
+    text:
+      'import { a } from "./range.ts";\nimport { b } from "./watch/stream.ts";\n' +
+      'import { c } from "../authorise.ts";',
     expected: [],
   },
   {
     name: "node: and libraries in adapters/",
     path: `${server}/adapters/lmdb-backend.ts`,
-    text: 'import { open } from "lmdb";\nimport { join } from "node:path";\nimport { listen } from "@etcd-ts/wire/node";',
+    text:
+      'import { open } from "lmdb";\nimport { join } from "node:path";\n' +
+      'import { listen } from "@etcd-ts/wire/node";',
     expected: [],
   },
   {
@@ -188,7 +194,9 @@ testSamples("importRule() accepts", importRule, [
   {
     name: "imports of adapters, config and node: modules from main.ts",
     path: `${server}/main.ts`,
-    text: 'import { a } from "./adapters/index.ts";\nimport { b } from "./config/index.ts";\nimport { argv } from "node:process";',
+    text:
+      'import { a } from "./adapters/index.ts";\nimport { b } from "./config/index.ts";\n' +
+      'import { argv } from "node:process";',
     expected: [],
   },
   {

@@ -235,7 +235,10 @@ function judgeTestArrow(from: string, to: string): string | undefined {
   const level = levelOf(areaOf(from).area);
   const isSideways = level >= 0 && level === levelOf(areaOf(to).area) && judgeServerArrow(to, from) !== undefined;
   if (isSideways) return undefined;
-  return `${refusal}. Use the fakes of a lower folder, or move the test up (to features/scenarios, if it needs all features)`;
+  return (
+    `${refusal}. Use the fakes of a lower folder, ` +
+    "or move the test up (to features/scenarios, if it needs all features)"
+  );
 }
 
 /** Returns the position of a folder in `serverLevels`, or -1. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { codeColumnsRule } from "./columns-rules.ts";
 import { columnsRule, contractRule, deadCodeRule, openingRule, reminderRule } from "./comment-rules.ts";
 import { defaultExportRule, documentationFindings } from "./export-rules.ts";
 import { globalRule } from "./global-rules.ts";
@@ -40,6 +41,10 @@ test("the repository has sources to check", () => {
 });
 
 for (const { promise, rule } of rules) test(promise, () => expectNone(sources.flatMap(rule)));
+
+test("no code outside bench/ extends beyond 120 columns, unless it cannot be split", () => {
+  expectNone(sources.filter(({ path }) => !path.startsWith("bench/")).flatMap(codeColumnsRule));
+});
 
 test("at least 95 % of the exports of each workspace are documented", () => {
   expectNone(documentationFindings(sources));

@@ -61,7 +61,10 @@ export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "
         assert.deepEqual([count, Number(header.revision)], ["0", revisions.newest + 1]);
       });
     }
-    return `${revisions.newest - revisions.compacted + 1} revisions, leases, v2, alarms${release.hasAuth ? ", users and roles" : ""}`;
+    return (
+      `${revisions.newest - revisions.compacted + 1} revisions, leases, v2, ` +
+      `alarms${release.hasAuth ? ", users and roles" : ""}`
+    );
   } finally {
     rmSync(dataDir, { recursive: true, force: true });
   }

@@ -248,5 +248,8 @@ export async function compareMembers({ cluster, load, lease }: Omit<Stage, "rele
     await assert.rejects(read, /user name is empty/, `${name} serves an anonymous client`);
     client.token = token;
   }
-  return `${counts[0]} acknowledged writes on all members, equal hashes and v2 trees, ${load.outageCount} writes failed in outages`;
+  return (
+    `${counts[0]} acknowledged writes on all members, equal hashes and v2 trees, ` +
+    `${load.outageCount} writes failed in outages`
+  );
 }

@@ -62,7 +62,10 @@ async function openSeekable(path: string): Promise<FileHandle> {
 
 function folderMessage(path: string): string {
   if (existsSync(join(path, "member", "store"))) {
-    return `${path} is a data directory; pass a snapshot from "etcdctl snapshot save" or, if the member is stopped, "etcdutl export --snapshot"`;
+    return (
+      `${path} is a data directory; pass a snapshot from "etcdctl snapshot save" or, ` +
+      'if the member is stopped, "etcdutl export --snapshot"'
+    );
   }
   return `${path} is a folder; for a backup, pass ${pathToFileURL(path).href}`;
 }

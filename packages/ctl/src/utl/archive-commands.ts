@@ -25,7 +25,9 @@ const pointJson = (point: ArchivePoint) => ({ revision: point.revision, time: ti
 const listCommand: Command<UtlSession> = {
   use: "list <url>",
   short: "Lists what can be restored from the archive of a continuous backup",
-  long: "Lists the timelines of an archive, and the revisions and times that can be restored from each of their snapshots.",
+  long:
+    "Lists the timelines of an archive, and the revisions and times " +
+    "that can be restored from each of their snapshots.",
   example: "  etcdutl snapshot list s3://backups/production",
   flags: archiveFlags,
   async run(session) {
@@ -54,13 +56,16 @@ function linesOf(listed: ListedTimeline): string[] {
   const { timeline, parent, standing, ranges, reason, keyId, completeAtMs, uploader } = listed;
   const origin = parent === undefined ? "" : `, branched from ${parent.timeline} at revision ${parent.revision}`;
   const lines = ranges.flatMap(({ checkpoint, end, segmentCount, endsInGap }) => [
-    `  snapshot at ${describePoint(checkpoint)}, ${segmentCount} segment${segmentCount === 1 ? "" : "s"} up to ${describePoint(end)}\n`,
+    `  snapshot at ${describePoint(checkpoint)}, ` +
+      `${segmentCount} segment${segmentCount === 1 ? "" : "s"} up to ${describePoint(end)}\n`,
     ...(endsInGap ? ["  gap: the changes after that are missing\n"] : []),
   ]);
   return [
     `timeline ${timeline} (${standing})${origin}\n`,
     ...(lines.length > 0 ? lines : ["  no snapshot\n"]),
-    `  complete until ${new Date(completeAtMs).toISOString()}${reason === undefined ? "" : `, origin: ${reason}`}${keyId === undefined ? "" : `, key ${keyId}`}\n`,
+    "  complete until " +
+      `${new Date(completeAtMs).toISOString()}${reason === undefined ? "" : `, origin: ${reason}`}` +
+      `${keyId === undefined ? "" : `, key ${keyId}`}\n`,
     ...(uploader === undefined ? [] : [`  last uploaded from ${uploader}\n`]),
   ];
 }
@@ -176,7 +181,8 @@ export async function restoreFromArchive(session: UtlSession, member: Omit<Resto
   const revisionBump = flags.isSet("bump-revision") ? Number(flags.integer("bump-revision")) : defaultRevisionBump;
   if (flags.isSet("mark-compacted") && flags.isOn("mark-compacted") !== revisionBump > 0) {
     throw refuse(
-      "a bumped revision is always marked compacted: omit --mark-compacted, and pass --bump-revision 0 to keep the history",
+      "a bumped revision is always marked compacted: omit --mark-compacted, " +
+        "and pass --bump-revision 0 to keep the history",
     );
   }
 
@@ -191,8 +197,8 @@ export async function restoreFromArchive(session: UtlSession, member: Omit<Resto
   const names = new Set(member.initialCluster.split(",").map((one) => one.split("=")[0]));
   if (point.isAtEnd && chosen.toIndex === undefined && names.size > 1) {
     shell.err(
-      "warning: all members must be restored to the same point. If the archive can still grow, restore the others with " +
-        `--timeline ${point.timeline} --to-index ${point.index}\n`,
+      "warning: all members must be restored to the same point. If the archive can still grow, " +
+        `restore the others with --timeline ${point.timeline} --to-index ${point.index}\n`,
     );
   }
 }

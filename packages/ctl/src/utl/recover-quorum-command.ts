@@ -87,7 +87,8 @@ async function request({ flags, files, shell }: UtlSession): Promise<string> {
   if (outcome === "noData" && once === undefined) throw new Error(`${dataDir} holds no member's data`);
 
   const start = flags.isOn("drill")
-    ? "Start this copy with other peer and client URLs, and without --join or --backup-url. It becomes a separate cluster."
+    ? "Start this copy with other peer and client URLs, and without --join or --backup-url. " +
+      "It becomes a separate cluster."
     : "Start this member with its usual flags. It becomes the only member; then start the others.";
   const reports = {
     scheduled: `${start} Until then, --cancel undoes this.`,

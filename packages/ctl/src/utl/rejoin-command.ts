@@ -7,7 +7,9 @@ import type { UtlSession } from "./utl-session.ts";
 export const rejoinCommand: Command<UtlSession> = {
   use: "rejoin --data-dir {dir} [--keep-data]",
   short: "Makes a waiting member join as a new member; see also recover --keep cluster",
-  long: `Run it on the host of a member that logs "waiting for an operator". The server may keep running. No file is deleted.`,
+  long:
+    'Run it on the host of a member that logs "waiting for an operator". The server may keep running. ' +
+    "No file is deleted.",
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
     {
@@ -28,8 +30,10 @@ export const rejoinCommand: Command<UtlSession> = {
     if (keepsData)
       return shell.out(
         "The member starts on this data. Start it if it is stopped, and keep every rival copy stopped.\n" +
-          "A cluster needs a majority: repeat the command for the members that wait with the same history, and for no others.\n" +
-          "If a witness was the cause, that majority then records the decision there, which stops the cluster with the other history.\n" +
+          "A cluster needs a majority: repeat the command for the members that wait with the same history, " +
+          "and for no others.\n" +
+          "If a witness was the cause, that majority then records the decision there, " +
+          "which stops the cluster with the other history.\n" +
           "Writes are paused until 15 s after that.\n",
       );
 

@@ -50,7 +50,8 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
     const onPruned = ({ timeline, completeAtMs }: { timeline: string; completeAtMs: number }) => {
       count++;
       shell.out(
-        `${isDryRun ? "would delete" : "deleted"} timeline ${timeline}, last written ${new Date(completeAtMs).toISOString()}\n`,
+        `${isDryRun ? "would delete" : "deleted"} timeline ${timeline}, ` +
+          `last written ${new Date(completeAtMs).toISOString()}\n`,
       );
     };
 

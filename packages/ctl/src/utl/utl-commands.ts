@@ -33,7 +33,8 @@ const statusCommand: Command<UtlSession> = {
     session.show({
       simple: () => [`${row.join(", ")}\n`],
       fields: () => [
-        `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n"Version" : ${version}\n`,
+        `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n` +
+          `"Version" : ${version}\n`,
       ],
       json: () => JSON.stringify(status),
       table: () => ({ titles: ["hash", "revision", "total keys", "total size", "version"], rows: [row] }),
@@ -98,7 +99,8 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
       kind: "bool",
       preset: "false",
       usage:
-        "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
+        "Mark the latest revision after restore as the point of scheduled compaction " +
+        "(required if --bump-revision > 0, disallowed otherwise)",
     },
     ...archiveRestoreFlags,
   ],
@@ -281,7 +283,9 @@ export const backupCommand: Command<UtlSession> = {
 export const migrateCommand: Command<UtlSession> = {
   use: "migrate",
   short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",
-  long: "Checks that a data directory is compatible with the target version. The storage format is the same for 3.4 and later, so nothing is modified.",
+  long:
+    "Checks that a data directory is compatible with the target version. " +
+    "The storage format is the same for 3.4 and later, so nothing is modified.",
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the etcd data dir", isRequired: true },
     {

@@ -20,7 +20,8 @@ const globalFlags: readonly Flag[] = [
   v2Text("endpoint", deprecated),
   v2Text(
     "endpoints",
-    'a comma-delimited list of machine addresses in the cluster (default: "http://127.0.0.1:2379,http://127.0.0.1:4001")',
+    "a comma-delimited list of machine addresses in the cluster (default: " +
+      '"http://127.0.0.1:2379,http://127.0.0.1:4001")',
   ),
   v2Text("cert-file", "identify HTTPS client using this SSL certificate file"),
   v2Text("key-file", "identify HTTPS client using this SSL key file"),

@@ -252,7 +252,8 @@ export const v2KeyCommands: readonly V2Command[] = [
     name: "set",
     usage: "set the value of a key",
     about:
-      "Sets the value of a key. A value that begins with '-' is parsed as a flag unless you put '--' before the key:\n\n$ set -- <key> <value>",
+      "Sets the value of a key. A value that begins with '-' is parsed as a flag " +
+      "unless you put '--' before the key:\n\n$ set -- <key> <value>",
     flags: [ttlFlag, v2Text("swap-with-value", "previous value"), v2Number("swap-with-index", "previous index")],
     query({ flags }) {
       const value = flags.text("swap-with-value");

@@ -104,7 +104,10 @@ async function callEach<Request, Response>(
 const statusCommand: Command<Session> = {
   use: "status",
   short: "Prints out the status of endpoints specified in `--endpoints` flag",
-  long: `Prints the status of each endpoint. With --write-out=simple, each line lists: endpoint, ID, version, storage version, db size, size in use, percentage not in use, quota, is leader, is learner, raft term, raft index, raft applied index, errors, downgrade target version, downgrade enabled.`,
+  long:
+    "Prints the status of each endpoint. With --write-out=simple, each line lists: " +
+    "endpoint, ID, version, storage version, db size, size in use, percentage not in use, quota, is leader, " +
+    "is learner, raft term, raft index, raft applied index, errors, downgrade target version, downgrade enabled.",
   async run(session) {
     const { list, failure } = await callEach(session, {
       method: services.Maintenance.Status,

@@ -67,7 +67,9 @@ const removeCommand: Command<Session> = {
 const leaveCommand: Command<Session> = {
   use: "leave",
   short: "Removes the member at the endpoint from the cluster",
-  long: "Removes the member at the one endpoint given, which then exits. The endpoint must be the member itself, not a proxy or load balancer.",
+  long:
+    "Removes the member at the one endpoint given, which then exits. " +
+    "The endpoint must be the member itself, not a proxy or load balancer.",
   async run(session) {
     if (session.args.length > 0) throw refuse("member leave takes no arguments; select the member with --endpoints");
     const { endpoints } = await session.cluster();
@@ -97,7 +99,9 @@ const updateCommand: Command<Session> = {
 const listCommand: Command<Session> = {
   use: "list",
   short: "Lists all members in the cluster",
-  long: `Lists the members. With --write-out=simple, each line lists: ID, status, name, peer URLs, client URLs, is learner.`,
+  long:
+    "Lists the members. With --write-out=simple, each line lists: " +
+    "ID, status, name, peer URLs, client URLs, is learner.",
   flags: [consistencyFlag],
   async run(session) {
     const request = { linearizable: !isSerializable(session.flags) };

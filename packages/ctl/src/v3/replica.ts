@@ -64,7 +64,8 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
     if (state !== "promoted" && status.primaryMayRun) {
       const ageSeconds = Math.round(lagMs / 1000);
       session.shell.err(
-        `warning: the primary was writing to the archive about ${ageSeconds} s ago, and has not shut down gracefully. If it still runs, stop it now: both clusters accept writes\n`,
+        `warning: the primary was writing to the archive about ${ageSeconds} s ago, ` +
+          "and has not shut down gracefully. If it still runs, stop it now: both clusters accept writes\n",
       );
     }
 

@@ -62,7 +62,9 @@ const statusCommand: Command<Session> = {
 const removeCommand: Command<Session> = {
   use: "remove",
   short: "Stops using the witness",
-  long: 'Stops using the witness, without deleting its objects. The members still read it until "witness forget". A majority of them must be running.',
+  long:
+    'Stops using the witness, without deleting its objects. The members still read it until "witness forget". ' +
+    "A majority of them must be running.",
   argumentCount: 0,
   async run(session) {
     const { former } = await session.call(services.Witness.Remove, {});
@@ -80,7 +82,8 @@ A majority of the members must be running.`,
   async run(session) {
     await forgetAtUpgradedMember(session, session.args[0]!);
     const text =
-      "Old witness forgotten. Keep all members with another history stopped: they could now serve beside this cluster.\n";
+      "Old witness forgotten. Keep all members with another history stopped: " +
+      "they could now serve beside this cluster.\n";
     session.show({ simple: () => [text], json: () => "{}" });
   },
 };
@@ -151,8 +154,10 @@ function notesOn(former: witnesspb.OldWitness | undefined): string[] {
   const { folder, problem } = former;
   const state =
     problem === ""
-      ? `The cluster still watches ${folder} for a quorum recovery on older data. Keep that folder: doctor warns if it cannot be read.`
-      : `The former witness ${folder} cannot be read (${problem}). While that lasts, a quorum recovery on older data can start a second cluster unnoticed.`;
+      ? `The cluster still watches ${folder} for a quorum recovery on older data. ` +
+        "Keep that folder: doctor warns if it cannot be read."
+      : `The former witness ${folder} cannot be read (${problem}). ` +
+        "While that lasts, a quorum recovery on older data can start a second cluster unnoticed.";
   return [
     `${state}\n`,
     `Once no member or disk image from before this change can start, run: etcdctl witness forget ${folder}\n`,

@@ -21,13 +21,15 @@ export function alarmAdvice(kind: string, { members, leader }: ClusterReport): A
       meaning: "Writes are rejected. Compact the key history, defragment, then disarm the alarm:",
       commands: [`${run} compact ${revision}`, `${run} defrag --cluster`, `${run} alarm disarm`],
       otherwise:
-        "If the alarm returns, the live keys exceed the quota: delete some, or restart the members with a larger --quota-backend-bytes.",
+        "If the alarm returns, the live keys exceed the quota: " +
+        "delete some, or restart the members with a larger --quota-backend-bytes.",
     };
   if (kind === "CORRUPT")
     return {
       title: "Data is inconsistent between members",
       meaning:
-        "Writes are rejected; reads still work. Compare the members' hashes, replace the member that differs, then disarm the alarm:",
+        "Writes are rejected; reads still work. Compare the members' hashes, replace the member that differs, " +
+        "then disarm the alarm:",
       commands: [`${run} endpoint hashkv --cluster`, `${run} member remove ID`, `${run} alarm disarm`],
       otherwise: "Members with equal hashes at the same revision are consistent.",
     };

@@ -109,7 +109,9 @@ function* ofLostVote({ leader, members }: ClusterReport): Iterable<Assessment> {
   yield {
     state: "bad",
     title: "This member has no leader, and the witness's vote is taken",
-    detail: `The other half of the cluster may still accept writes, or hold writes that this member lacks. ${restartAdvice(away)}`,
+    detail:
+      "The other half of the cluster may still accept writes, or hold writes that this member lacks. " +
+      `${restartAdvice(away)}`,
   };
 }
 
@@ -157,7 +159,8 @@ function* ofWitness({ members }: ClusterReport): Iterable<Assessment> {
     state: "warn",
     title: `${listed(failing.map(nameOf))} cannot use the witness`,
     detail:
-      "Clients are not affected, but the failure of a member may stop the cluster. Run etcdctl witness status for the reason.",
+      "Clients are not affected, but the failure of a member may stop the cluster. " +
+      "Run etcdctl witness status for the reason.",
   };
 }
 
@@ -210,8 +213,12 @@ function* ofPrefixQuota({ fullestQuota }: ClusterReport): Iterable<Assessment> {
       : `${formatBytes(used)} of ${formatBytes(limit)}`;
   yield {
     state: "warn",
-    title: `${prefix === "" ? "The key space" : `Prefix ${shownText(atob(prefix))}`} uses ${formatShare(used / limit)} of its quota`,
-    detail: `It holds ${amount}. Writes beyond the quota are rejected: delete keys, or raise it. Operations > Limits lists the quotas.`,
+    title:
+      `${prefix === "" ? "The key space" : `Prefix ${shownText(atob(prefix))}`} uses ` +
+      `${formatShare(used / limit)} of its quota`,
+    detail:
+      `It holds ${amount}. Writes beyond the quota are rejected: delete keys, or raise it. ` +
+      "Operations > Limits lists the quotas.",
   };
 }
 

@@ -15,7 +15,8 @@ export function ReplicaNotice({ cluster: { replica } }: { readonly cluster: Clus
       <p>
         {state === "loading"
           ? "It is loading the primary's backup."
-          : `Following timeline ${timeline} at revision ${formatCount(revision)}, with a lag of ${formatSpan(lagMs)}.`}{" "}
+          : `Following timeline ${timeline} at revision ${formatCount(revision)}, ` +
+            `with a lag of ${formatSpan(lagMs)}.`}{" "}
         To make it writable, run <code>etcdctl replica promote</code>.
       </p>
       {problem !== "" && <p>It makes no progress: {problem}</p>}

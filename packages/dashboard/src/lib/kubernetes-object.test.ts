@@ -4,7 +4,8 @@ import { decodeKubernetesObject, mayBeSecret } from "./kubernetes-object.ts";
 
 const field = (number: number, content: string) => String.fromCharCode(number * 8 + 2, content.length) + content;
 const metadata = field(1, "db") + field(3, "shop") + field(11, field(1, "app") + field(2, "web"));
-const protobuf = `k8s\0${field(1, field(1, "v1") + field(2, "Secret"))}${field(2, field(1, metadata) + field(2, "pw"))}`;
+const typeMeta = field(1, "v1") + field(2, "Secret");
+const protobuf = `k8s\0${field(1, typeMeta)}${field(2, field(1, metadata) + field(2, "pw"))}`;
 const json = JSON.stringify({
   apiVersion: "v1",
   data: { password: "pw" },

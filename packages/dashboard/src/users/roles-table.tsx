@@ -151,7 +151,11 @@ function RoleDialog({ users, asking: { about, role, permission }, onChange, onCl
             />
           </label>
           <label class="check">
-            <input type="checkbox" checked={isPrefix} onChange={(event) => setPrefix(event.currentTarget.checked)} />{" "}
+            <input
+              type="checkbox"
+              checked={isPrefix}
+              onChange={({ currentTarget }) => setPrefix(currentTarget.checked)}
+            />{" "}
             Include all keys with this prefix
           </label>
         </>

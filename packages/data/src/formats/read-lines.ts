@@ -73,7 +73,8 @@ function refuseMisread(detector: MisreadDetector | undefined): void {
   const finding = detector?.finding();
   if (finding === undefined) return;
 
-  const problem = `the text is garbled: UTF-8 was read as code page ${finding.codePage}, as PowerShell's ">" and "|" do`;
+  const cause = `UTF-8 was read as code page ${finding.codePage}, as PowerShell's ">" and "|" do`;
+  const problem = `the text is garbled: ${cause}`;
   const advice = "use the original file or, if the text is right, save it as UTF-8 without a byte order mark";
   throw new KeyFileError(finding.line, `${problem}; ${advice}`);
 }

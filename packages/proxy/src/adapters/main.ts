@@ -187,7 +187,8 @@ function openDialer(flags: ProxyFlags, log: Logger): TlsDialer {
       refuseCommonName(certificate, flags.cert);
       if (/(?:^|, )URI:spiffe:/.test(certificate.subjectAltName ?? ""))
         log.warn(
-          "the proxy's certificate has a SPIFFE ID: with --client-cert-spiffe, members take every client without a token for that user",
+          "the proxy's certificate has a SPIFFE ID: with --client-cert-spiffe, " +
+            "members take every client without a token for that user",
         );
     },
     onReloadFailure: (error) => {

@@ -394,7 +394,8 @@ function noteDoubts(settings: Settings, warn: (line: string) => void): void {
     warn(`exceeded recommended request limit: ${request} bytes, the recommended maximum is ${requestBytesAdvised}`);
   if (request > requestBytesMax)
     warn(
-      `requests of more than ${requestBytesMax} bytes are rejected despite --max-request-bytes: the WAL cannot store larger entries`,
+      `requests of more than ${requestBytesMax} bytes are rejected despite --max-request-bytes: ` +
+        "the WAL cannot store larger entries",
     );
   noteGates(settings, warn);
   for (const [flag, needed] of Object.entries({

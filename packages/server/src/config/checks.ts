@@ -93,7 +93,10 @@ function checkLogging(settings: Settings): string | undefined {
 function checkAdvertised(settings: Settings): string | undefined {
   const peer = checkHostUrls(settings.urls("initial-advertise-peer-urls"));
   if (peer !== undefined)
-    return `--initial-advertise-peer-urls ${listed(settings, "initial-advertise-peer-urls")} must be "host:port" (${peer})`;
+    return (
+      `--initial-advertise-peer-urls ${listed(settings, "initial-advertise-peer-urls")} must ` +
+      `be "host:port" (${peer})`
+    );
   const client = checkHostUrls(settings.urls("advertise-client-urls"));
   if (client === undefined) return undefined;
   const forms =

@@ -32,7 +32,8 @@ test("with a config file, flags and environment variables are ignored with a war
   const { config, warnings } = accepted("data-dir: d\nname: m1\n");
   assert.equal(config.name, "m1");
   assert.deepEqual(warnings, [
-    "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided: f",
+    "loaded server configuration, other configuration command line flags " +
+      "and environment variables will be ignored if provided: f",
   ]);
 });
 

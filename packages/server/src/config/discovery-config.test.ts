@@ -61,7 +61,8 @@ test("v3 discovery: endpoints are sorted, durations become milliseconds, and --d
 const refusals: readonly (readonly [string, string])[] = [
   [
     "--discovery-srv example.com --initial-cluster a=http://localhost:2380",
-    'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
+    "multiple discovery or bootstrap flags are set. " +
+      'Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
   ],
   [
     "--compat 3.4 --discovery-srv example.com --initial-cluster a=http://localhost:2380",
@@ -69,11 +70,13 @@ const refusals: readonly (readonly [string, string])[] = [
   ],
   [
     "--discovery http://s/t --discovery-srv example.com",
-    'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
+    "multiple discovery or bootstrap flags are set. " +
+      'Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
   ],
   [
     "--discovery-token t --discovery-endpoints a:1 --initial-cluster a=http://localhost:2380",
-    'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
+    "multiple discovery or bootstrap flags are set. " +
+      'Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
   ],
   ["--discovery-token t", "both --discovery-token and --discovery-endpoints must be set"],
   ["--discovery-endpoints a:1", "both --discovery-token and --discovery-endpoints must be set"],

@@ -58,5 +58,8 @@ function isFlagOf(compat: Compat, { name, isOld, only04 }: FlagRow): boolean {
 
 function shadowed(key: string): string {
   const advice = "either unset environment variable or disable flag";
-  return `conflicting environment variable ${JSON.stringify(key)} is shadowed by corresponding command-line flag (${advice})`;
+  return (
+    `conflicting environment variable ${JSON.stringify(key)} is shadowed by corresponding ` +
+    `command-line flag (${advice})`
+  );
 }

@@ -114,7 +114,8 @@ const member: FlagGroup = {
       "paths-relative-to-config-file",
       "switch",
       "false",
-      "In a config file: resolve relative paths from the file's folder instead of the working directory. Applies to the …-file and …-dir settings, discovery certificates and log files.",
+      "In a config file: resolve relative paths from the file's folder instead of the working directory. " +
+        "Applies to the …-file and …-dir settings, discovery certificates and log files.",
     ),
     row("snapshot-count", "unsigned", "10000", "Number of applied entries that triggers a Raft snapshot.", {
       value34: "100000",
@@ -137,7 +138,8 @@ const member: FlagGroup = {
       "listen-client-urls",
       "urls",
       "http://localhost:2379",
-      "URLs to listen on for client gRPC and HTTP traffic. Append ?dialect=RELEASE to a URL to respond there as that etcd release does.",
+      "URLs to listen on for client gRPC and HTTP traffic. " +
+        "Append ?dialect=RELEASE to a URL to respond there as that etcd release does.",
       clientPorts,
     ),
     row(
@@ -153,7 +155,8 @@ const member: FlagGroup = {
       "quota-backend-bytes",
       "signed",
       "0",
-      "Storage quota: the database size that raises the NOSPACE alarm and stops writes (0: 2 GiB; negative: unlimited).",
+      "Storage quota: the database size that raises the NOSPACE alarm and stops writes (0: " +
+        "2 GiB; negative: unlimited).",
     ),
     row(
       "auto-defrag",
@@ -171,13 +174,16 @@ const member: FlagGroup = {
       "memory-limit",
       "memory",
       "auto",
-      "Memory to stay under by rejecting requests, such as 512MiB (auto: the container's limit or the machine's memory; off: none).",
+      "Memory to stay under by rejecting requests, such as 512MiB (auto: " +
+        "the container's limit or the machine's memory; off: none).",
     ),
     row(
       "io-threads",
       "threads",
       "auto",
-      "Threads for the TLS, HTTP/2 and socket I/O of client connections, 0 to 16 (auto: none until the main thread is busy with clients, then up to half the cores, at most 8 and one per 512MiB of --memory-limit; none below 4 cores, 1GiB or a limit of 1024 open files).",
+      "Threads for the TLS, HTTP/2 and socket I/O of client connections, " +
+        "0 to 16 (auto: none until the main thread is busy with clients, then up to half the cores, " +
+        "at most 8 and one per 512MiB of --memory-limit; none below 4 cores, 1GiB or a limit of 1024 open files).",
     ),
     row("backend-bbolt-freelist-type", "text", "map", "Freelist type of the bbolt backend: array or map.", inert),
     row("backend-batch-interval", "duration", "0s", "Maximum time before a backend commit.", inert),
@@ -262,7 +268,8 @@ const clustering: FlagGroup = {
       "initial-cluster-token",
       "text",
       "etcd-cluster",
-      "Token that makes the cluster ID unique at bootstrap, even if another cluster has the same URLs. With --join, the name of the cluster.",
+      "Token that makes the cluster ID unique at bootstrap, even if another cluster has the same URLs. " +
+        "With --join, the name of the cluster.",
     ),
     row(
       "advertise-client-urls",
@@ -275,19 +282,22 @@ const clustering: FlagGroup = {
       "join",
       "urls",
       "",
-      "Peer URLs of the cluster to join, in place of --initial-cluster. They may include this member's. The same flags work for every later start.",
+      "Peer URLs of the cluster to join, in place of --initial-cluster. They may include this member's. " +
+        "The same flags work for every later start.",
     ),
     row(
       "bootstrap-expect",
       "uint32",
       "0",
-      "Bootstrap a cluster when all members in --join are empty, and there are at least this many, counting this one. 0 only joins.",
+      "Bootstrap a cluster when all members in --join are empty, and there are at least this many, " +
+        "counting this one. 0 only joins.",
     ),
     row(
       "join-token-file",
       "text",
       "",
-      "File with the shared token that joining and leaving require. With several lines, the first is sent and all are accepted.",
+      "File with the shared token that joining and leaving require. " +
+        "With several lines, the first is sent and all are accepted.",
     ),
     row("discovery", "text", "", "URL of a v2 discovery service to bootstrap the cluster with."),
     row("discovery-token", "text", "", "v3 discovery: token of the cluster to bootstrap.", inDiscovery("token")),
@@ -380,7 +390,8 @@ const clustering: FlagGroup = {
       "name-servers",
       "list",
       "",
-      "DNS servers for SRV and reverse lookups: IP[:port] (empty: the system's). Hostnames always use the system resolver.",
+      "DNS servers for SRV and reverse lookups: IP[:port] (empty: the system's). " +
+        "Hostnames always use the system resolver.",
     ),
     row(
       "leader-priority",
@@ -398,7 +409,8 @@ const clustering: FlagGroup = {
       "target-voters",
       "uint32",
       "0",
-      "Number of voters to keep; further members with --join stay learners until a voter fails. 0 sets no limit. Set it alike on all members.",
+      "Number of voters to keep; further members with --join stay learners until a voter fails. " +
+        "0 sets no limit. Set it alike on all members.",
     ),
     row(
       "min-voters",
@@ -410,7 +422,8 @@ const clustering: FlagGroup = {
       "slow-disk-timeout",
       "text",
       "off",
-      "Transfer leadership once the leader's fsyncs have been much slower than a follower's for this long, such as 1m. Set it alike on all members.",
+      "Transfer leadership once the leader's fsyncs have been much slower than a follower's for this long, " +
+        "such as 1m. Set it alike on all members.",
     ),
     row("strict-reconfig-check", "switch", "true", "Reject membership changes that would cause quorum loss.", {
       value23: "false",
@@ -428,7 +441,8 @@ const clustering: FlagGroup = {
       "auto-compaction-retention",
       "text",
       "0",
-      "Key history that auto compaction retains: hours or a duration in periodic mode, revisions in revision mode (0: disabled).",
+      "Key history that auto compaction retains: hours or a duration in periodic mode, " +
+        "revisions in revision mode (0: disabled).",
     ),
     row("auto-compaction-mode", "text", "periodic", "Auto compaction mode: periodic or revision."),
     row(
@@ -462,7 +476,8 @@ const security: FlagGroup = {
       "client-cert-file",
       "text",
       "",
-      "Client certificate file for connections to this member's own client URLs. Validated, but this server does not use it.",
+      "Client certificate file for connections to this member's own client URLs. " +
+        "Validated, but this server does not use it.",
       inClientTls("client-cert-file"),
     ),
     row(
@@ -504,7 +519,8 @@ const security: FlagGroup = {
       "client-cert-spiffe",
       "switch",
       "false",
-      "Use the SPIFFE ID in a client certificate as its user name, in place of the common name. Needs --client-cert-auth.",
+      "Use the SPIFFE ID in a client certificate as its user name, in place of the common name. " +
+        "Needs --client-cert-auth.",
       inClientTls("spiffe"),
     ),
     row(
@@ -598,7 +614,8 @@ const security: FlagGroup = {
       "host-whitelist",
       "set",
       "",
-      "Allowed Host headers of HTTP requests without TLS (*: all; empty: all except hostnames that could be used for DNS rebinding).",
+      "Allowed Host headers of HTTP requests without TLS (*: all; empty: " +
+        "all except hostnames that could be used for DNS rebinding).",
     ),
     row("tls-min-version", "text", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."),
     row("tls-max-version", "text", "", "Maximum TLS version: TLS1.2 or TLS1.3 (empty: the highest supported)."),
@@ -612,7 +629,8 @@ const auth: FlagGroup = {
       "initial-root-auth",
       "text",
       "",
-      "With certificate, a new cluster starts with authentication enabled, and a client certificate with the common name root is the user root.",
+      "With certificate, a new cluster starts with authentication enabled, " +
+        "and a client certificate with the common name root is the user root.",
     ),
     row(
       "initial-root-password-file",
@@ -681,7 +699,8 @@ const logging: FlagGroup = {
       "log-rotation-config-json",
       "text",
       '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
-      "Log rotation settings as JSON: file size in megabytes (maxsize), and days (maxage) and number (maxbackups) of rotated files to retain.",
+      "Log rotation settings as JSON: file size in megabytes (maxsize), " +
+        "and days (maxage) and number (maxbackups) of rotated files to retain.",
     ),
     row(
       "warning-unary-request-duration",
@@ -712,7 +731,8 @@ const witness: FlagGroup = {
       "witness-url",
       "text",
       "",
-      "s3://bucket/prefix or file:///shared/folder: a tie-breaker that lets two members survive the loss of either. Ignored once the cluster has had a witness.",
+      "s3://bucket/prefix or file:///shared/folder: " +
+        "a tie-breaker that lets two members survive the loss of either. Ignored once the cluster has had a witness.",
     ),
   ],
 };
@@ -754,13 +774,15 @@ const backup: FlagGroup = {
       "backup-retention",
       "text",
       "7d",
-      "How far back the archive stays restorable. The newest snapshot and its changes are never pruned. With off, nothing is deleted.",
+      "How far back the archive stays restorable. The newest snapshot and its changes are never pruned. " +
+        "With off, nothing is deleted.",
     ),
     row(
       "backup-key-file",
       "text",
       "",
-      "Path to a key of at least 32 bytes that encrypts the archive. Of several comma-separated paths, the first encrypts and all decrypt.",
+      "Path to a key of at least 32 bytes that encrypts the archive. " +
+        "Of several comma-separated paths, the first encrypts and all decrypt.",
     ),
     row(
       "backup-allow-plaintext",
@@ -953,7 +975,8 @@ const old: FlagGroup = {
       "experimental-enable-lease-checkpoint",
       "switch",
       "false",
-      "Checkpoint remaining lease TTLs, so that a leader change does not reset them. Always on, unless a member runs Go etcd.",
+      "Checkpoint remaining lease TTLs, so that a leader change does not reset them. " +
+        "Always on, unless a member runs Go etcd.",
       isOld,
     ),
     row(

@@ -52,6 +52,9 @@ function certificateLockout(settings: Settings, hasPassword: boolean): string | 
   const allowedUris = settings.list("client-cert-allowed-uri");
   const allowsOnlyWorkloads = allowedUris.length > 0 && allowedUris.every((uri) => uri.startsWith("spiffe:"));
   if (settings.switch("client-cert-spiffe") && allowsOnlyWorkloads)
-    return "needs --initial-root-password-file here: with these --client-cert-allowed-uri, every certificate logs in by its SPIFFE ID, and none as root";
+    return (
+      "needs --initial-root-password-file here: with these --client-cert-allowed-uri, " +
+      "every certificate logs in by its SPIFFE ID, and none as root"
+    );
   return undefined;
 }

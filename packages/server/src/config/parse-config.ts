@@ -91,7 +91,9 @@ function fromFile(path: string, input: ConfigInput): ConfigResult {
   if (!flags.ok) return refused(`${flags.error} (${path})`);
   const resolved = resolveRelativePaths(flags.value, path);
   if (!resolved.ok) return refused(resolved.error);
-  const note = `loaded server configuration, other configuration command line flags and environment variables will be ignored if provided: ${path}`;
+  const note =
+    "loaded server configuration, other configuration command line flags " +
+    `and environment variables will be ignored if provided: ${path}`;
   return finish(
     resolved.value.map((flag) => ({ flag, source: file })),
     { input, warnings: [note, ...warnings] },

@@ -23,7 +23,8 @@ export function readReplica(settings: Settings): Parsed<ReplicaConfig | undefine
     return refuse("--replica-of does not work with --journal-url: a replica is a Raft cluster");
   if (isLegacy(settings.compat))
     return refuse(
-      `--replica-of does not work with --compat ${settings.compat}, whose members write v2 keys: use a listener with ?dialect=${settings.compat}`,
+      `--replica-of does not work with --compat ${settings.compat}, whose members write v2 keys: ` +
+        `use a listener with ?dialect=${settings.compat}`,
     );
   try {
     parseArchiveUrl(url);

@@ -137,7 +137,10 @@ function checkAvailable(
 ): string | undefined {
   if (row.status !== "later" || isDefault(row, { value, compat })) return undefined;
   const fallback = quote(defaultText(row, compat));
-  return `--${row.name} is not available yet in this server (set to ${quote(text)}; only its default ${fallback} is accepted)`;
+  return (
+    `--${row.name} is not available yet in this server (set to ${quote(text)}; ` +
+    `only its default ${fallback} is accepted)`
+  );
 }
 
 function noteOn(row: FlagRow, { value, compat }: { value: FlagValue; compat: Compat }): string | undefined {

@@ -39,8 +39,9 @@ export class StoreCorruptionError extends Error {
   constructor(path: string, reason: string) {
     const dataDir = /^(.*)\/member\/store(\/|$)/.exec(path)?.[1] ?? "DIR";
     super(
-      `${path} is corrupt: ${reason}. To rebuild this member from its peers, run "etcdutl rebuild --data-dir ${dataDir}" and start it ` +
-        `again. If no healthy member is left, restore a backup with "etcdutl snapshot restore"`,
+      `${path} is corrupt: ${reason}. To rebuild this member from its peers, ` +
+        `run "etcdutl rebuild --data-dir ${dataDir}" and start it again. ` +
+        'If no healthy member is left, restore a backup with "etcdutl snapshot restore"',
     );
     this.path = path;
   }

@@ -21,7 +21,8 @@ export async function runBackupOperatorSeeds(
     print(`npm run suite -- sim --operator --seed ${seed} fails after ${actions.join(", ")}: ${complaints[0]}`);
   }
   print(
-    `${seeds - totals.failed} of ${seeds} schedules passed: ${totals.backups} green backups and ${totals.replicas} following replicas checked`,
+    `${seeds - totals.failed} of ${seeds} schedules passed: ` +
+      `${totals.backups} green backups and ${totals.replicas} following replicas checked`,
   );
   print(excuses.summary());
   return totals.failed === 0 ? 0 : 1;

@@ -35,7 +35,8 @@ export const nodeDataFiles: DataFiles = {
     if ((await opened.stat()).isDirectory()) {
       await opened.close();
       throw new Error(
-        `${path} is a folder, not a snapshot file. For the archive of a continuous backup, pass ${pathToFileURL(path).href}`,
+        `${path} is a folder, not a snapshot file. ` +
+          `For the archive of a continuous backup, pass ${pathToFileURL(path).href}`,
       );
     }
 

@@ -67,7 +67,8 @@ export function refuseOlderCas(draft: ClusterDraft): void {
     const cas = draft.pki.describe(draft.read(`${folder}/tls/peer-ca.crt`) ?? "");
     if (cas.some(({ subject }) => Number(/CN=etcd peer CA (\d+)$/.exec(subject)?.[1]) > newest))
       throw refusal(
-        `${draft.shown(`${folder}/tls`)} has a CA that ${draft.shown("ca")} lacks, because that is from before a rotation: restore a newer backup of it, or see "Replace a lost CA folder" in docs/certificates.md`,
+        `${draft.shown(`${folder}/tls`)} has a CA that ${draft.shown("ca")} lacks, because that is from before a ` +
+          'rotation: restore a newer backup of it, or see "Replace a lost CA folder" in docs/certificates.md',
       );
   }
 }

@@ -93,7 +93,8 @@ export async function withDraft(session: UtlSession, { create, isReadOnly, use }
     const record = readRecord(folder, dir) ?? create?.();
     if (record === undefined)
       throw refusal(
-        `${dir}/${recordPath} does not exist: give the folder that "etcdutl init" wrote, which contains ca/. If that is lost, see "Replace a lost CA folder" in docs/certificates.md`,
+        `${dir}/${recordPath} does not exist: give the folder that "etcdutl init" wrote, which contains ca/. ` +
+          'If that is lost, see "Replace a lost CA folder" in docs/certificates.md',
       );
 
     await use(new ClusterDraft(session, { folder, record }));

@@ -101,8 +101,11 @@ function* checkMember(draft: ClusterDraft, sighting: Sighting): Iterable<Finding
 
   const { clusterName } = report;
   if (clusterName !== undefined && clusterName !== clusterNameOf(draft.record)) {
-    const fact = `${member.name} has the cluster name ${goQuote(clusterName)}, so a member from ${draft.shown()} could not join`;
-    const remedy = `If the cluster was restored under that name, run: etcdutl init ${draft.shown()} --cluster-name NAME`;
+    const fact =
+      `${member.name} has the cluster name ${goQuote(clusterName)}, ` +
+      `so a member from ${draft.shown()} could not join`;
+    const command = `etcdutl init ${draft.shown()} --cluster-name NAME`;
+    const remedy = `If the cluster was restored under that name, run: ${command}`;
     yield { cause: "other", message: `${fact}. ${remedy}` };
   }
 

@@ -7,7 +7,10 @@ export function copyText(draft: ClusterDraft, holders: readonly Holder[]): strin
   const lines = holders.map((holder) => {
     return `  ${draft.shown(`${holder.folder}/tls`)}   (${destinationOf(holder)})\n`;
   });
-  return `Copy the files in these folders over their copies, if you made any. Members need no restart.\n${lines.join("")}`;
+  return (
+    "Copy the files in these folders over their copies, if you made any. " +
+    `Members need no restart.\n${lines.join("")}`
+  );
 }
 
 function destinationOf(holder: Holder): string {

@@ -120,7 +120,8 @@ async function addMembers(session: UtlSession, draft: ClusterDraft): Promise<voi
   const clusterFlag = clusterFlags.find(({ name }) => session.flags.isSet(name));
   if (clusterFlag !== undefined)
     throw refusal(
-      `--${clusterFlag.name} applies only to a new cluster: new members get the settings in ${draft.shown("ca/cluster.json")}`,
+      `--${clusterFlag.name} applies only to a new cluster: ` +
+        `new members get the settings in ${draft.shown("ca/cluster.json")}`,
     );
 
   const isRenaming = session.flags.isSet(clusterNameFlag.name);

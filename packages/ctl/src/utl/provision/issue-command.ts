@@ -21,7 +21,9 @@ const userName = /^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@:+-]{0,63}$/u;
 export const issueCommand: Command<UtlSession> = {
   use: "issue DIR USER",
   short: "Issues a client certificate that logs in as USER",
-  long: "Writes the certificate, its key and an env file to DIR/users/USER. Create the user and its roles with etcdctl.",
+  long:
+    "Writes the certificate, its key and an env file to DIR/users/USER. " +
+    "Create the user and its roles with etcdctl.",
   argumentCount: 2,
   flags: [
     { ...validityFlag, preset: "", usage: `${validityFlag.usage} (default: as for the cluster)` },
@@ -30,7 +32,8 @@ export const issueCommand: Command<UtlSession> = {
       kind: "bool",
       preset: "false",
       usage:
-        "Issue a certificate for the dashboard and the JSON gateway. It only opens the connection; its holder logs in with a password",
+        "Issue a certificate for the dashboard and the JSON gateway. " +
+        "It only opens the connection; its holder logs in with a password",
     },
     {
       name: "proxy",
@@ -75,7 +78,8 @@ async function issue(session: UtlSession, draft: ClusterDraft): Promise<void> {
 }
 
 function userText(draft: ClusterDraft, { name, folder }: User): string {
-  const issued = `Issued a certificate for ${name} in ${draft.shown(folder)}. To use it: . ${draft.shown(`${folder}/env`)}\n`;
+  const issued =
+    `Issued a certificate for ${name} in ${draft.shown(folder)}. To use it: . ` + `${draft.shown(`${folder}/env`)}\n`;
   if (name === "root") return issued;
 
   return `${issued}

@@ -34,7 +34,8 @@ export function planMembers(args: readonly string[], { flags, existing, defaults
     // Compare names case-insensitively: they are folder names, and some file systems ignore case.
     if (members.some((other) => other.name.toLowerCase() === name.toLowerCase()))
       throw refusal(
-        `the cluster already has a member named ${name}, and init overwrites nothing: to change its address or names, use "etcdutl cert renew"`,
+        `the cluster already has a member named ${name}, and init overwrites nothing: ` +
+          'to change its address or names, use "etcdutl cert renew"',
       );
 
     const neighbours = members.filter((other) => other.host === host || isLoopback(host));
@@ -60,7 +61,8 @@ export function checkHosts(members: readonly MemberAddress[], { skipsPeerSanVeri
   const kinds = remote.map(({ host }) => kindOfHost(host));
   if (kinds.includes("ipv4") && kinds.includes("ipv6") && !skipsPeerSanVerification)
     throw refusal(
-      "with both IPv4 and IPv6 hosts, members connect from addresses that their certificates lack: use one kind, or create the cluster with --peer-skip-client-san-verification",
+      "with both IPv4 and IPv6 hosts, members connect from addresses that their certificates lack: " +
+        "use one kind, or create the cluster with --peer-skip-client-san-verification",
     );
 
   const owners = new Map<string, string>();
@@ -90,7 +92,8 @@ export function parseMember(arg: string): { name: string; host: string } {
 
   if (!memberName.test(name))
     throw refusal(
-      `invalid member name ${goQuote(name)}: use up to 57 letters, digits, ".", "_" and "-", starting with a letter or digit`,
+      `invalid member name ${goQuote(name)}: use up to 57 letters, digits, ".", "_" and "-", ` +
+        "starting with a letter or digit",
     );
   if (reservedNames.includes(name.toLowerCase()))
     throw refusal(`a member cannot be named ${name}, because init uses that folder: choose another name`);
@@ -98,7 +101,8 @@ export function parseMember(arg: string): { name: string; host: string } {
   const host = parseHost(hostText);
   if (host === undefined)
     throw refusal(
-      `invalid host ${goQuote(hostText)} of ${name}: give a DNS name or IP address, without a scheme or port (see --client-port and --peer-port)`,
+      `invalid host ${goQuote(hostText)} of ${name}: give a DNS name or IP address, ` +
+        "without a scheme or port (see --client-port and --peer-port)",
     );
   if (host === "0.0.0.0" || host === "::")
     throw refusal(`invalid host ${host} of ${name}: give the address at which clients and other members reach it`);
@@ -144,7 +148,8 @@ function choosePorts(
   for (const port of ports.filter((one) => one !== 0)) {
     if (port > portMax || taken.has(port))
       throw refusal(
-        `${name} cannot use port ${port}, which is taken on its host or too high: set --client-port, --peer-port and --metrics-port`,
+        `${name} cannot use port ${port}, which is taken on its host or too high: ` +
+          "set --client-port, --peer-port and --metrics-port",
       );
     taken.add(port);
   }

@@ -96,7 +96,8 @@ async function reissueMembers(session: UtlSession, draft: ClusterDraft): Promise
   // The operator must confirm this step, because a server cannot find out which CAs its clients trust.
   if (!session.flags.isOn("clients-updated"))
     throw refusal(
-      `after step 3, a client without the files of step 2 cannot connect. Nothing was changed.\n${copyText(draft, users)}When all clients use them, add --clients-updated.`,
+      "after step 3, a client without the files of step 2 cannot connect. Nothing was changed.\n" +
+        `${copyText(draft, users)}When all clients use them, add --clients-updated.`,
     );
   await requireInPlace(session, { draft, step: 1, expectation: "accepts new" });
 

@@ -51,7 +51,8 @@ function summaryOf(report: RollbackReport): string {
   const skipped = expired.length + leased.length + conflicts.length;
   if (changes.length + skipped === 0) return `Nothing to roll back: no key differs from revision ${toRevision}.`;
   const count = (action: string) => changes.filter((change) => actionOf(change) === action).length;
-  const counts = `${count("create")} created, ${count("update")} updated, ${count("delete")} deleted, ${skipped} skipped`;
+  const counts =
+    `${count("create")} created, ${count("update")} updated, ${count("delete")} deleted, ` + `${skipped} skipped`;
   if (isDryRun) return `Dry run, nothing was changed. A rollback to revision ${toRevision} would have ${counts}.`;
   return `Rolled back from revision ${fromRevision} to revision ${toRevision}: ${counts}.`;
 }

@@ -97,7 +97,8 @@ export class SafetyChecker {
       if (applied === undefined || applied.seenInTerm >= first.term) continue;
       if (storage.term(index) === applied.term) continue;
       throw new SafetyViolation(
-        `leader completeness: the leader of term ${first.term} misses entry ${applied.fingerprint}, it has term ${storage.term(index)}`,
+        `leader completeness: the leader of term ${first.term} misses entry ${applied.fingerprint}, ` +
+          `it has term ${storage.term(index)}`,
       );
     }
   }

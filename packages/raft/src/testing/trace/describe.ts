@@ -39,7 +39,8 @@ export function describeReady(ready: Ready): string {
   if (ready.hardState !== undefined) lines.push(`HardState ${describeHardState(ready.hardState)}`);
   if (ready.readStates.length > 0) {
     lines.push(
-      `ReadStates [${ready.readStates.map(({ index, context }) => `{${index} [${[...context].join(" ")}]}`).join(" ")}]`,
+      "ReadStates " +
+        `[${ready.readStates.map(({ index, context }) => `{${index} [${[...context].join(" ")}]}`).join(" ")}]`,
     );
   }
   if (ready.entries.length > 0) lines.push("Entries:", ...ready.entries.map(describeEntry));
@@ -53,7 +54,9 @@ export function describeReady(ready: Ready): string {
 /** Describes a message, over several lines when it carries several entries, a snapshot or responses. */
 export function describeMessage(message: Message, indent = ""): string {
   const { from, to, type, term, logTerm, index } = message;
-  let text = `${indent}${describeTarget(from)}->${describeTarget(to)} ${messageTypeNames[type]} Term:${term} Log:${logTerm}/${index}`;
+  let text =
+    `${indent}${describeTarget(from)}->${describeTarget(to)} ${messageTypeNames[type]} ` +
+    `Term:${term} Log:${logTerm}/${index}`;
   if (message.reject) text += ` Rejected (Hint: ${message.rejectHint})`;
   if (message.commit !== 0) text += ` Commit:${message.commit}`;
   if (message.vote !== noNode) text += ` Vote:${message.vote}`;
@@ -100,7 +103,10 @@ function describeSnapshot({ metadata }: Snapshot): string {
 
 function describeConfState({ voters, votersOutgoing, learners, learnersNext, autoLeave }: ConfState): string {
   const list = (ids: readonly bigint[]) => `[${ids.join(" ")}]`;
-  return `Voters:${list(voters)} VotersOutgoing:${list(votersOutgoing)} Learners:${list(learners)} LearnersNext:${list(learnersNext)} AutoLeave:${autoLeave}`;
+  return (
+    `Voters:${list(voters)} VotersOutgoing:${list(votersOutgoing)} Learners:${list(learners)} ` +
+    `LearnersNext:${list(learnersNext)} AutoLeave:${autoLeave}`
+  );
 }
 
 function describeTarget(id: bigint): string {

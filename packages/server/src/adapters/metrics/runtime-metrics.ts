@@ -16,22 +16,26 @@ const figures: readonly [name: string, help: string, read: () => number][] = [
   ],
   [
     "go_memstats_heap_alloc_bytes",
-    "Number of heap bytes allocated and currently in use, same as go_memstats_alloc_bytes. Equals to /memory/classes/heap/objects:bytes.",
+    "Number of heap bytes allocated and currently in use, same as go_memstats_alloc_bytes. " +
+      "Equals to /memory/classes/heap/objects:bytes.",
     () => processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_inuse_bytes",
-    "Number of heap bytes that are in use. Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes",
+    "Number of heap bytes that are in use. " +
+      "Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes",
     () => processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_idle_bytes",
-    "Number of heap bytes waiting to be used. Equals to /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
+    "Number of heap bytes waiting to be used. " +
+      "Equals to /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
     () => processHeapUse().totalBytes - processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_sys_bytes",
-    "Number of heap bytes obtained from system. Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes + /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
+    "Number of heap bytes obtained from system. Equals to /memory/classes/heap/objects:bytes + " +
+      "/memory/classes/heap/unused:bytes + /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
     () => processHeapUse().totalBytes,
   ],
   [

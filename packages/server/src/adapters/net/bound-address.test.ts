@@ -68,7 +68,8 @@ test("localhost binds 127.0.0.1, even if it has other addresses", async () => {
 
 test("listenOn() replaces a Unix socket file left by a killed server, but fails with EADDRINUSE if a server is listening on it", async () => {
   const path = join(dir, "etcd.sock");
-  const listening = `require("node:net").createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))`;
+  const listening =
+    'require("node:net").createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))';
   assert.equal(spawnSync(process.execPath, ["-e", listening, path]).signal, "SIGKILL");
   assert.equal(existsSync(path), true);
   await listenOn(create(), { path });

@@ -23,7 +23,8 @@ export function checkLockSupport(): void {
   const maps = "/proc/self/maps";
   if (existsSync("/etc/alpine-release") || (existsSync(maps) && readFileSync(maps, "utf8").includes("/ld-musl-")))
     throw new Error(
-      "a data directory needs Linux with glibc; Alpine and other systems with musl are not supported: use an image based on Debian, such as node:slim",
+      "a data directory needs Linux with glibc; Alpine and other systems with musl are not supported: " +
+        "use an image based on Debian, such as node:slim",
     );
 }
 

@@ -28,7 +28,10 @@ function problemOf(name: string, messages: string): string | undefined {
 
   if (/No native build was found|Cannot find (native binding|addon|the native)/.test(messages)) {
     const platform = `${process.platform}-${process.arch}`;
-    return `is not installed for ${platform}: install etcd-ts on this platform and with optional dependencies, or ${useArchive}`;
+    return (
+      `is not installed for ${platform}: ` +
+      `install etcd-ts on this platform and with optional dependencies, or ${useArchive}`
+    );
   }
   return undefined;
 }

@@ -59,8 +59,8 @@ export function createOwnerCalls({ promises: fs, constants, existsSync }: typeof
         const target = await fs.stat(at).catch(() => undefined);
         if (target?.uid === link.uid) continue;
         throw new Error(
-          `${at} is a symbolic link of user ${link.uid} to a file that this user does not own, so root does not follow it: ` +
-            "remove the link, pass its target instead, or run the command as that user",
+          `${at} is a symbolic link of user ${link.uid} to a file that this user does not own, ` +
+            "so root does not follow it: remove the link, pass its target instead, or run the command as that user",
         );
       }
     },

@@ -86,8 +86,8 @@ function contextOf(options: SecureContextOptions): SecureContext {
     return createSecureContext(options);
   } catch (error) {
     throw new JournalError(
-      `invalid TLS settings (${(error as Error).message}): check that sslcert and sslkey are PEM files that belong together, ` +
-        "and check sslpassword, sslcrl, ssl_min_protocol_version and ssl_max_protocol_version",
+      `invalid TLS settings (${(error as Error).message}): check that sslcert and sslkey are PEM files ` +
+        "that belong together, and check sslpassword, sslcrl, ssl_min_protocol_version and ssl_max_protocol_version",
     );
   }
 }

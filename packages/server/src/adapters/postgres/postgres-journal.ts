@@ -137,8 +137,9 @@ export class PostgresJournal implements JournalDatabase {
     } catch (error) {
       if (!hasState(error, sqlStates.noPrivilege) && !hasState(error, sqlStates.noSchema)) throw error;
       throw new JournalError(
-        `cannot create the journal's tables at ${this.location}: ${error.message}. The first schema of the search_path must exist, ` +
-          "and the user needs CREATE and USAGE on it: GRANT CREATE, USAGE ON SCHEMA public TO the user, or make it the database's owner",
+        `cannot create the journal's tables at ${this.location}: ${error.message}. ` +
+          "The first schema of the search_path must exist, and the user needs CREATE and USAGE on it: " +
+          "GRANT CREATE, USAGE ON SCHEMA public TO the user, or make it the database's owner",
       );
     }
   }
@@ -351,7 +352,8 @@ export class PostgresJournal implements JournalDatabase {
 
   #noPrivilege(cause: string): JournalError {
     return new JournalError(
-      `cannot use the journal at ${this.location}: ${cause}. Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${tables.join(", ")} TO the user`,
+      `cannot use the journal at ${this.location}: ${cause}. ` +
+        `Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${tables.join(", ")} TO the user`,
     );
   }
 }

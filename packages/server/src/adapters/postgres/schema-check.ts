@@ -27,13 +27,15 @@ export function checkSchemas(
   const requested = requestedSchema(options);
   if (requested !== undefined && first !== null && first !== requested) {
     throw new JournalError(
-      `cannot use the journal at ${location}: the search_path asks for schema "${requested}", but the session uses "${first}". ` +
-        "Create the schema and grant USAGE on it. If a pooler drops the options, use a user for each cluster: ALTER ROLE ... SET search_path",
+      `cannot use the journal at ${location}: the search_path asks for schema "${requested}", ` +
+        `but the session uses "${first}". Create the schema and grant USAGE on it. ` +
+        "If a pooler drops the options, use a user for each cluster: ALTER ROLE ... SET search_path",
     );
   }
   if (found !== null && found !== first) {
     throw new JournalError(
-      `cannot use the journal at ${location}: the first schema of the search_path, "${first}", has no journal, but "${found}" has one. ` +
+      `cannot use the journal at ${location}: ` +
+        `the first schema of the search_path, "${first}", has no journal, but "${found}" has one. ` +
         `Set the search_path to "${found}" alone to join that cluster, or to "${first}" alone to bootstrap a new one`,
     );
   }

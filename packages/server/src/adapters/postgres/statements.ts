@@ -66,7 +66,9 @@ export type Statements = ReturnType<typeof statementsFor>;
 export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) {
   const bounded = isPostgres ? withLockTimeout : "true";
   const instance = isPostgres ? instanceOfHead : "NULL::text";
-  const hint = `CASE WHEN $10::boolean THEN pg_notify('${hintChannel}', $1::text || ':' || $2::text || ':' || last_index::text) END`;
+  const hint =
+    `CASE WHEN $10::boolean THEN pg_notify('${hintChannel}', ` +
+    "$1::text || ':' || $2::text || ':' || last_index::text) END";
   return {
     // The update's row lock orders concurrent appends. A repeated batch violates the unique constraint, which undoes
     // the update.
@@ -117,7 +119,9 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
         AND ${isPostgres ? withoutWaiting : "true"}`,
     },
     createHead: {
-      text: "INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason) VALUES (1, $1, $2, $3, $4) ON CONFLICT (id) DO NOTHING",
+      text:
+        "INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason) VALUES (1, $1, $2, " +
+        "$3, $4) ON CONFLICT (id) DO NOTHING",
     },
     stop: {
       text: `UPDATE etcd_head SET stop_reason = $2 WHERE cluster_id = $1 AND stop_reason IS NULL AND ${bounded}`,
@@ -173,7 +177,9 @@ function checkpointStatements(bounded: string) {
     readChunk: { text: "SELECT size, data FROM etcd_checkpoints WHERE checkpoint_id = $1 AND chunk = $2" },
     firstBatch: { text: "SELECT min(last_index) AS last_index FROM etcd_batches" },
     deleteBatches: {
-      text: "DELETE FROM etcd_batches WHERE last_index <= $1 AND last_index <= (SELECT trimmed_index FROM etcd_head WHERE id = 1)",
+      text:
+        "DELETE FROM etcd_batches WHERE last_index <= $1 AND last_index <= " +
+        "(SELECT trimmed_index FROM etcd_head WHERE id = 1)",
     },
   };
 }
@@ -185,7 +191,9 @@ export const optional = {
    * the journal uses.
    */
   probe: {
-    text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure, pg_relation_filepath(0), pg_postmaster_start_time()`,
+    text:
+      `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure, pg_relation_filepath(0), ` +
+      "pg_postmaster_start_time()",
   },
   /**
    * Selects the first schema of the `search_path` that exists, and the schema in which the journal's tables are found.
@@ -209,7 +217,9 @@ export const optional = {
       VALUES (1, $1, $2, $3, $4, true) ON CONFLICT (id) DO NOTHING`,
   },
   awaitedStandbys: {
-    text: "SELECT current_setting('synchronous_standby_names') AS names FROM pg_stat_activity WHERE wait_event = 'SyncRep' LIMIT 1",
+    text:
+      "SELECT current_setting('synchronous_standby_names') AS names FROM pg_stat_activity " +
+      "WHERE wait_event = 'SyncRep' LIMIT 1",
   },
   durability: {
     text: "SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS synchronous_commit",
@@ -223,7 +233,8 @@ export const optional = {
    * locks the table.
    */
   tuning: [
-    "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160, vacuum_truncate = false, toast.vacuum_truncate = false)",
+    "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, " +
+      "SET (toast_tuple_target = 8160, vacuum_truncate = false, toast.vacuum_truncate = false)",
     "ALTER TABLE etcd_checkpoints ALTER data SET STORAGE EXTERNAL",
     "ALTER TABLE etcd_head SET (fillfactor = 20, vacuum_truncate = false)",
     "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
@@ -236,7 +247,9 @@ export const optional = {
    * That takes half a second. On a busy database it outlasts the response timeout, on every new connection.
    */
   planReadsOnce: {
-    text: "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off",
+    text:
+      "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; " +
+      "SET enable_bitmapscan = off; SET jit = off",
   },
   vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
   /**

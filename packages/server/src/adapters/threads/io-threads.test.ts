@@ -139,7 +139,8 @@ testBoth(
 );
 
 testBoth(
-  "a client that does not read applies backpressure only to its own stream, which is cancelled when it exceeds the memory budget",
+  "a client that does not read applies backpressure only to its own stream, " +
+    "which is cancelled when it exceeds the memory budget",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start, { connectionBytes: 4 * mebibyte });
     const client = await dial();

@@ -68,7 +68,9 @@ export class TlsStatus {
     this.#metrics.gaugeOf(
       {
         name: "etcd_tls_certificate_expiration_timestamp_seconds",
-        help: "When a certificate in use expires, in Unix time: that of the port (server), a separate one for outgoing connections (client), or their CA (ca).",
+        help:
+          "When a certificate in use expires, in Unix time: that of the port (server), " +
+          "a separate one for outgoing connections (client), or their CA (ca).",
         labels: { port, certificate },
       },
       () => readMs() / 1_000,

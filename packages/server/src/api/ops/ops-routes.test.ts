@@ -165,7 +165,9 @@ test("/livez and /readyz list the result of each check with ?verbose, and /ready
   };
   await expect("/readyz", {
     status: 503,
-    body: "[-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok\n[-]linearizable_read failed: no leader\n[-]non_learner failed: not supported for learner\n\n",
+    body:
+      "[-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok\n" +
+      "[-]linearizable_read failed: no leader\n[-]non_learner failed: not supported for learner\n\n",
     given: { member },
   });
   await expect("/readyz/linearizable_read", {

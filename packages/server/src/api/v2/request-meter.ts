@@ -28,7 +28,8 @@ const helps = {
   received: "Counter of requests received into the system (successfully parsed and authd).",
   failed: "Counter of handle failures of requests (non-watches), by method (GET/PUT etc.) and code (400, 500 etc.).",
   seconds:
-    "Bucketed histogram of processing time (s) of successfully handled requests (non-watches), by method (GET/PUT etc.).",
+    "Bucketed histogram of processing time (s) of successfully handled requests (non-watches), " +
+    "by method (GET/PUT etc.).",
 };
 
 /** Counts the requests of all listeners of a member. A series is created by its first request. */

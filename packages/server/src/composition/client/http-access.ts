@@ -32,11 +32,14 @@ const warningIntervalMs = 1_000;
 
 const warningTexts = {
   v3Only:
-    "--unsafe-auth-v3-only is set: v3 authentication does not protect the v2 API, which can also add and remove members; remove the flag once all v2 clients log in",
+    "--unsafe-auth-v3-only is set: v3 authentication does not protect the v2 API, " +
+    "which can also add and remove members; remove the flag once all v2 clients log in",
   v2Only:
-    "only v2 authentication is enabled: the v3 API, which can also add and remove members, is open to everybody; run `etcdctl auth enable` with API 3",
+    "only v2 authentication is enabled: the v3 API, which can also add and remove members, is open to everybody; " +
+    "run `etcdctl auth enable` with API 3",
   guestWrites:
-    "the v2 guest role may write: clients without a login can change v2 keys and fill the storage quota; revoke the role's write permissions",
+    "the v2 guest role may write: clients without a login can change v2 keys and fill the storage quota; " +
+    "revoke the role's write permissions",
 } as const;
 
 /**

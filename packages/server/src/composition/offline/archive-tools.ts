@@ -136,8 +136,9 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
 
     if (revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
       parts.warn(
-        `the archive reaches revision ${plan.highestRevision}, so the restored cluster reuses revisions that clients may have ` +
-          `seen. To avoid that, restore again with --bump-revision ${plan.highestRevision + revisionBump}`,
+        `the archive reaches revision ${plan.highestRevision}, ` +
+          "so the restored cluster reuses revisions that clients may have seen. " +
+          `To avoid that, restore again with --bump-revision ${plan.highestRevision + revisionBump}`,
       );
     }
 

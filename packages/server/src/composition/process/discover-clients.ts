@@ -30,7 +30,8 @@ export async function discoverClients(discovery: ClientDiscovery, log: Logger): 
   }
   if (proven.length === 0)
     throw new Error(
-      `no endpoint discovered in ${domain} passed TLS verification; check --trusted-ca-file, or see --insecure-discovery`,
+      `no endpoint discovered in ${domain} passed TLS verification; ` +
+        "check --trusted-ca-file, or see --insecure-discovery",
     );
   return proven;
 }

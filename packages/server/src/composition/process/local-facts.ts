@@ -89,7 +89,8 @@ function* problemsOf(
   }
   const { problem, lagMs } = member.replica.status();
   if (member.isLeader && (problem !== "" || lagMs > replicaLagMsMax)) {
-    const message = `The replica does not keep up with its primary: ${problem || `it is ${formatGoDuration(lagMs)} behind`}`;
+    const reason = problem || `it is ${formatGoDuration(lagMs)} behind`;
+    const message = `The replica does not keep up with its primary: ${reason}`;
     yield { message, command: "etcdctl replica status", isCritical: false };
   }
   // Access warnings follow from the replicated auth state, so only the leader reports them.

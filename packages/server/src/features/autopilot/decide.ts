@@ -212,7 +212,9 @@ function removeDead(cluster: ClusterHealth): Action | undefined {
   const hasSpareVoter = votersOf(cluster).length > minVoters;
   const dead = longestUnreachable(cluster.members.filter(({ isLearner }) => isLearner || hasSpareVoter));
   if (dead === undefined || dead.unreachableMs < deadMemberMs) return undefined;
-  const reason = `it has been unreachable for ${seconds(dead.unreachableMs)}; --dead-member-timeout is ${seconds(deadMemberMs)}`;
+  const reason =
+    `it has been unreachable for ${seconds(dead.unreachableMs)}; ` +
+    `--dead-member-timeout is ${seconds(deadMemberMs)}`;
   return { type: "remove", id: dead.id, cause: "automatic", reason };
 }
 

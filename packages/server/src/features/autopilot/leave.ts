@@ -51,7 +51,8 @@ export async function answerLeave(server: LeaveServer, body: Uint8Array): Promis
     return jsonResponse(statuses.impossible, { message: `several members are named ${ambiguous}; give a peer URL` });
   const leaving = names.flatMap(named);
   if (leaving.length === 0) {
-    const message = `the members are now: ${membership.members.map(({ name, peerUrls }) => name || peerUrls[0]).join(", ")}`;
+    const names = membership.members.map(({ name, peerUrls }) => name || peerUrls[0]);
+    const message = `the members are now: ${names.join(", ")}`;
     return jsonResponse(statuses.gone, { message });
   }
   if (membership.voters.every((voter) => leaving.includes(voter)))

@@ -458,7 +458,10 @@ export class BackupMachine {
 function keyProblemOf(timelineKey: NonNullable<Heartbeat["keyId"]>, ids: readonly string[]): string | undefined {
   if (timelineKey === "" || ids.includes(timelineKey)) return undefined;
   if (ids.length === 0) return missingKeyProblem;
-  return `the archive is encrypted with key ${timelineKey}, which is not in this member's --backup-key-file (${ids.join(", ")})`;
+  return (
+    `the archive is encrypted with key ${timelineKey}, ` +
+    `which is not in this member's --backup-key-file (${ids.join(", ")})`
+  );
 }
 
 function standbyProblem({ target: { heartbeats, progress }, keyProblem }: Standby): string | undefined {

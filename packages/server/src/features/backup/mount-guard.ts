@@ -66,8 +66,8 @@ export class MountGuard {
 
     throw new ObjectStoreError(
       "unavailable",
-      `this cluster's archive is no longer at ${store.url}: check that the share is mounted, and that all members use the same one. ` +
-        `To start a new archive there instead, create the folder ${this.#pinnedPath}`,
+      `this cluster's archive is no longer at ${store.url}: check that the share is mounted, and that all members ` +
+        `use the same one. To start a new archive there instead, create the folder ${this.#pinnedPath}`,
     );
   }
 

@@ -239,8 +239,8 @@ export class Replay {
 
     if (isLate && field !== "put") {
       this.#parts.warn(
-        `the next changes were recorded after a restart or an outage, without their revisions. The last changes to users, ` +
-          `leases and v2 keys at revision ${this.state.store.currentRevision} may be left out`,
+        "the next changes were recorded after a restart or an outage, without their revisions. The last changes " +
+          `to users, leases and v2 keys at revision ${this.state.store.currentRevision} may be left out`,
       );
     }
 

@@ -110,8 +110,9 @@ function checkBeforeParting({ parting }: RestorePlan, point: ArchivePoint): void
   if (parting === undefined || point.index <= parting.index) return;
 
   throw new ArchiveError(
-    `the target is in timeline ${parting.timeline}, which may have another cluster's changes after revision ${parting.revision}. ` +
-      `Pass --to-revision ${parting.revision} for the branch point, or add --timeline ${parting.timeline} to accept those changes`,
+    `the target is in timeline ${parting.timeline}, which may have another cluster's changes after ` +
+      `revision ${parting.revision}. Pass --to-revision ${parting.revision} for the branch point, ` +
+      `or add --timeline ${parting.timeline} to accept those changes`,
   );
 }
 
@@ -140,10 +141,11 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
   const later =
     next === undefined
       ? "No later snapshot can be used yet"
-      : `Points from the snapshot at ${describePoint(next)} on can be restored too: for that snapshot, pass ${flagsFor(next.index)}`;
+      : `Points from the snapshot at ${describePoint(next)} on can be restored too: ` +
+        `for that snapshot, pass ${flagsFor(next.index)}`;
   return new ArchiveError(
-    `${listOf(crossed?.reason ?? error?.message)}. Both sides of a split cluster have uploaded, ` +
-      `so the target may have the other side's changes. For the last point that is not in doubt, pass ${flagsFor(safeIndex)}. ${later}`,
+    `${listOf(crossed?.reason ?? error?.message)}. Both sides of a split cluster have uploaded, so the target may ` +
+      `have the other side's changes. For the last point that is not in doubt, pass ${flagsFor(safeIndex)}. ${later}`,
   );
 }
 
@@ -188,7 +190,10 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
 
     const isAtRevision = replay.point.revision === toRevision && replay.state.store.currentRevision === toRevision;
     if (!isArchiveDamage(error) || !isAtRevision || (await isPruned(timeline, firstCheckpointOf(plan)))) throw error;
-    return `${error.message}. Later changes to users, leases and v2 keys at revision ${toRevision}, if any, are left out`;
+    return (
+      `${error.message}. Later changes to users, leases and v2 keys at revision ${toRevision}, ` +
+      "if any, are left out"
+    );
   }
 
   const { point } = replay;
@@ -201,7 +206,10 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
   if (toTimeMs <= knownUntilMs) return undefined;
 
   const [wanted, known] = [toTimeMs, knownUntilMs].map((timeMs) => new Date(timeMs).toISOString());
-  return `timeline ${timeline.path} is known to be complete only up to ${known}. Changes between then and ${wanted}, if any, are not restored`;
+  return (
+    `timeline ${timeline.path} is known to be complete only up to ${known}. ` +
+    `Changes between then and ${wanted}, if any, are not restored`
+  );
 }
 
 async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded> {

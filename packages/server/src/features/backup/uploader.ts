@@ -60,7 +60,8 @@ interface Comparison {
 
 /** The error that a member reports if it has no key, but the archive is encrypted. */
 export const missingKeyProblem =
-  "the backup is encrypted, but this member has no --backup-key-file. To turn encryption off, start every member with --backup-allow-plaintext";
+  "the backup is encrypted, but this member has no --backup-key-file. " +
+  "To turn encryption off, start every member with --backup-allow-plaintext";
 
 /** Backup intervals between routine comparisons of the timelines, while this timeline is the default one. */
 const lineageIntervals = 1_800;

@@ -150,7 +150,9 @@ async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
     if (!isArchiveDamage(error)) throw error;
     if (!(error instanceof ArchiveGapError) || next === undefined) result.faults.push(error.message);
     else
-      result.gap = `nothing between ${describePoint(replay!.point)} and ${describePoint(next)} can be restored: ${error.message}`;
+      result.gap =
+        `nothing between ${describePoint(replay!.point)} ` +
+        `and ${describePoint(next)} can be restored: ${error.message}`;
   } finally {
     if (replay !== undefined) result.reached = await finish(replay);
   }

@@ -30,7 +30,9 @@ export function* checkSettings({ members }: ClusterView): Iterable<Fault> {
     if (groups.size === 1) continue;
     const sorted = [...groups].sort(([, a], [, b]) => b.length - a.length);
     const values = sorted.map(([value, group]) => `${value || "unset"} on ${namesOf(group)}`).join("; ");
-    const message = `--${name} differs: ${values}. Restart the members with one value, one at a time, and check again after each.`;
+    const message =
+      `--${name} differs: ${values}. Restart the members with one value, one at a time, ` +
+      "and check again after each.";
     yield { check: "settings", severity: "warning", message, steps: [inspect("doctor")] };
   }
 }
@@ -69,7 +71,9 @@ export function* checkClocks({ members }: ClusterView): Iterable<Fault> {
   if (ahead === undefined || behind === undefined || ahead.minMs - behind.maxMs <= skewMsMax) return;
 
   const skew = formatGoDuration(ahead.minMs - behind.maxMs);
-  const message = `The clock of ${nameOf(ahead.member)} is at least ${skew} ahead of that of ${nameOf(behind.member)}. Certificates, tokens and backup times depend on it: synchronize the clocks with NTP.`;
+  const message =
+    `The clock of ${nameOf(ahead.member)} is at least ${skew} ahead of that of ${nameOf(behind.member)}. ` +
+    "Certificates, tokens and backup times depend on it: synchronize the clocks with NTP.";
   const steps = [ahead, behind].map(({ member }) => runOn(nameOf(member), ["timedatectl", "set-ntp", "true"]));
   yield { check: "clock", severity: "warning", message, steps };
 }

@@ -261,7 +261,10 @@ function summaryOf({ voters, available, usesJournal, hasQuorum, failuresTolerate
   const kind = usesJournal ? "journal servers" : "voters";
   if (!hasQuorum) {
     const responding = voters.filter(({ error }) => error === "");
-    return `The cluster is unavailable at these endpoints. Responding ${kind}: ${responding.length} of ${voters.length}.`;
+    return (
+      `The cluster is unavailable at these endpoints. Responding ${kind}: ` +
+      `${responding.length} of ${voters.length}.`
+    );
   }
 
   const failures = count === 1 ? "1 failure" : `${count} failures`;

@@ -27,7 +27,8 @@ export function findSplit(results: readonly EndpointResult[]): Fault | undefined
     }),
   );
   const remedy =
-    "Correct --endpoints if it is wrong. Otherwise each side may have writes that the other lacks: stop the clients, save every side, and stop the members of the wrong one.";
+    "Correct --endpoints if it is wrong. Otherwise each side may have writes that the other lacks: " +
+    "stop the clients, save every side, and stop the members of the wrong one.";
   return {
     check: "quorum",
     severity: "critical",
@@ -98,7 +99,10 @@ function troubleAt(result: EndpointResult, view: ClusterView): string | undefine
   }
 
   if (memberId !== undefined && !view.members.some(({ id }) => id === memberId))
-    return `leads to ${formatId(memberId)}, which is not a member of the cluster and may have other data. Keep clients away from it. To give that data up, stop its server and run etcdutl recover --keep cluster there`;
+    return (
+      `leads to ${formatId(memberId)}, which is not a member of the cluster and may have other data. Keep clients ` +
+      "away from it. To give that data up, stop its server and run etcdutl recover --keep cluster there"
+    );
 
   // If no endpoint commits, the quorum check reports that, even if it is skipped.
   const failure = examination?.commit?.error;

@@ -50,7 +50,9 @@ export function* checkConnections({ members }: ClusterView): Iterable<Fault> {
     const cut = responding.slice(at + 1).filter((other) => isCut(member, other));
     if (cut.length === 0) continue;
 
-    const message = `${nameOf(member)} has no peer connection to ${namesOf(cut)}. Check the firewall, peer URLs and peer certificates.`;
+    const message =
+      `${nameOf(member)} has no peer connection to ${namesOf(cut)}. ` +
+      "Check the firewall, peer URLs and peer certificates.";
     const urls = cut.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
     const steps = urls.map((url) => runOn(nameOf(member), ["curl", "-v", "-m", "5", `${url}/version`]));
     yield { ...warning, message, steps };

@@ -21,7 +21,8 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   if (hasQuorum) {
     if (voters.length !== 2 || usesJournal || witnessOf(voters).state !== "none") return;
     const message =
-      "With two voters, the failure of either stops the cluster. Add a third (docs/clusters.md), or a witness (docs/witness.md).";
+      "With two voters, the failure of either stops the cluster. " +
+      "Add a third (docs/clusters.md), or a witness (docs/witness.md).";
     yield { check: "quorum", severity: "warning", message, steps: [inspect("member list -w table")] };
   } else if (usesJournal) {
     const message = "No member can serve writes. Check the PostgreSQL database; the servers' logs have the error.";
@@ -31,12 +32,14 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
     yield { ...critical, message, steps: [inspect("doctor")] };
   } else if (hasLeader && isCutOffFromLeader(view)) {
     const message =
-      "The members at these endpoints are cut off from a leader that others follow. Check their peer connections, and run doctor with the endpoints of the others too.";
+      "The members at these endpoints are cut off from a leader that others follow. " +
+      "Check their peer connections, and run doctor with the endpoints of the others too.";
     const endpoints = reporting(view.members).flatMap((member) => endpointsOf(view, member));
     yield { ...critical, message, steps: [{ ...inspect("doctor"), endpoints }] };
   } else if (hasLeader) {
     const message =
-      "The cluster has a leader, but a write did not commit in time. Check the disks of the voters, and their connections to the leader.";
+      "The cluster has a leader, but a write did not commit in time. " +
+      "Check the disks of the voters, and their connections to the leader.";
     yield { ...critical, message, steps: [inspect("doctor")] };
   } else {
     yield quorumLoss(view, access);
@@ -57,7 +60,8 @@ export function* checkWitness(view: ClusterView): Iterable<Fault> {
 
   // Without a quorum, the finding of the quorum check reports the fence.
   if (hasQuorum && isWitnessFenced(view)) {
-    const message = `${fencedRisk}. If you have kept this one and the witness stays fenced, run etcdctl witness set again.`;
+    const advice = "If you have kept this one and the witness stays fenced, run etcdctl witness set again.";
+    const message = `${fencedRisk}. ${advice}`;
     yield { ...warning, severity: "critical", message };
   }
 
@@ -87,7 +91,8 @@ function quorumLoss(view: ClusterView, access: Access): Fault {
     if (!isWitnessHeld(view)) return { ...critical, message, steps: saving };
 
     const remedy =
-      "If the holder of the witness's vote has lost its data, stop it, and restore its volume or recover from another member (docs/disaster-recovery.md).";
+      "If the holder of the witness's vote has lost its data, stop it, " +
+      "and restore its volume or recover from another member (docs/disaster-recovery.md).";
     return { ...critical, message: `${message} ${remedy}`, steps: [...saving, ...recoverySteps(view, "the holder")] };
   }
 
@@ -104,7 +109,9 @@ function quorumLoss(view: ClusterView, access: Access): Fault {
       ? `Start or reconnect ${namesOf(down)}${doubt}`
       : `Resolve what ${namesOf(silent)} ${silent.length === 1 ? "waits" : "wait"} for`;
 
-  const message = `The members that respond have no quorum, and serve no writes. ${remedy}. If that is impossible, see docs/disaster-recovery.md.${held}`;
+  const message =
+    `The members that respond have no quorum, and serve no writes. ${remedy}. ` +
+    `If that is impossible, see docs/disaster-recovery.md.${held}`;
   return { ...critical, message, steps: [...saving, ...recoverySteps(view, namesOf(silent))] };
 }
 

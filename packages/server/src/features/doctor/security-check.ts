@@ -27,8 +27,9 @@ const weaknesses: readonly Weakness[] = [
   {
     isIn: ({ peers }) => peers.some(({ verifiesClients }) => !verifiesClients),
     describe: (names) =>
-      `The peer port of ${names} requires no client certificate, so anybody who can reach it has full access, even with authentication. ` +
-      "Use https in --listen-peer-urls, with --peer-cert-file, --peer-key-file, --peer-client-cert-auth and --peer-trusted-ca-file.",
+      `The peer port of ${names} requires no client certificate, so anybody who can reach it has full access, ` +
+      "even with authentication. Use https in --listen-peer-urls, with --peer-cert-file, --peer-key-file, " +
+      "--peer-client-cert-auth and --peer-trusted-ca-file.",
   },
   {
     isIn: ({ clients, peers }) => [...clients, ...peers].some(({ trustsSystemCas }) => trustsSystemCas),
@@ -39,8 +40,8 @@ const weaknesses: readonly Weakness[] = [
   {
     isIn: ({ peers, peersTrustClientCa }) => peersTrustClientCa && peers.length > 0,
     describe: (names) =>
-      `The peer port of ${names} trusts the CA of the clients, so a client's certificate can give full access. ` +
-      "Use a separate CA for peers, or set --peer-cert-allowed-cn, --peer-cert-allowed-hostname or --peer-cert-allowed-uri.",
+      `The peer port of ${names} trusts the CA of the clients, so a client's certificate can give full access. Use a ` +
+      "separate CA for peers, or set --peer-cert-allowed-cn, --peer-cert-allowed-hostname or --peer-cert-allowed-uri.",
   },
 ];
 

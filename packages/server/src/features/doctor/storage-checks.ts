@@ -42,7 +42,9 @@ export function* checkAlarms(view: ClusterView): Iterable<Fault> {
       : "Replace the member whose hash differs first.";
     const steps = isFull ? reclaimSteps(view) : [inspect("endpoint hashkv --cluster")];
 
-    const message = `The ${name} alarm is active${raised.length > 0 ? ` for ${namesOf(raised)}` : ""}, so writes are rejected. ${remedy}`;
+    const message =
+      `The ${name} alarm is active${raised.length > 0 ? ` for ${namesOf(raised)}` : ""}, ` +
+      `so writes are rejected. ${remedy}`;
     // Deletions still commit under NOSPACE.
     yield { check: "alarms", severity: "critical", message, steps: [...steps, disarm], stopsWrites: !isFull };
   }
@@ -57,14 +59,18 @@ export function* checkSpace(view: ClusterView): Iterable<Fault> {
     const { usedBytes, quotaBytes, fileBytes, freeDiskBytes } = member.report.space;
     if (quotaBytes > 0 && usedBytes > quotaShareMax * quotaBytes) {
       const share = Math.floor((100 * usedBytes) / quotaBytes);
-      const message = `${nameOf(member)} uses ${share} % of its quota of ${sizeOf(quotaBytes)}. Raise --quota-backend-bytes, delete keys, or compact and defragment.`;
+      const message =
+        `${nameOf(member)} uses ${share} % of its quota of ${sizeOf(quotaBytes)}. ` +
+        "Raise --quota-backend-bytes, delete keys, or compact and defragment.";
       yield { ...warning, message, steps: reclaimSteps(view) };
     }
 
     // Defragmentation and an incoming snapshot need room for a second copy.
     const neededBytes = freeDiskBytesMin + Math.min(usedBytes, fileBytes);
     if (freeDiskBytes >= 0 && freeDiskBytes < neededBytes) {
-      const message = `${nameOf(member)} has ${sizeOf(freeDiskBytes)} of free disk space, but needs ${sizeOf(neededBytes)} for its WAL and a copy of its store. Free space or enlarge the disk.`;
+      const message =
+        `${nameOf(member)} has ${sizeOf(freeDiskBytes)} of free disk space, ` +
+        `but needs ${sizeOf(neededBytes)} for its WAL and a copy of its store. Free space or enlarge the disk.`;
       yield {
         ...warning,
         message,
@@ -81,7 +87,9 @@ export function* checkFsync(view: ClusterView): Iterable<Fault> {
   for (const member of reporting(members)) {
     const { fsyncMs, leaderId } = member.report;
     if (fsyncMs <= fsyncMsMax) continue;
-    const message = `The median WAL fsync of ${nameOf(member)} takes ${formatGoDuration(fsyncMs)}. Give it a faster or dedicated disk (--wal-dir).`;
+    const message =
+      `The median WAL fsync of ${nameOf(member)} takes ${formatGoDuration(fsyncMs)}. ` +
+      "Give it a faster or dedicated disk (--wal-dir).";
     const faster = reporting(members).find(
       ({ isLearner, report }) => !isLearner && report.isCurrent && report.fsyncMs <= fsyncMsMax,
     );

@@ -61,8 +61,8 @@ export class InitialAuth {
     if (await this.#isNew()) await this.#setUp(this.#root);
     if (member.auth.store.isEnabled) return;
     member.ports.log.warn(
-      "authentication is off: --initial-root-auth and --initial-root-password-file apply only to a new cluster, and this " +
-        'one existed before. To turn it on, add the user root and run "etcdctl auth enable"',
+      "authentication is off: --initial-root-auth and --initial-root-password-file apply only to a new cluster, " +
+        'and this one existed before. To turn it on, add the user root and run "etcdctl auth enable"',
     );
   }
 

@@ -130,7 +130,10 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
 
   const absent = votersOf(longest).filter(({ id }) => !copies.some(({ memberId }) => memberId === id));
   if (absent.length > 0)
-    return `it goes on by itself once it can compare its data with ${absent.map((one) => one.name || one.id).join(", ")}`;
+    return (
+      "it goes on by itself once it can compare its data " +
+      `with ${absent.map((one) => one.name || one.id).join(", ")}`
+    );
   if (responses.some(({ status }) => status?.isLeader)) return undefined;
 
   const isVoter = ({ memberId }: DataCopy) => votersOf(longest).some(({ id }) => id === memberId);

@@ -144,7 +144,8 @@ export class FirstStart {
         const { clusterId, peerUrls } = decision.caller;
         return this.#needsOperator(
           "second-cluster",
-          `this member has no data, but cluster ${clusterId} dials it: mount its volume, or add ${peerUrls[0]} to --join`,
+          `this member has no data, but cluster ${clusterId} dials it: ` +
+            `mount its volume, or add ${peerUrls[0]} to --join`,
         );
       }
       case "newId":

@@ -135,7 +135,8 @@ export class GenerationGuard implements PeerGuard {
 function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]): Quarantine {
   const [first] = missed;
   assert(first !== undefined, "the generation of the other copy was missed");
-  const evidence = `a quorum recovery on another copy of this data directory has led to generation ${generationName(missed)}`;
+  const missedName = generationName(missed);
+  const evidence = `a quorum recovery on another copy of this data directory has led to generation ${missedName}`;
 
   // Ignore the loss that the recovery recorded. The recovery assumed that its own copy had the newest data, so that
   // record says nothing about this copy.

@@ -263,7 +263,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
   }
 
   #stopAsDiverged(peerId: bigint, { index, term }: Position): void {
-    const evidence = `member ${formatId(peerId)} has entry ${index} from another leader of term ${term} than this member`;
+    const evidence =
+      `member ${formatId(peerId)} has entry ${index} from another leader of term ` + `${term} than this member`;
     this.#parts.quarantine(divergedQuarantine(evidence));
   }
 

@@ -33,7 +33,10 @@ export async function findOtherHistory(
     // A recovery on a copy of a current member, at another address, is a drill.
     const original = membership.member(missed.survivorId);
     if (original !== undefined && addressHash(original.peerUrls) !== missed.survivorAddress) continue;
-    return `a quorum recovery began generation ${generationName([missed])} at commit index ${missed.commit}, and ${url} leads it beside this cluster`;
+    return (
+      `a quorum recovery began generation ${generationName([missed])} at commit index ${missed.commit}, ` +
+      `and ${url} leads it beside this cluster`
+    );
   }
   return undefined;
 }

@@ -217,7 +217,10 @@ export class QuorumRecovery {
     const isMoved = this.#hasMoved(survivor);
     const isRepeated = !isMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
     if (isRepeated && (await this.#isLeftOver(survivor)))
-      return "--force-new-cluster is left over from the last start: remove the flag; to recover again, use etcdutl recover --keep this";
+      return (
+        "--force-new-cluster is left over from the last start: remove the flag; " +
+        "to recover again, use etcdutl recover --keep this"
+      );
 
     return this.#begin({ survivor, generationId: ports.random.uint64() | 1n, request: undefined, hasMoved: isMoved });
   }

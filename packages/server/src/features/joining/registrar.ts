@@ -172,7 +172,8 @@ export class Registrar {
       else if (this.#unreachableMs(id) >= goneAfterMs) {
         const outcome = await cluster.changes.remove(id, { isAutomatic: true });
         const error = outcome instanceof Error ? outcome : undefined;
-        const reason = `this learner has been unreachable for ${goneAfterMs / 1_000} s, and ${joiner.name} waits to join`;
+        const reason =
+          `this learner has been unreachable for ${goneAfterMs / 1_000} s, ` + `and ${joiner.name} waits to join`;
         return recordAction(this.#member, { action: "remove", memberId: id, reason, error });
       }
     }

@@ -58,7 +58,8 @@ export const waitCauses = {
   },
   "second-cluster": {
     summary:
-      "It is empty or was restored alone, but another cluster has a member at its address, at a former peer's, or at a `--join` URL.",
+      "It is empty or was restored alone, but another cluster has a member at its address, " +
+      "at a former peer's, or at a `--join` URL.",
     endsBy: "otherHistoryGone",
     mayHaveOwnWrites: false,
     keptBy: "restart",

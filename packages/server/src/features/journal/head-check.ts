@@ -10,14 +10,16 @@ export function checkHead(head: JournalHead, own: { readonly clusterId: bigint; 
   const { clusterId, location } = own;
   if (head.format !== journalFormat) {
     throw new JournalError(
-      `the journal at ${location} has format ${head.format}, but this release supports only format ${journalFormat}: upgrade this server`,
+      `the journal at ${location} has format ${head.format}, ` +
+        `but this release supports only format ${journalFormat}: upgrade this server`,
     );
   }
 
   if (head.clusterId !== clusterId) {
     throw new JournalError(
-      `the journal at ${location} belongs to cluster ${formatId(head.clusterId)}, but this server's data directory belongs to ` +
-        `cluster ${formatId(clusterId)}. Check --journal-url. To join that journal, start with an empty data directory`,
+      `the journal at ${location} belongs to cluster ${formatId(head.clusterId)}, ` +
+        `but this server's data directory belongs to cluster ${formatId(clusterId)}. Check --journal-url. ` +
+        "To join that journal, start with an empty data directory",
     );
   }
 

@@ -226,7 +226,8 @@ export class LiveServers {
     const { clock, log } = this.#parts.core.local.ports;
     const { core, ttlMs } = this.#parts;
     const { memberId } = core.local;
-    const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
+    const id = formatId(memberId);
+    const problem = `another server has started with this server's ID ${id}, on a copy of its data directory`;
     if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
       throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
 

@@ -30,8 +30,9 @@ export async function checkRestorable(database: JournalDatabase): Promise<Journa
   const head = await database.open();
   if (head === undefined || head.stopReason === restoringReason) return head;
   throw new JournalError(
-    `${database.location} already holds the journal of cluster ${formatId(head.clusterId)}. Restore to another database or ` +
-      "schema, or stop all servers and run DROP TABLE etcd_head, etcd_batches, etcd_checkpoints, etcd_servers",
+    `${database.location} already holds the journal of cluster ${formatId(head.clusterId)}. ` +
+      "Restore to another database or schema, or stop all servers and run DROP TABLE etcd_head, " +
+      "etcd_batches, etcd_checkpoints, etcd_servers",
   );
 }
 

@@ -195,8 +195,9 @@ async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void
   for (const path of [wal, snapshots, store]) {
     if ((await disk.stat(path)) === undefined) continue;
     throw new Error(
-      `the data directory ${options.dataDir} belongs to a Raft member (it has ${path}): use an empty directory with ` +
-        '--journal-url. To move its data to a journal, run "etcdctl snapshot save", then "etcdutl snapshot restore FILE --journal-url URL"',
+      `the data directory ${options.dataDir} belongs to a Raft member (it has ${path}): ` +
+        'use an empty directory with --journal-url. To move its data to a journal, run "etcdctl snapshot save", ' +
+        'then "etcdutl snapshot restore FILE --journal-url URL"',
     );
   }
 }

@@ -262,13 +262,15 @@ export class Tail {
 
     if (!descendsFrom(this.#readOrigin, appliedOrigin())) {
       const message =
-        `this server ${error.message}. Its data directory may come from another copy of the database than ${database.location}, ` +
-        "so only this server stops. Check --journal-url. If this database was restored, keep the directory, which has newer data, " +
-        'and follow "Recover from lost entries" in docs/journal.md';
+        `this server ${error.message}. Its data directory may come from another copy of the database than ` +
+        `${database.location}, so only this server stops. Check --journal-url. If this database was restored, ` +
+        'keep the directory, which has newer data, and follow "Recover from lost entries" in docs/journal.md';
       return onFatal(new JournalError(message));
     }
 
-    const reason = `entries were lost or replaced, probably by a database failover or restore: server ${serverName} ${error.message}`;
+    const reason =
+      "entries were lost or replaced, probably by a database failover or restore: " +
+      `server ${serverName} ${error.message}`;
     // If setting the stop reason fails, this server tries again when it is restarted.
     await database.stopJournal(clusterId, reason).catch(() => {});
     onFatal(stoppedError(database.location, reason));

@@ -351,7 +351,8 @@ function isRead({ kind, api }: ClientRequest): boolean {
 }
 
 function refusalOf({ name }: quotapb.RateLimit, allowance: string, retryAfterMs: number): Refusal {
-  const message = `etcdserver: rate limit exceeded: ${JSON.stringify(name)} allows ${allowance}; retry in ${retryAfterMs}ms`;
+  const message =
+    `etcdserver: rate limit exceeded: ${JSON.stringify(name)} allows ${allowance}; ` + `retry in ${retryAfterMs}ms`;
   return { code: grpcCodes.resourceExhausted, message, retryAfterMs };
 }
 

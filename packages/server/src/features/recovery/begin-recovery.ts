@@ -151,7 +151,10 @@ function worseningOf(
   if (backupIndex !== undefined && backup !== undefined && !(backup instanceof Error)) {
     const hasGrown = backup.index > Math.max(backupIndex, plan.index) || backup.othersEndMs > othersEndMs;
     if (hasGrown)
-      return "because another cluster has written to the backup since: reconnect to it, or stop it before you request a recovery again";
+      return (
+        "because another cluster has written to the backup since: " +
+        "reconnect to it, or stop it before you request a recovery again"
+      );
   }
 
   const isWorse = loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(loss);

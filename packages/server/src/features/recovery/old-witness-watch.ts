@@ -76,8 +76,8 @@ export class OldWitnessWatch {
 
     const forget = `etcdctl witness forget ${folderOf(id)}`;
     const advice =
-      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable and writable. If it is lost for good, make sure that no ` +
-      "member with another history can start, and";
+      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable and writable. ` +
+      "If it is lost for good, make sure that no member with another history can start, and";
     if (this.#mayBeForgotten)
       return { message: `${advice} forget it`, command: forget, loses: lossOfForgetting, isCritical: false };
 

@@ -58,10 +58,11 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   const loss = lossOf(survivor, findings);
   const others = membership.members.filter(({ id }) => id !== memberId).map(({ id }) => nameOf(survivor, id));
 
+  const missing = `the writes after index ${commit} that are not in this member's WAL`;
   const lossTexts = {
     none: "none. This member was part of every commit quorum, unless its disk was reverted.",
     possible: `any write that other members acknowledged after index ${commit}, unless it is in this member's WAL.`,
-    likely: `the writes after index ${commit} that are not in this member's WAL. The cluster went on without this data.`,
+    likely: `${missing}. The cluster went on without this data.`,
   };
   const lines = [
     `Survivor: ${stateOf(survivor)}.`,
@@ -72,8 +73,9 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
     lines.push("With --accept-data-loss, other members also discard the writes that they accept from now on.");
   if (survivor.isQuarantined)
     lines.push(
-      "This member waits for an operator, so its cluster may have gone on with another history. If a witness was the cause, " +
-        "writes are paused until the recovered cluster can use that witness, and --accept-data-loss then STOPS the other cluster.",
+      "This member waits for an operator, so its cluster may have gone on with another history. " +
+        "If a witness was the cause, writes are paused until the recovered cluster can use that witness, " +
+        "and --accept-data-loss then STOPS the other cluster.",
     );
   else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
@@ -111,24 +113,37 @@ function refusalOf(survivor: Survivor, { witness, superseded, acceptsLoss, isDri
 
   if (witness.isOverruled) return `${overruledText}: join it, or if it is lost too, use ${override}`;
   if (witness.rivalId !== undefined)
-    return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}; to give up its history, see docs/disaster-recovery.md`;
+    return (
+      `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: ` +
+      `join it, or if it is lost too, use ${override}; to give up its history, see docs/disaster-recovery.md`
+    );
   if (!witness.mayBeServing) return undefined;
 
   const running = describeRunning(survivor, witness);
   if (witness.isCopy)
-    return `${running}, and this data is an outdated copy: for a drill, use etcdutl recover --as-copy; to stop that cluster and discard its writes, use ${override}`;
-  return `${running}: repair the link and start this member as usual; to stop that cluster and discard its writes, use ${override}`;
+    return (
+      `${running}, and this data is an outdated copy: for a drill, use etcdutl recover --as-copy; ` +
+      `to stop that cluster and discard its writes, use ${override}`
+    );
+  return (
+    `${running}: repair the link and start this member as usual; ` +
+    `to stop that cluster and discard its writes, use ${override}`
+  );
 }
 
 function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): string {
   if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
   if (witness instanceof Error)
-    return `cannot be read (${witness.message}). Make sure that no other member is running. The recovered cluster keeps trying to fence it.`;
+    return (
+      `cannot be read (${witness.message}). Make sure that no other member is running. ` +
+      "The recovered cluster keeps trying to fence it."
+    );
   if (witness.isOverruled) return `${overruledText}. The recovery STOPS that cluster, and gives up its writes.`;
   if (witness.rivalId !== undefined)
     return (
-      `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, and lose its writes since then. ` +
-      "If a majority waits as fenced, etcdutl recover --keep this on each member keeps its history without a recovery."
+      `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, ` +
+      "and lose its writes since then. If a majority waits as fenced, " +
+      "etcdutl recover --keep this on each member keeps its history without a recovery."
     );
 
   const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
@@ -137,7 +152,10 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
 
   const quietFate = `${fate}, so for a drill on a copy, use etcdutl recover --as-copy.`;
   if (witness.holderId === undefined) return `no other member holds it.${quietFate}`;
-  return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness, unless that is full.${quietFate}`;
+  return (
+    `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness, ` +
+    `unless that is full.${quietFate}`
+  );
 }
 
 function describeRunning(survivor: Survivor, { running, holderId }: WitnessActivity): string {
@@ -155,12 +173,17 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
   if (backup.otherHistory !== undefined) {
     const { timeline, revision } = backup.otherHistory;
-    return `HAS ANOTHER HISTORY, up to revision ${revision}, beside which this cluster began empty. To keep that, use etcdutl recover --keep backup --timeline ${timeline} instead.`;
+    return (
+      `HAS ANOTHER HISTORY, up to revision ${revision}, beside which this cluster began empty. ` +
+      `To keep that, use etcdutl recover --keep backup --timeline ${timeline} instead.`
+    );
   }
   if (backup.index > index)
     return `HAS MORE, up to ${end}. To keep those writes, use etcdutl recover --keep backup instead.`;
   if (backup.laterTimeline !== undefined)
-    return `may have more on timeline ${backup.laterTimeline}, which ends later. This member's timeline ends at ${end}.`;
+    return (
+      `may have more on timeline ${backup.laterTimeline}, which ends later. ` + `This member's timeline ends at ${end}.`
+    );
   if (backup.index > commit)
     return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
   return `has nothing more. It ends at ${end}.`;

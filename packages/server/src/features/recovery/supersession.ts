@@ -72,7 +72,8 @@ export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): 
 
   const cause =
     kind === "fenced"
-      ? `the cluster of a quorum recovery on member ${formatId(decodeRecord(payload).writer)} has fenced the old witness, and may be serving`
+      ? `the cluster of a quorum recovery on member ${formatId(decodeRecord(payload).writer)} has ` +
+        "fenced the old witness, and may be serving"
       : "an operator has abandoned this cluster's quorum recovery, and the old cluster may be serving";
   const code = kind === "fenced" ? "fenced" : "abandoned";
   const evidence = { fence: fenceText(payload), witnessId: formatId(witness.id) };

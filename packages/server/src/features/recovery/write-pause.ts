@@ -12,7 +12,9 @@ import { changeUnlessDegraded, type FenceAddress, removeTakeovers, signOfLifeMs 
 import type { OldWitnesses } from "./old-witnesses.ts";
 
 const retryMs = 1_000;
-const reason = `a cluster with another history may be serving, until the old witness has shown for ${signOfLifeMs / 1000} s that it was given up`;
+const reason =
+  "a cluster with another history may be serving, " +
+  `until the old witness has shown for ${signOfLifeMs / 1000} s that it was given up`;
 
 /** The sources from which a member learns of takeovers and their progress. */
 interface PauseParts {
@@ -57,7 +59,8 @@ export class WritePause implements Service {
   get problems(): doctorpb.Problem[] {
     const remedy =
       this.#member.leaderId === 0n
-        ? "That takes a majority of the members. If there is none, stop this one, and run etcdutl recover --keep this --accept-data-loss on it"
+        ? "That takes a majority of the members. If there is none, stop this one, " +
+          "and run etcdutl recover --keep this --accept-data-loss on it"
         : "Wait, unless no member can use that witness";
     const message = `writes are paused: ${reason}. ${remedy}`;
     return this.writePause === undefined ? [] : [{ message, command: "", loses: "", isCritical: false }];

@@ -208,7 +208,8 @@ export class PrimaryWatch {
     if (standing === "superseded") {
       const isFinal =
         this.#clock.nowMs() - this.#noticedMs >= responseIntervals * this.intervalMs && current.length === 1;
-      const problem = `timeline ${path} has ended, because the primary continues on another one: to follow it, ${advice}`;
+      const problem =
+        `timeline ${path} has ended, because the primary continues on another one: ` + `to follow it, ${advice}`;
       return {
         problem,
         successor: isFinal ? childOf("key change") : undefined,

@@ -70,7 +70,8 @@ export class Replica implements Service {
 
       if (record === undefined && !isEmpty)
         throw new Error(
-          "--replica-of needs a new cluster, but this one has data of its own: use empty data directories, or remove the flag",
+          "--replica-of needs a new cluster, but this one has data of its own: " +
+            "use empty data directories, or remove the flag",
         );
 
       if (record === undefined) await this.#propose({}).catch(() => {});

@@ -113,8 +113,8 @@ export class CloneGuard {
     if (stored === undefined) throw new WitnessError("missing", `${this.#name} at ${store.url} is missing`);
     throw new WitnessError(
       "cloned",
-      `${this.#name} at ${store.url} does not match ${this.#path}: either this data directory is a clone or a restored copy, ` +
-        "or a clone has used the witness, or the witness was restored",
+      `${this.#name} at ${store.url} does not match ${this.#path}: either this data directory is a clone ` +
+        "or a restored copy, or a clone has used the witness, or the witness was restored",
     );
   }
 

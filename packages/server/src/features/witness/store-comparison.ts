@@ -57,8 +57,8 @@ export class StoreComparison {
     if (other === undefined) return undefined;
 
     return (
-      `member ${other.name || formatId(other.id)} does not read what this member wrote to ${this.#place.store.url}, so they use ` +
-      'different copies of the store: give all members the same one, then run "etcdctl witness set" again'
+      `member ${other.name || formatId(other.id)} does not read what this member wrote to ${this.#place.store.url}, ` +
+      'so they use different copies of the store: give all members the same one, then run "etcdctl witness set" again'
     );
   }
 

@@ -23,7 +23,9 @@ export function declareWitnessMetrics(metrics: Metrics, report: () => witnesspb.
   metrics.gaugeOf(
     {
       name: "etcd_witness_failing",
-      help: "1 if this member cannot use the cluster's witness, or cannot set that of --witness-url. Checked every 10 s.",
+      help:
+        "1 if this member cannot use the cluster's witness, or cannot set that of --witness-url. " +
+        "Checked every 10 s.",
     },
     () => Number(report().problem !== ""),
   );

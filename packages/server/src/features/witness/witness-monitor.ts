@@ -31,7 +31,9 @@ export const updateTimeoutMs = 10_000;
  * for a conflict, a retry or a slower store.
  */
 const rehearsalMsMax = updateTimeoutMs / 4;
-const slowProblem = `the store is too slow for a dependable failover: two reads and a write took more than ${rehearsalMsMax / 1000} s`;
+const slowProblem =
+  "the store is too slow for a dependable failover: " +
+  `two reads and a write took more than ${rehearsalMsMax / 1000} s`;
 
 /** An open witness store, and the objects through which the monitor uses it. */
 interface Connection {
@@ -227,7 +229,8 @@ export class WitnessMonitor {
     const isOwn = record.writer === member.memberId && record.term === term && record.isHeld === (role === "holding");
     return isOwn
       ? ""
-      : `its record is not the one that this leader wrote in term ${term}: member ${formatId(record.writer)} wrote it in term ${record.term}`;
+      : `its record is not the one that this leader wrote in term ${term}: ` +
+          `member ${formatId(record.writer)} wrote it in term ${record.term}`;
   }
 
   #checked(problem: string): void {

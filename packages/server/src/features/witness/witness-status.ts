@@ -56,5 +56,8 @@ function whyStopped(voters: readonly VoterReport[]): string {
   if (holder === undefined || holder.report !== undefined) return noLeader;
 
   const name = holder.name || formatId(holder.id);
-  return `${noLeader}; member ${name} holds the witness and may have newer writes: start it on its current data, or restore the link to it`;
+  return (
+    `${noLeader}; member ${name} holds the witness and may have newer writes: ` +
+    "start it on its current data, or restore the link to it"
+  );
 }

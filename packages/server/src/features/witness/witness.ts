@@ -228,8 +228,8 @@ export class Witness implements Service {
     const outerId = witnessIdsIn(url).find((id) => id === membership.witness?.id || membership.isRemoved(id));
     if (outerId !== undefined)
       throw refused(
-        `the URL is inside ${folderOf(outerId)}, the folder of the current or a former witness, so deleting that folder would ` +
-          "destroy the new witness; use a URL outside it, such as its parent",
+        `the URL is inside ${folderOf(outerId)}, the folder of the current or a former witness, ` +
+          "so deleting that folder would destroy the new witness; use a URL outside it, such as its parent",
       );
 
     this.#isSetting = true;
@@ -309,7 +309,8 @@ export class Witness implements Service {
     const connected = voters.filter(({ id }) => id === memberId || cluster.connectionOf(id).isConnected);
     if (connected.length > voters.length / 2) return this.#link;
     throw refused(
-      `only ${connected.length} of ${voters.length} voters are connected, and it takes a majority; start the others, or remove them`,
+      `only ${connected.length} of ${voters.length} voters are connected, and it takes a majority; ` +
+        "start the others, or remove them",
     );
   }
 

@@ -65,8 +65,8 @@ export class Isolation {
     // or a revocation.
     if (this.hasAuthChange()) {
       log.warn(
-        "no leader, and the log ends with an auth change that may be committed: clients are not served until a quorum " +
-          "is back. If the other members are lost, restart with --force-new-cluster",
+        "no leader, and the log ends with an auth change that may be committed: clients are not served " +
+          "until a quorum is back. If the other members are lost, restart with --force-new-cluster",
       );
       return false;
     }

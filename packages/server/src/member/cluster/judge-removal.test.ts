@@ -36,7 +36,8 @@ test("a member waits for an operator if its generation and the peer's are rivals
 test("a member leaves for a later generation only if that has all its writes, or their loss was accepted", () => {
   const unknown = formatLineage([generation(0xan)]);
   const reason =
-    "a quorum recovery began generation a at commit index 10, and this member has client writes that the recovered cluster lacks";
+    "a quorum recovery began generation a at commit index 10, " +
+    "and this member has client writes that the recovered cluster lacks";
 
   assert.deepEqual(judgeRemoval(history([]), unknown), { action: "leave" });
   assert.deepEqual(judgeRemoval(history([put]), unknown), { action: "wait", reason });

@@ -23,7 +23,8 @@ export async function checkBootstrapData({ store, peers, catchUp }: BootstrapChe
   for (const { id, found } of others) {
     if (found === undefined || found.currentRevision <= currentRevision) continue;
     throw new Error(
-      `member ${formatId(id)} is at revision ${found.currentRevision}, but the cluster's Raft log only reaches revision ${currentRevision}: ` +
+      `member ${formatId(id)} is at revision ${found.currentRevision}, ` +
+        `but the cluster's Raft log only reaches revision ${currentRevision}: ` +
         "it was restored from a snapshot, so restore this member from the same file, or remove it and add it again",
     );
   }

@@ -49,7 +49,8 @@ export class CompactHashCheck {
         const reason =
           found === undefined
             ? "no response"
-            : `the peer's CompactRevision ${found.compactRevision} doesn't match leader's CompactRevision ${own.compactRevision}`;
+            : `the peer's CompactRevision ${found.compactRevision} doesn't match leader's ` +
+              `CompactRevision ${own.compactRevision}`;
         const who = { "leader-id": formatId(memberId), "peer-id": formatId(id) };
         log.warn("Skipped peer's hash", { "number-of-peers": responses.length, ...who, reason });
       }
@@ -89,7 +90,8 @@ export class CompactHashCheck {
     const outvoted = findOutvoted(votes, memberCount);
     if (outvoted === undefined) {
       log.error(
-        "Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0",
+        "Detected compaction hash mismatch but cannot identify the corrupted members, " +
+          "so intentionally set the memberID as 0",
         leader,
       );
       raise(0n);

@@ -118,7 +118,8 @@ export class VersionMonitor {
     const isReady = enabled && membership.clusterVersion === targetVersion;
     if (isReady && !this.#explained)
       log.warn(
-        "the cluster is ready to downgrade: stop this member, run etcdutl export, and start the older etcd on its directory",
+        "the cluster is ready to downgrade: stop this member, run etcdutl export, " +
+          "and start the older etcd on its directory",
         {
           "target-version": targetVersion,
           "server-version": version,

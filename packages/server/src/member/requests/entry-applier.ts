@@ -126,8 +126,9 @@ export class EntryApplier {
       if (!(error instanceof UnknownRequestError)) throw error;
       events.failed.emit(
         new Error(
-          `entry ${this.#appliedIndex + 1} of the log is ${error.message}, which this release cannot apply. Skipping it ` +
-            "would make this member diverge from the cluster: upgrade this member, or remove it from the cluster",
+          `entry ${this.#appliedIndex + 1} of the log is ${error.message}, which this release cannot apply. ` +
+            "Skipping it would make this member diverge from the cluster: " +
+            "upgrade this member, or remove it from the cluster",
         ),
       );
     }

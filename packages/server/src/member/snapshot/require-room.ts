@@ -31,7 +31,8 @@ export async function* requireRoom(
     nextCheckBytes = receivedBytes + checkBytes;
     if (freeBytes >= neededBytes) return;
 
-    const message = `no space left on device: ${dir} has ${freeBytes} bytes free, the snapshot needs at least ${neededBytes}`;
+    const message =
+      `no space left on device: ${dir} has ${freeBytes} bytes free, ` + `the snapshot needs at least ${neededBytes}`;
     throw Object.assign(new Error(message), { code: "ENOSPC" });
   };
 

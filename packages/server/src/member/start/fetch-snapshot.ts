@@ -26,8 +26,8 @@ const retryMs = 500;
 const warnEveryMs = 10_000;
 const peersMax = 64;
 const waiting =
-  "waiting for a snapshot to rebuild the store: another member must be running this release or a later one. Otherwise replace this " +
-  'member with "etcdctl member remove" and "etcdctl member add"';
+  "waiting for a snapshot to rebuild the store: another member must be running this release or a later one. " +
+  'Otherwise replace this member with "etcdctl member remove" and "etcdctl member add"';
 
 /**
  * Fetches a snapshot from a peer. Resolves when it is durable in the inbox, and rejects if this member turns out to

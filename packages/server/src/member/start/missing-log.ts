@@ -53,7 +53,8 @@ export async function isJournalDirectory(
 async function refuseJournalDirectory(disk: Disk, options: Pick<MemberOptions, "dataDir" | "walDir">): Promise<void> {
   if (!(await isJournalDirectory(disk, options))) return;
   throw new Error(
-    `the data directory ${options.dataDir} is the cache of a journal: start with --journal-url. To move the data to Raft, ` +
-      'run "etcdctl snapshot save" on a journal server, or "etcdutl export" on this directory, and restore that snapshot to a new directory',
+    `the data directory ${options.dataDir} is the cache of a journal: start with --journal-url. ` +
+      'To move the data to Raft, run "etcdctl snapshot save" on a journal server, ' +
+      'or "etcdutl export" on this directory, and restore that snapshot to a new directory',
   );
 }

@@ -141,7 +141,8 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     "its name contains a comma",
     { name: "a,b", initialCluster: `a,b=${urls.a}` },
     {},
-    'error setting up initial cluster: URL scheme must be http, https, unix, or unixs: ; name "a,b" must not contain ",", a separator in initial-cluster: change name in the config file, or --name',
+    "error setting up initial cluster: URL scheme must be http, https, unix, or unixs: ; " +
+      'name "a,b" must not contain ",", a separator in initial-cluster: change name in the config file, or --name',
   ],
   ["its name is not listed", { name: "z" }, {}, `couldn't find local name "z" in the initial cluster configuration`],
   [
@@ -167,7 +168,8 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     "one more address is advertised",
     { advertisePeerUrls: [urls.a, "http://10.0.0.9:2380"] },
     {},
-    `--initial-advertise-peer-urls has http://10.0.0.9:2380 but missing from --initial-cluster=a=${urls.a},a=http://10.0.0.9:2380`,
+    "--initial-advertise-peer-urls has http://10.0.0.9:2380 " +
+      `but missing from --initial-cluster=a=${urls.a},a=http://10.0.0.9:2380`,
   ],
   [
     "two members have the same peer URL",
@@ -197,7 +199,8 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     "no member of the cluster has its peer URL",
     existing,
     { others: { members: ["http://10.0.0.8:1", urls.b, urls.c].map((url) => memberAt(url)) } },
-    `error validating peerURLs: PeerURLs: no match found for existing member (${formatId(idOf("http://10.0.0.8:1"))}, [http://10.0.0.8:1])`,
+    "error validating peerURLs: PeerURLs: " +
+      `no match found for existing member (${formatId(idOf("http://10.0.0.8:1"))}, [http://10.0.0.8:1])`,
   ],
   [
     "the cluster is newer",

@@ -66,8 +66,9 @@ async function installFromPeer(starting: StartingMember, neededIndex: number): R
   const { raftLog, wal, snapshots: files, identity } = storage;
   if (options.forceNewCluster === true || isAlone(raftLog)) {
     throw new Error(
-      `the store cannot be rebuilt: the WAL begins after entry ${neededIndex}, and there is no other member to copy from. Restore a ` +
-        `backup with "etcdutl snapshot restore". The damaged store is kept in ${damagedStorePath(options.dataDir)}`,
+      `the store cannot be rebuilt: the WAL begins after entry ${neededIndex}, ` +
+        'and there is no other member to copy from. Restore a backup with "etcdutl snapshot restore". ' +
+        `The damaged store is kept in ${damagedStorePath(options.dataDir)}`,
     );
   }
 

@@ -86,7 +86,8 @@ export class Alarms {
   #show({ memberId, alarm }: Readonly<AlarmMember>, value: 0 | 1): void {
     const labels = { server_id: memberId.toString(16), alarm_type: alarmName(alarm) };
     const help =
-      "Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm";
+      "Alarms for every member in cluster. 1 for 'server_id' label with current ID. " +
+      "2 for 'alarm_type' label with type of this alarm";
     this.#metrics.gauge({ name: "etcd_debugging_server_alarms", help, labels }).set(value);
   }
 

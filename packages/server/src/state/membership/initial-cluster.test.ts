@@ -43,13 +43,16 @@ const bootstraps: readonly (readonly [string, string, ReturnType<typeof local>, 
     "name missing",
     "a=http://x:1",
     local("default", "http://x:1"),
-    `couldn't find local name "default" in the initial cluster configuration; name is missing, empty or "default": set name in the config file, or --name`,
+    'couldn\'t find local name "default" in the initial cluster configuration; ' +
+      'name is missing, empty or "default": set name in the config file, or --name',
   ],
   [
     "name and initial cluster both left at their defaults",
     "default=http://localhost:2380",
     local("default", "http://x:1"),
-    '--initial-cluster has default=http://localhost:2380 but missing from --initial-advertise-peer-urls=http://x:1; name is missing, empty or "default": set name in the config file, or --name',
+    "--initial-cluster has default=http://localhost:2380 " +
+      'but missing from --initial-advertise-peer-urls=http://x:1; name is missing, empty or "default": ' +
+      "set name in the config file, or --name",
   ],
   [
     "listed, not advertised",

@@ -111,7 +111,10 @@ function nameAdvice(name: string): string {
   const separator = /[,=]/.exec(name)?.[0];
   const setting = "name in the config file, or --name";
   if (separator !== undefined)
-    return `; name ${JSON.stringify(name)} must not contain "${separator}", a separator in initial-cluster: change ${setting}`;
+    return (
+      `; name ${JSON.stringify(name)} must not contain "${separator}", ` +
+      `a separator in initial-cluster: change ${setting}`
+    );
   const isUnset = name === "default" || name === "";
   return isUnset ? `; name is missing, empty or "default": set ${setting}` : "";
 }
@@ -123,7 +126,10 @@ function checkAdvertised(cluster: InitialCluster, local: LocalMember): string | 
   const advertised = [...advertisePeerUrls].sort(compareText);
   const unadvertised = listed.filter((url) => !advertised.includes(url)).map((url) => `${name}=${url}`);
   if (unadvertised.length > 0)
-    return `--initial-cluster has ${unadvertised.join(",")} but missing from --initial-advertise-peer-urls=${advertised.join(",")}${reason}${nameAdvice(name)}`;
+    return (
+      `--initial-cluster has ${unadvertised.join(",")} ` +
+      `but missing from --initial-advertise-peer-urls=${advertised.join(",")}${reason}${nameAdvice(name)}`
+    );
 
   const unlisted = advertised.filter((url) => !listed.includes(url));
   if (unlisted.length === 0) return undefined;

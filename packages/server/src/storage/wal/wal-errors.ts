@@ -6,9 +6,9 @@ import { DiskError, diskErrorCodes } from "../../ports/index.ts";
 
 /** Repair advice for a corrupt WAL. The member may have lost its votes, so it must not rejoin under its old ID. */
 const corruptionRepair =
-  "The member's write-ahead log is corrupt. If the other members have a quorum, run `etcdutl recover --keep cluster` and " +
-  "start it again, or run `etcdctl member remove` and `etcdctl member add` and start it on an empty data directory. " +
-  "Otherwise recover on another member, or run `etcdutl snapshot restore`";
+  "The member's write-ahead log is corrupt. If the other members have a quorum, " +
+  "run `etcdutl recover --keep cluster` and start it again, or run `etcdctl member remove` and `etcdctl member add` " +
+  "and start it on an empty data directory. Otherwise recover on another member, or run `etcdutl snapshot restore`";
 
 /** The data on disk violates the format, is inconsistent, or breaks a Raft invariant. Nothing was modified on disk. */
 export class WalCorruptionError extends Error {

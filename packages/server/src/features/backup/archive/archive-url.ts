@@ -62,8 +62,8 @@ function parseFolder(text: string): FolderLocation {
 function parseS3(rest: string): S3Location {
   if (/@|%40/.test(rest)) {
     throw new Error(
-      "an S3 URL must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role. " +
-        "For a proxy with a password, set HTTPS_PROXY and pass proxy=env",
+      "an S3 URL must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
+        "or use an AWS profile or role. For a proxy with a password, set HTTPS_PROXY and pass proxy=env",
     );
   }
 

@@ -124,11 +124,13 @@ export function warningsAboutDefault(chosen: TimelineOverview, all: readonly Tim
     const periodMs = heartbeatPeriodMs(other.heartbeat?.intervalMs ?? 0);
     if (other !== chosen && other.completeAtMs > completeAtMs + periodMs && other.end.index > 0)
       warnings.push(
-        `timeline ${other.timeline.path} was written later, but is not the default (${describeStanding(other, all)}). To use it, pass --timeline`,
+        `timeline ${other.timeline.path} was written later, ` +
+          `but is not the default (${describeStanding(other, all)}). To use it, pass --timeline`,
       );
     else if (other.timeline.path === parent?.timeline && other.heartbeat === undefined)
       warnings.push(
-        `timeline ${timeline.path} branched from ${other.timeline.path}, which has no heartbeats to prove that it had ended. If the branch was a test, pass --timeline ${other.timeline.path}`,
+        `timeline ${timeline.path} branched from ${other.timeline.path}, which has no heartbeats to prove ` +
+          `that it had ended. If the branch was a test, pass --timeline ${other.timeline.path}`,
       );
   }
 

@@ -131,7 +131,9 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   const isFork = [one, ...others].some(({ heartbeat }) => heartbeat?.header.reason === "fork");
   const situation = {
     superseded: `timeline ${path} is superseded by ${names}`,
-    "side branch": `timeline ${path} is a side branch, because another cluster was running when it began; the default is ${names}`,
+    "side branch":
+      `timeline ${path} is a side branch, because another cluster was running when it began; ` +
+      `the default is ${names}`,
     undecided: isFork
       ? `two copies of the cluster wrote to the archive, which has forked into ${path} and ${names}`
       : `the archive holds more than one history, ${path} and ${names}`,
@@ -141,11 +143,14 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   const earlier = historyBefore(one, all);
   if (earlier !== undefined) {
     const key = earlier.isEncrypted ? " --backup-key-file KEY-FILE" : "";
-    const restore = `etcdutl snapshot restore ${singleQuoted(fullUrl)} --timeline ${earlier.timeline.path}${key} --data-dir NEW-DIR`;
+    const restore =
+      `etcdutl snapshot restore ${singleQuoted(fullUrl)} --timeline ` +
+      `${earlier.timeline.path}${key} --data-dir NEW-DIR`;
     return (
-      `${situation}. This timeline began empty, and ${earlier.timeline.path} has data up to ${describePoint(earlier.end)}. ` +
-      `If this cluster is to replace that one, stop it and restore the data: "${restore}". Otherwise give it another ` +
-      "--backup-url. Only to give that data up, make this timeline the default with snapshot set-default"
+      `${situation}. This timeline began empty, and ${earlier.timeline.path} has data up to ` +
+      `${describePoint(earlier.end)}. If this cluster is to replace that one, stop it and restore the data: ` +
+      `"${restore}". Otherwise give it another --backup-url. ` +
+      "Only to give that data up, make this timeline the default with snapshot set-default"
     );
   }
 

@@ -117,7 +117,10 @@ export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): 
  * disk was reverted.
  */
 function otherHistoryWarning({ timeline }: TimelineOverview): string {
-  return `the cluster left timeline ${timeline.path} because that had another history, from a clone or from before a disk was reverted. The restored point may belong to it, unless it is older than that clone or disk image`;
+  return (
+    `the cluster left timeline ${timeline.path} because that had another history, from a clone or from before a ` +
+    "disk was reverted. The restored point may belong to it, unless it is older than that clone or disk image"
+  );
 }
 
 function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {

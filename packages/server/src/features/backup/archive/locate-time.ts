@@ -127,7 +127,7 @@ function describeEpisode({ first, last, offsetMs }: ClockEpisode, points: readon
   const after = points.slice(last).find(({ revision }) => revision > 0)!;
   const error = `${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? "ahead" : "behind"}`;
   return (
-    `a clock was about ${error} between revisions ${before.revision} and ${after.revision}, so the point for this time is an ` +
-    "estimate. Check the restored data, and use --to-revision to choose another point"
+    `a clock was about ${error} between revisions ${before.revision} and ${after.revision}, so the point ` +
+    "for this time is an estimate. Check the restored data, and use --to-revision to choose another point"
   );
 }

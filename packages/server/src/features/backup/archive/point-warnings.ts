@@ -28,7 +28,10 @@ export async function warningsAbout(choice: TimelineChoice, point: Position): Pr
 function missingEnd({ timeline, heartbeat, end }: TimelineOverview, point: Position): string | undefined {
   const archivedIndex = heartbeat?.complete.index ?? 0;
   if (archivedIndex <= Math.max(end.index, point.index)) return undefined;
-  return `the newest objects of timeline ${timeline.path} are missing: entries ${end.index + 1} to ${archivedIndex} were archived`;
+  return (
+    `the newest objects of timeline ${timeline.path} are missing: ` +
+    `entries ${end.index + 1} to ${archivedIndex} were archived`
+  );
 }
 
 /**
@@ -57,8 +60,8 @@ function divergedCopy({ chosen, all }: TimelineChoice): string | undefined {
   if (copy === undefined) return undefined;
 
   return (
-    `two copies of the cluster have diverged, and either may be production: this is timeline ${describeEnd(chosen)}, and the other ` +
-    `is ${describeEnd(copy)}. Declare production's with "etcdutl snapshot set-default"`
+    `two copies of the cluster have diverged, and either may be production: this is timeline ${describeEnd(chosen)}, ` +
+    `and the other is ${describeEnd(copy)}. Declare production's with "etcdutl snapshot set-default"`
   );
 }
 
@@ -85,5 +88,8 @@ async function recentSplit({ timeline, checkpoints }: TimelineOverview, point: P
   const base = { owner: `object ${start.name}`, index: start.index };
   const split = await assessPoint({ timeline, segments }, { base, throughIndex: point.index });
   if (split === undefined) return undefined;
-  return `the cluster was split after index ${split.safeIndex}, and this state has only the side that kept the timeline: ${split.reason}`;
+  return (
+    `the cluster was split after index ${split.safeIndex}, ` +
+    `and this state has only the side that kept the timeline: ${split.reason}`
+  );
 }
