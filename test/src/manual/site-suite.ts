@@ -27,6 +27,10 @@ const questions: Readonly<Record<string, string>> = {
   "install on Kubernetes": "helm install",
   "switch from Go etcd without downtime": "Replace the members one at a time",
   "require a password": "etcdctl auth enable",
+  "set up a three node cluster": "etcdutl init cluster",
+  "only one instance should process the queue": "withLock",
+  "cluster has no leader": "--keep this",
+  "are reads consistent": "Reads are linearizable",
 };
 
 /** Runs the site suite, and returns the exit code. */
