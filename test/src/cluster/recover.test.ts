@@ -126,6 +126,9 @@ test("recover refuses contradictory flags and a directory without data", async (
   for (const [flags, error] of [
     [["--keep=mine"], /use this, cluster or backup/],
     [["--keep=this", "--as-copy"], /cannot be combined/],
+    [["--keep=backup", "--timeline=a", "--timeline=b"], /--timeline is given twice, as "a" and "b"/],
+    [["--keep=cluster", "--keep=this"], /--keep is given twice/],
+    [["--keep=this", "--keep=this"], /holds no member's data/],
     [["--keep=this"], /holds no member's data/],
   ] as const) {
     const { code, stderr } = await runProgram(bin("etcdutl"), ["recover", "--data-dir", dataDir, ...flags]);

@@ -20,6 +20,8 @@ export interface Flag {
   readonly choices?: readonly string[];
   /** Whether the command fails without this flag. */
   readonly isRequired?: boolean;
+  /** Whether a second, different value is an error. By default the last one counts, as in Go. */
+  readonly isSingle?: boolean;
 }
 
 /** The definition of one command. `Context` is the type of the argument that its `run` receives. */

@@ -52,6 +52,9 @@ export class FlagValues {
     }
 
     const before = this.#values.get(flag.name);
+    if (flag.isSingle && before !== undefined && before !== read.value)
+      return `--${flag.name} is given twice, as ${goQuote(String(before))} and ${goQuote(text)}: choose one`;
+
     const isMore = Array.isArray(read.value) && Array.isArray(before);
     this.#values.set(flag.name, isMore ? [...before, ...read.value] : read.value);
     return undefined;

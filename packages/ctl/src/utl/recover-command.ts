@@ -22,7 +22,14 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
   example: "  etcdutl recover --data-dir /var/lib/etcd\n  etcdutl recover --data-dir /var/lib/etcd --keep this",
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
-    { name: "keep", kind: "string", preset: "", usage: "The data to keep: this, cluster or backup", choices: keeps },
+    {
+      name: "keep",
+      kind: "string",
+      preset: "",
+      usage: "The data to keep: this, cluster or backup",
+      choices: keeps,
+      isSingle: true,
+    },
     { name: "as-copy", kind: "bool", preset: "false", usage: "Make this copy a separate cluster" },
     { name: "cancel", kind: "bool", preset: "false", usage: "Withdraw a choice that the member has not acted on yet" },
     {
@@ -32,7 +39,7 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
       usage: "With --keep this: go on although other members run or have more, and let them set their writes aside",
     },
     ...locationFlags,
-    ...archiveFlags,
+    ...archiveFlags.map((flag) => ({ ...flag, isSingle: true })),
   ],
   async run(session) {
     const { flags, files, shell } = session;
