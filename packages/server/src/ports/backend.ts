@@ -41,7 +41,8 @@ export class StoreCorruptionError extends Error {
     super(
       `${path} is corrupt: ${reason}. To rebuild this member from its peers, ` +
         `run "etcdutl rebuild --data-dir ${dataDir}" and start it again. ` +
-        'If no healthy member is left, restore a backup with "etcdutl snapshot restore"',
+        "A single member can rebuild from its WAL in the same way, unless it has taken a Raft snapshot. " +
+        'If that fails and no healthy member is left, restore a backup with "etcdutl snapshot restore"',
     );
     this.path = path;
   }

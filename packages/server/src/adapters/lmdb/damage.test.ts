@@ -185,6 +185,7 @@ for (const valueBytes of [100, 3000, 4200, 100_000]) {
       closeSync(descriptor);
       assert.throws(() => read(backend), /data\.mdb is corrupt: checksum mismatch.*etcdutl rebuild --data-dir \S+\d"/);
       assert.equal(heard.length, 1);
+      assert.match(heard[0]!.message, /A single member can rebuild from its WAL/);
       await assert.rejects(backend.commit(), StoreCorruptionError);
       await backend.close();
     }
