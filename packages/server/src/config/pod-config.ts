@@ -3,6 +3,7 @@ import type { Parsed } from "../state/membership/index.ts";
 
 /** A pod of a StatefulSet, and the settings for reaching the Kubernetes API. */
 export interface PodConfig {
+  readonly namespace: string;
   readonly ordinal: number;
   /** The flags that give the member its name and URLs. */
   readonly flags: readonly string[];
@@ -71,7 +72,7 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
   const serviceAccountDir = value("SERVICE_ACCOUNT_DIR");
   const password = env["INITIAL_ROOT_PASSWORD"];
   const rootPassword = password === undefined ? undefined : () => password;
-  const access = { scaleUrl, podsUrl, serviceAccountDir };
+  const access = { namespace: value("POD_NAMESPACE"), scaleUrl, podsUrl, serviceAccountDir };
   return { ok: true, value: { ordinal, flags, peerUrlOf, podOf, restoreArgs, rootPassword, ...access } };
 }
 

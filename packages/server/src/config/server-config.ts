@@ -118,6 +118,8 @@ export interface ServerConfig {
   readonly localPeerAddress: string | undefined;
   /** A source of the peers' addresses that takes precedence over DNS. Only `etcd statefulset` has one. */
   readonly peerDirectory?: HostDirectory;
+  /** The Kubernetes namespace of the pod. Only `etcd statefulset` has one. */
+  readonly podNamespace?: string;
   readonly autoCompaction: AutoCompaction;
   /** Whether to compare this member's data with the others' before it serves. */
   readonly initialCorruptCheck: boolean;

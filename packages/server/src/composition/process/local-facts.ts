@@ -40,6 +40,7 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
     problems: [...problemsOf(config, sources)].map((problem) => doctorpb.Problem.create(problem)),
     dataDir: absolutePath(config.dataDir),
     walDir: absolutePath(config.walDir),
+    podNamespace: config.podNamespace ?? "",
     backupUrl: config.backup?.url ?? "",
     backupKeyFile: absolutePath(config.backup?.keyFile),
   };

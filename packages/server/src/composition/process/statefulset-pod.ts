@@ -50,7 +50,7 @@ export class StatefulSetPod {
     });
 
     this.#pod = pod;
-    this.#config = { ...config, peerDirectory };
+    this.#config = { ...config, peerDirectory, podNamespace: pod.namespace };
     this.#ports = ports;
     this.#trigger = new RecoveryTrigger({ ...ports, modifiedMs }, config);
   }

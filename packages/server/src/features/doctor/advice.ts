@@ -12,7 +12,7 @@ export type Action =
   | { readonly kind: "inspect"; readonly words: readonly string[] }
   /** A command of a program other than `etcdctl`, which changes no data of the cluster. */
   | { readonly kind: "shell"; readonly words: readonly string[] }
-  /** A command line that a member has reported as the remedy for one of its problems. */
+  /** A ready-made command line, such as one that a member has reported as the remedy for one of its problems. */
   | { readonly kind: "reported"; readonly line: string; readonly loses: string }
   | { readonly kind: "removeMember" | "promoteMember" | "moveLeader"; readonly memberId: string }
   | { readonly kind: "compact"; readonly revision: number }
@@ -77,6 +77,9 @@ export interface Access {
    */
   readonly hasTimeout: boolean;
 }
+
+/** The data that a quorum recovery can lose. */
+export const recoveryLoss = "every write that only the other members have";
 
 /** The connection settings for a cluster without TLS and authentication. */
 export const plainAccess: Access = { endpointsFlag: "--endpoints", flags: [], usesPassword: false, hasTimeout: false };
@@ -190,7 +193,7 @@ function lossOf(action: Action): string {
     case "removeMember":
       return "this member's data, but no committed write unless a disk was reverted or a quorum was recovered";
     case "recoverQuorum":
-      return "every write that only the other members have";
+      return recoveryLoss;
     case "rejoin":
     case "keepData":
     case "overruleRecovery":

@@ -215,17 +215,52 @@ test("the command that verifies a failing backup has the options of its URL, and
   assert.match(finding!.commands[1]!, /^etcdutl snapshot verify 's3:\/\/b\?endpoint=http:\/\/h' --timeline 1\/2 /);
 });
 
-test("a cluster that began empty beside its backup has one finding, which the summary leads with", () => {
-  const error = "This timeline began empty, and 1/2 has data up to revision 7";
-  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", error });
-  const { summary, findings } = examine(...[1, 2, 3].map((id) => member(id, { backup, dataDir: "/data" })));
+/** Returns a member whose backup fails as `whyNotDefault` words it for a cluster that began empty. */
+function begunEmpty(id: number, report: Partial<doctorpb.MemberReport> = { dataDir: "/data" }): Member {
+  const error =
+    "This timeline began empty, and 1/2 has data up to revision 7 (2026-01-31T09:30:00.000Z). " +
+    `Restore the data: "etcdutl snapshot restore 's3://b?host=${id}' --timeline 1/2 --data-dir NEW-DIR".`;
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/3", error });
+  return member(id, { backup, ...report });
+}
 
+test("a cluster that began empty beside its backup has one finding, with one command and one timeline", () => {
+  const { summary, findings } = examine(...[1, 2, 3].map((id) => begunEmpty(id)));
   assert.match(summary, /^The cluster began empty, but its backup has data\. /);
-  assert.deepEqual(
-    findings.map(({ message }) => message),
-    [`The backup fails on m1, m2, m3: ${error}`],
-  );
-  assert.match(findings[0]!.commands.at(-1)!, /--keep backup --timeline 1\/2 {2}# on m1/);
+  assert.equal(findings.length, 1);
+
+  const { message, commands } = findings[0]!;
+  assert.match(message, /^The backup fails on m1, m2, m3: .*timeline 1\/2 has data up to revision 7 \(\S+Z\)\. /);
+  assert.doesNotMatch(message, /etcdutl/);
+  assert.equal(commands.length, 1);
+  assert.match(commands[0]!, /^etcdutl recover --data-dir \/data --keep backup --timeline 1\/2 {2}# on m1/);
+});
+
+test("a cluster that began empty keeps the member's own advice, if no member reports its data directory", () => {
+  assert.match(examine(begunEmpty(1, {})).findings[0]!.message, /etcdutl snapshot restore/);
+});
+
+test("pods that began empty are told to restore with the chart, because they cannot be stopped", () => {
+  const { message, commands } = examine(begunEmpty(1, { dataDir: "/data", podNamespace: "prod" })).findings[0]!;
+  assert.match(message, /restore\.url.*--timeline=1\/2/);
+  assert.deepEqual(commands, []);
+});
+
+test("a surviving pod is told to recover through its trigger file, because etcdutl needs a stopped member", () => {
+  const pod = { isCurrent: false, leaderId: 0n, dataDir: "/data", podNamespace: "prod", revision: 7 };
+  const commandsFor = (report: Partial<doctorpb.MemberReport>) => {
+    const members = [member(1, { ...pod, ...report }), unreachable(2), unreachable(3)];
+    return diagnoseEndpoints([resultAt(1, members, "no leader")]).findings[0]!.commands.slice(1);
+  };
+
+  const command = "kubectl -n prod exec pod/m1 -- sh -c 'echo this > /data/recover-quorum && kill 1'";
+  assert.deepEqual(commandsFor({}), [`${command}  # only if m2, m3 will never return`]);
+
+  const [listing, recovery] = commandsFor({ backupUrl: "s3://b" });
+  assert.equal(listing, "kubectl -n prod exec pod/m1 -- etcdutl snapshot list s3://b");
+  assert.match(recovery!, /kill 1' {2}# only if the previous command shows no revision after 7, and m2/);
+
+  assert.deepEqual(commandsFor({ witness: witnesspb.WitnessReport.create({ id: "7", holder: "2" }) }), []);
 });
 
 test("a backup without a default timeline is named in the summary, and set-default is among the commands", () => {

@@ -1,17 +1,20 @@
 /** The checks of the quorum and of the witness. They never assume that an unresponsive member is down. */
 import { etcdError } from "@etcd-ts/proto";
+import { shellWord } from "../../lib/shell-word.ts";
+import { memberPaths } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { degradedRisk } from "../witness/index.ts";
-import { type Access, inspect, type Step } from "./advice.ts";
+import { type Access, type Action, inspect, recoveryLoss, type Step } from "./advice.ts";
 import { availabilityOf, witnessOf } from "./availability.ts";
 import { type ClusterView, endpointsOf, givenEndpointOf } from "./cluster-view.ts";
-import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
+import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
 import { historiesIn } from "./waiting-advice.ts";
 
 const critical = { check: "quorum", severity: "critical", stopsWrites: true } as const;
 const fencedRisk =
   "A quorum recovery has fenced the witness, so a recovered cluster may have writes that this one lacks. " +
   "Choose between the two histories (docs/disaster-recovery.md)";
+const restoreLoss = "any write that the members have and the backup lacks";
 const pausedText = etcdError("writesPaused").text;
 
 /** Reports a cluster that cannot commit entries, and warns about a two-voter cluster without a witness. */
@@ -142,6 +145,7 @@ function saveSteps(view: ClusterView, { usesPassword }: Access): Step[] {
 function recoverySteps(view: ClusterView, lost: string): Step[] {
   const [survivor] = survivorsOf(view);
   if (!survivor?.report.dataDir) return [];
+  if (survivor.report.podNamespace !== "") return podRecoverySteps(view, survivor, lost);
 
   const { dataDir, walDir } = survivor.report;
   const files = { memberId: formatId(survivor.id), dataDir, walDir };
@@ -152,15 +156,44 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   // describes them.
   if (isWitnessHeld(view) || isWitnessFenced(view)) return [plan];
 
-  if (historiesIn(view).some(({ hosts }) => hosts.length === 0)) {
-    const loses = "any write that the members have and the backup lacks";
+  if (isBackupAhead(view)) {
     const condition = "all members are stopped or wait. The backup has later writes than they do";
-    return [plan, { action: { kind: "restoreBackup", dataDir, loses, flags: [] }, host, condition }];
+    return [plan, { action: { kind: "restoreBackup", dataDir, loses: restoreLoss, flags: [] }, host, condition }];
   }
 
   const backup = survivor.report.backupUrl ? "the previous command shows no later writes in the backup, " : "";
   const condition = `it is stopped, ${backup}and ${lost} will never return`;
   return [plan, { action: { kind: "recoverQuorum", ...files }, host, condition }];
+}
+
+/**
+ * Returns the steps of a quorum recovery in a pod of the Helm chart. Its member cannot be stopped for `etcdutl`,
+ * so there is no dry run, and the pod takes the choice from a file as it restarts.
+ */
+function podRecoverySteps(view: ClusterView, survivor: Reporting, lost: string): Step[] {
+  if (isWitnessHeld(view) || isWitnessFenced(view)) return [];
+
+  const { dataDir, podNamespace, backupUrl, revision } = survivor.report;
+  const exec = ["kubectl", "-n", podNamespace, "exec", `pod/${nameOf(survivor)}`, "--"];
+  const choose = (keep: string, loses: string): Action => {
+    const script = `echo ${keep} > ${shellWord(memberPaths({ dataDir }).recoveryTrigger)} && kill 1`;
+    return { kind: "reported", line: [...exec, "sh", "-c", script].map(shellWord).join(" "), loses };
+  };
+
+  const isLost = `${lost} will never return`;
+  if (isBackupAhead(view))
+    return [{ action: choose("backup", restoreLoss), condition: `${isLost}. The backup has later writes` }];
+
+  const action = choose("this", recoveryLoss);
+  if (backupUrl === "") return [{ action, condition: isLost }];
+  return [
+    { action: { kind: "shell", words: [...exec, "etcdutl", "snapshot", "list", backupUrl] } },
+    { action, condition: `the previous command shows no revision after ${revision}, and ${isLost}` },
+  ];
+}
+
+function isBackupAhead(view: ClusterView): boolean {
+  return historiesIn(view).some(({ hosts }) => hosts.length === 0);
 }
 
 function isWitnessHeld({ members }: ClusterView): boolean {

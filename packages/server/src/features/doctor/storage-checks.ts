@@ -115,20 +115,21 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
   );
 
   const failing = backups.filter(({ error }) => error !== "");
-  const restorer = failing.find(({ error }) => timelineToRestore(error) !== undefined);
-  for (const error of new Set(failing.map((backup) => backup.error))) {
-    const affected = failing.filter((backup) => backup.error === error);
+  const severity = isWorking ? "warning" : "critical";
+  const begunEmpty = failing.filter(({ error, member }) => member.report.dataDir && timelineToRestore(error));
+  if (begunEmpty.length > 0) yield { ...emptyStartFault(begunEmpty.map(({ member }) => member)), severity };
+
+  const others = failing.filter((backup) => !begunEmpty.includes(backup));
+  for (const error of new Set(others.map((backup) => backup.error))) {
+    const affected = others.filter((backup) => backup.error === error);
     const { member, url } = affected[0]!;
-    const restores = member === restorer?.member;
-    const remedy = restores ? restoreSteps(member, error) : defaultSteps(member, error);
-    const headline = restores ? "The cluster began empty, but its backup has data." : "The backup fails.";
 
     yield {
       check: "backup",
-      severity: isWorking ? "warning" : "critical",
+      severity,
       message: `The backup fails on ${namesOf(affected.map((backup) => backup.member))}: ${error}`,
-      steps: [...backupSteps(view, member, url), ...remedy],
-      ...((restores || !isWorking) && { headline }),
+      steps: [...backupSteps(view, member, url), ...defaultSteps(member, error)],
+      ...(!isWorking && { headline: "The backup fails." }),
     };
   }
 
@@ -159,16 +160,33 @@ function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] 
   ];
 }
 
-/** Returns the step that replaces a cluster which has begun empty with the history in its backup. */
-function restoreSteps(member: Reporting, error: string): Step[] {
-  const { dataDir, backupKeyFile } = member.report;
-  const timeline = timelineToRestore(error);
-  if (timeline === undefined || !dataDir) return [];
+/**
+ * Returns the fault of members whose cluster began empty beside a history in its backup. It does not quote their error,
+ * which has a restore command of its own.
+ */
+function emptyStartFault(members: readonly Reporting[]): Omit<Fault, "severity"> {
+  const member = members[0]!;
+  const { backup, dataDir, backupKeyFile, podNamespace } = member.report;
+  const { timeline, end } = timelineToRestore(backup!.error)!;
+
+  const fault = { check: "backup", headline: "The cluster began empty, but its backup has data." } as const;
+  const situation =
+    `The backup fails on ${namesOf(members)}: the archive holds more than one history. ` +
+    `This cluster began empty, and timeline ${timeline} has data up to ${end}. ` +
+    "Restore that data, or give this cluster another --backup-url if the data is another cluster's.";
+
+  // A pod cannot be stopped for `etcdutl`, and discards its trigger file while it has a quorum.
+  if (podNamespace !== "") {
+    const remedy =
+      "A restore loses every write of this cluster: install the chart again on empty volumes, " +
+      `with restore.url and with --timeline=${timeline} in restore.extraArgs (docs/deploy.md).`;
+    return { ...fault, message: `${situation} ${remedy}`, steps: [] };
+  }
 
   const flags = ["--timeline", timeline, ...(backupKeyFile ? ["--backup-key-file", backupKeyFile] : [])];
   const action = { kind: "restoreBackup", dataDir, flags, loses: "every write of this new cluster" } as const;
   const condition = "this cluster is to replace the one in the backup, and all its members are stopped";
-  return [{ action, host: nameOf(member), condition }];
+  return { ...fault, message: situation, steps: [{ action, host: nameOf(member), condition }] };
 }
 
 /** Returns the step that makes a cluster's timeline the default, if another one is in the way. */

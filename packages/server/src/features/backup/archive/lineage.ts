@@ -117,6 +117,11 @@ export function standingOf(one: TimelineOverview, all: readonly TimelineOverview
   return lossOf(one, all) ?? (currentTimelines(all).length === 1 ? "default" : "undecided");
 }
 
+// Heartbeats carry a problem only as text, so `doctor` recognizes two of them by these phrases.
+const emptyStartPhrase = "This timeline began empty";
+const setDefaultPhrase = "If this timeline is production's";
+const emptyStartPattern = new RegExp(`${emptyStartPhrase}, and (\\S+) has data up to (revision \\d+ \\(\\S+\\))`);
+
 /** Returns why a restore would not use a timeline by default, and what to do; undefined if it would. */
 export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverview[]): string | undefined {
   const standing = standingOf(one, all);
@@ -147,7 +152,7 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
       `etcdutl snapshot restore ${singleQuoted(fullUrl)} --timeline ` +
       `${earlier.timeline.path}${key} --data-dir NEW-DIR`;
     return (
-      `${situation}. This timeline began empty, and ${earlier.timeline.path} has data up to ` +
+      `${situation}. ${emptyStartPhrase}, and ${earlier.timeline.path} has data up to ` +
       `${describePoint(earlier.end)}. If this cluster is to replace that one, stop it and restore the data: ` +
       `"${restore}". Otherwise give it another --backup-url. ` +
       "Only to give that data up, make this timeline the default with snapshot set-default"
@@ -157,7 +162,7 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   const command = `etcdutl snapshot set-default ${singleQuoted(fullUrl)} --timeline ${path}`;
   return (
     `${situation}. Stop the cluster that is not production, or give it another --backup-url. ` +
-    `If this timeline is production's, run "${command}"`
+    `${setDefaultPhrase}, run "${command}"`
   );
 }
 
@@ -168,12 +173,13 @@ export function historyBefore(one: TimelineOverview, all: readonly TimelineOverv
 
 /** Returns whether a text of `whyNotDefault` advises to make its timeline the default. */
 export function advisesDefault(problem: string): boolean {
-  return problem.includes("If this timeline is production's");
+  return problem.includes(setDefaultPhrase);
 }
 
-/** Returns the timeline that a text of `whyNotDefault` advises to restore, if any. Heartbeats carry only that text. */
-export function timelineToRestore(problem: string): string | undefined {
-  return /This timeline began empty, and (\S+) has data/.exec(problem)?.[1];
+/** Returns the timeline that a text of `whyNotDefault` advises to restore, if any, and a description of its end. */
+export function timelineToRestore(problem: string): { readonly timeline: string; readonly end: string } | undefined {
+  const match = emptyStartPattern.exec(problem);
+  return match === null ? undefined : { timeline: match[1]!, end: match[2]! };
 }
 
 /**
