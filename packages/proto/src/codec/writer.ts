@@ -60,7 +60,7 @@ export function sizeOfVarintBig(value: bigint): number {
 }
 
 function sizeOfHalves(lo: number, hi: number): number {
-  if (hi === 0) return sizeOfVarint32(lo >>> 0);
+  if (hi === 0) return sizeOfVarint32(lo);
   const bits = 64 - Math.clz32(hi);
   return Math.ceil(bits / 7);
 }
@@ -86,8 +86,7 @@ export function writeVarint32(bytes: Uint8Array, end: number, value: number): nu
 /** Writes a safe integer as a 64-bit varint so that it ends at `end`; returns its start offset. */
 export function writeVarint(bytes: Uint8Array, end: number, value: number): number {
   if (value >= 0 && value <= 0x7fff_ffff) return writeVarint32(bytes, end, value);
-  const lo = value >>> 0;
-  return writeHalves(bytes, end, lo, (value - lo) / 0x1_0000_0000);
+  return writeHalves(bytes, end, value | 0, Math.floor(value / 0x1_0000_0000) | 0);
 }
 
 /** Writes a 64-bit varint given as a bigint. */
@@ -97,16 +96,17 @@ export function writeVarintBig(bytes: Uint8Array, end: number, value: bigint): n
 }
 
 // The parameters are positional, because an options object would have to be allocated for every integer written.
+// The halves stay signed: with unsigned ones, V8 deoptimizes every caller again and again ("not int32").
 function writeHalves(bytes: Uint8Array, end: number, low: number, high: number): number {
-  let lo = low >>> 0;
-  let hi = high >>> 0;
+  let lo = low;
+  let hi = high;
   const start = end - sizeOfHalves(lo, hi);
 
   let at = start;
-  while (hi !== 0 || lo > 0x7f) {
+  while ((hi | (lo >>> 7)) !== 0) {
     bytes[at++] = (lo & 0x7f) | 0x80;
-    lo = ((lo >>> 7) | (hi << 25)) >>> 0;
-    hi >>>= 7;
+    lo = (lo >>> 7) | (hi << 25);
+    hi = (hi >>> 7) | 0;
   }
 
   bytes[at] = lo;
