@@ -1,22 +1,17 @@
 /**
  * Delays the ack of a PING that arrives after we sent data. To estimate the bandwidth-delay product (BDP), grpc-go
  * sends such a PING, with a WINDOW_UPDATE, whenever it receives data and has no PING outstanding. An immediate ack
- * would add a read and a write at both ends to every small call and to every watch event. While a stream is open and
- * much data flows, the ack is sent with the next output, because the client sizes the windows of long-lived streams
- * from that estimate.
+ * would add a read and a write at both ends to every small call. While a stream is open, the ack is sent with the next
+ * output, even on a quiet connection: the client sizes the windows of long-lived streams from the round trip times of
+ * all its PINGs, so delayed acks would slow down a later burst of watch events.
  */
 
 /**
  * The usual delays of a PING ack: it may be sent with other output after `ripeMs`, and is sent alone after `delayMs`.
  */
 const usualDelays = { ripeMs: 100, delayMs: 200 };
-/** The delays while a stream is open and the connection is not slow. */
+/** The delays while a stream is open. */
 const shortDelays = { ripeMs: 0, delayMs: 20 };
-/**
- * Rate of output between two PINGs below which a connection is slow. HTTP/2's initial window allows it up to a round
- * trip of 250 ms.
- */
-const slowBytesPerMs = 256;
 /**
  * Number of bytes sent since the PING after which its ack goes out with the next output, even if `ripeMs` has not
  * passed.
@@ -26,7 +21,6 @@ const muchBytes = 16_384;
 /** Holds at most one pending PING ack, and counts the bytes sent since the PING. */
 export class HeldPong {
   #payload: Uint8Array | undefined;
-  #isFirstPing = true;
   #sinceMs = 0;
   #sentBytes = 0;
   #delays = usualDelays;
@@ -36,10 +30,7 @@ export class HeldPong {
    * that is still delayed.
    */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
-    const isSlow = !this.#isFirstPing && this.#sentBytes < slowBytesPerMs * (nowMs - this.#sinceMs);
-    this.#delays = streamCount > 0 && !isSlow ? shortDelays : usualDelays;
-
-    this.#isFirstPing = false;
+    this.#delays = streamCount > 0 ? shortDelays : usualDelays;
     this.#payload = payload;
     this.#sinceMs = nowMs;
     this.#sentBytes = 0;

@@ -371,7 +371,7 @@ describe("ping acknowledgements", () => {
     assert.equal(pongs(link).length, 1);
   });
 
-  it("while a stream is open on a connection with little output, a ping is acknowledged after 200 ms", () => {
+  it("while a stream is open on a connection with little output, a ping is still acknowledged with the next output", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.headers(3);
@@ -381,9 +381,6 @@ describe("ping acknowledgements", () => {
 
     link.peer.frame(ping, 0, 0, zeros(8).fill(2));
     call(link, 7);
-    link.advance(199);
-    assert.equal(pongs(link).length, 1);
-    link.advance(1);
     assert.equal(pongs(link).length, 2);
   });
 
