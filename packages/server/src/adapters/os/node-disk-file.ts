@@ -15,11 +15,6 @@ import { nodeDiskError } from "./node-disk-error.ts";
  * write and fsync within it: a 368-byte record costs 46 µs of CPU time in a 2 MiB folio, and 22 µs in a 64 KiB one.
  */
 const zeroPieceBytes = 64 * 1024;
-/**
- * Number of bytes that `preallocate` writes between fsyncs, so that WAL fsyncs never queue behind a whole segment of
- * zeros.
- */
-const zeroSyncBytes = 2 * 1024 * 1024;
 let zeros: Uint8Array | undefined;
 
 /** A `DiskFile` that owns a file handle and closes it on `close`. */
@@ -98,14 +93,16 @@ export class NodeDiskFile implements DiskFile {
   preallocate(sizeBytes: number): Promise<void> {
     return this.#attempt("preallocate", async () => {
       zeros ??= new Uint8Array(zeroPieceBytes);
-      let syncedTo = (await this.#handle.stat()).size;
-      for (let at = syncedTo; at < sizeBytes; ) {
-        const { bytesWritten } = await this.#handle.write(zeros, 0, Math.min(zeroPieceBytes, sizeBytes - at), at);
-        at += bytesWritten;
-        if (at - syncedTo < zeroSyncBytes && at < sizeBytes) continue;
-        if (this.#syncs) await this.#handle.datasync();
-        syncedTo = at;
+
+      // Write synchronously, as for a small append: appends wait meanwhile, and on a busy event loop each round trip to
+      // the thread pool takes longer than all these writes.
+      const descriptor = this.#descriptor();
+      const startBytes = fs.fstatSync(descriptor).size;
+      for (let at = startBytes; at < sizeBytes; ) {
+        at += fs.writeSync(descriptor, zeros, 0, Math.min(zeroPieceBytes - (at % zeroPieceBytes), sizeBytes - at), at);
       }
+
+      if (this.#syncs && startBytes < sizeBytes) await this.#handle.datasync();
     });
   }
 

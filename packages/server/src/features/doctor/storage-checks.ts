@@ -9,7 +9,7 @@ import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./findin
 
 const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
-/** The minimum free disk space for the WAL: room for two segments, which a member preallocates with 64 MB each. */
+/** The minimum free disk space for the WAL: room for two segments of 64 MB. */
 const freeDiskBytesMin = 128 * mebibyte;
 /**
  * The maximum median WAL fsync latency: half the default heartbeat interval. It allows for up to 30 ms of CPU wait on a

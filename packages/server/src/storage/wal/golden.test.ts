@@ -87,23 +87,15 @@ test("repair copies the torn segment before it truncates it", async () => {
   assertTrace("repair", await traceOf(killed, () => openWal(killed, tuning)));
 });
 
-test("opening a WAL zeroes the bytes after the last record, and preallocates a short segment again", async () => {
+test("opening a WAL zeroes the bytes after the last record", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   await appended(wal, { entries: [entryOf(1)] });
   const path = `${walDir}/0000000000000000-0000000000000000.wal`;
-  const left = fakes.disk.contents(path).fill(7, 2048, 2051);
-  for (const contents of [left, left.slice(0, 2048)]) {
-    const disk = fakes.disk.killProcess();
-    disk.place(path, contents);
-    const opened = await openWal({ ...fakes, disk }, tuning);
-    assert.equal(opened.entries.length, 1);
-    assert.equal(disk.contents(path).length, tuning.segmentSizeBytes);
-    assert.ok(
-      disk
-        .contents(path)
-        .subarray(2048)
-        .every((byte) => byte === 0),
-    );
-  }
+  const disk = fakes.disk.killProcess();
+  disk.place(path, fakes.disk.contents(path).fill(0xff, 768, 771));
+
+  const opened = await openWal({ ...fakes, disk }, tuning);
+  assert.equal(opened.entries.length, 1);
+  assert.deepEqual([...new Set(disk.contents(path).subarray(512))], [0]);
 });

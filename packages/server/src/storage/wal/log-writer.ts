@@ -2,7 +2,7 @@
  * Group commit: batches appended during an fsync are written together after it, up to `groupBytes`, with one write and
  * one fsync. Batches are acknowledged in the order in which they were appended.
  *
- *     append ─▶ queue ─▶ encoder ─▶ write ─▶ sync ─▶ acknowledge ─▶ (segment full: cut) ─▶ next group
+ *     append ─▶ queue ─▶ encoder ─▶ write ─▶ sync ─▶ acknowledge ─▶ (cut, or zero more space) ─▶ next group
  *
  * A batch without `mustSync` needs no fsync to be acknowledged. It reaches the disk with the next synced batch, or is
  * written earlier if it sets `mustWrite` or the buffer fills. A failed write or fsync is permanent: the disk contents
@@ -12,7 +12,14 @@
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
-import type { Clock, Disk, DiskError, DiskFile, Logger } from "../../ports/index.ts";
+import {
+  type Clock,
+  type Disk,
+  type DiskError,
+  type DiskFile,
+  diskErrorCodes,
+  type Logger,
+} from "../../ports/index.ts";
 import { RecentSyncs } from "./recent-syncs.ts";
 import { RecordEncoder } from "./record-encoder.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
@@ -22,6 +29,7 @@ import { type SyncMode, SyncPolicy } from "./sync-policy.ts";
 import { WalFailedError } from "./wal-errors.ts";
 import type { WalMetrics } from "./wal-metrics.ts";
 import { writeAt } from "./write-at.ts";
+import { ZeroedSpace, zeroingStepOf } from "./zeroed-space.ts";
 
 /** Size in bytes at which a group commit takes no more batches. The batch that exceeds this size is still included. */
 const groupBytes = 4 * 1024 * 1024;
@@ -72,11 +80,8 @@ export interface LogWriterState {
   readonly segments: Segment[];
   /** End offset of the records in the last segment. */
   readonly offset: number;
-  /**
-   * Size in bytes at which the WAL switches from the last segment to a new one. In a new WAL, it is less than
-   * `segmentSizeBytes`.
-   */
-  readonly fullAtBytes: number;
+  /** Size of the last segment's file, which has only zeros after `offset`. */
+  readonly fileBytes: number;
   readonly crc: number;
   readonly hardState: raftpb.HardState;
   readonly lastIndex: number;
@@ -101,6 +106,7 @@ export class LogWriter {
   readonly #encoder: RecordEncoder;
   readonly #policy: SyncPolicy;
   readonly #supply: SegmentSupply;
+  readonly #zeroed: ZeroedSpace;
   readonly #mark: SyncMark;
   /** The open segments, oldest first. The last one is being written. */
   protected readonly segments: Segment[];
@@ -116,9 +122,10 @@ export class LogWriter {
   #hardState: raftpb.HardState;
   #lastIndex: number;
   readonly #queue: QueuedBatch[] = [];
-  /** Whether a group commit or a switch to a new segment is in progress. When it completes, the queue is drained. */
+  /** Whether a group commit or a pause is in progress. When it completes, the queue is drained. */
   #busy = false;
-  #cutting = false;
+  /** Whether appends wait for a switch to a new segment, or for zeroing. */
+  #isPaused = false;
   #failure: WalFailedError | undefined;
   #idleWaiters: (() => void)[] = [];
 
@@ -127,7 +134,8 @@ export class LogWriter {
     this.#state = state;
     this.#encoder = new RecordEncoder(state.crc);
     this.#policy = new SyncPolicy(state.syncMode);
-    this.#supply = new SegmentSupply(deps, { dir: state.dir, sizeBytes: state.segmentSizeBytes });
+    this.#supply = new SegmentSupply(deps, { dir: state.dir, sizeBytes: zeroingStepOf(state.segmentSizeBytes) });
+    this.#zeroed = new ZeroedSpace({ segmentSizeBytes: state.segmentSizeBytes, endBytes: state.fileBytes });
     this.#mark = new SyncMark(deps, state);
 
     const tail = state.segments.at(-1);
@@ -135,7 +143,7 @@ export class LogWriter {
     this.segments = state.segments;
     this.#tail = tail;
     this.#offset = state.offset;
-    this.#cutAtBytes = state.fullAtBytes;
+    this.#cutAtBytes = state.segmentSizeBytes;
     this.#hardState = state.hardState;
     this.#lastIndex = state.lastIndex;
   }
@@ -205,14 +213,14 @@ export class LogWriter {
   }
 
   /**
-   * Writes groups of queued batches until the queue is empty, or until a group's write or a switch to a new segment
+   * Writes groups of queued batches until the queue is empty, or until a group's write or a pause
    * continues in the background.
    */
   #drain(): void {
     this.#busy = true;
     for (let run = 0; this.#queue.length > 0; run++) {
       const isComplete = this.#commit(this.#takeGroup(), run);
-      if (!isComplete || this.#cutting) return;
+      if (!isComplete || this.#isPaused) return;
     }
 
     this.#busy = false;
@@ -270,7 +278,7 @@ export class LogWriter {
     this.#commitInBackground(group, (error) => {
       isComplete = true;
       this.#end(group, error);
-      if (hasReturned && !this.#cutting) this.#drain();
+      if (hasReturned && !this.#isPaused) this.#drain();
     });
     hasReturned = true;
     return isComplete;
@@ -348,16 +356,26 @@ export class LogWriter {
 
     // Do not start a new segment while closing: `close` would not wait for the switch, and the new segment would stay
     // open and locked.
-    if (!this.isClosed) this.#cutIfFull();
+    if (!this.isClosed) this.#makeRoom(group);
   }
 
-  /** Starts preparing the next segment when the tail is half full, and switches to it when the tail is full. */
-  #cutIfFull(): void {
-    // A segment that started small keeps growing until the next one is ready, so that no append waits for
-    // preallocation.
-    const mayGrow = this.#offset < this.#state.segmentSizeBytes && !this.#supply.isReady;
-    if (this.#offset >= this.#cutAtBytes && !mayGrow) this.#startCut();
-    else if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
+  /** Switches to the next segment if the tail is full, and otherwise zeroes more of the tail if that is due. */
+  #makeRoom({ mustSync, bytes }: Group): void {
+    if (this.#offset >= this.#cutAtBytes) return this.#pauseFor(this.#cut());
+    if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
+
+    const sizeBytes = mustSync ? this.#zeroed.afterSync(this.#offset, bytes) : undefined;
+    if (sizeBytes !== undefined) this.#pauseFor(this.#zeroUpTo(sizeBytes));
+  }
+
+  /**
+   * Extends the tail with zeros. All its records must be synced: zeroing includes an fsync, whose failure would be
+   * reported only once. Lack of space is not an error, because records may still fit.
+   */
+  async #zeroUpTo(sizeBytes: number): Promise<void> {
+    await this.#tail.file.preallocate(sizeBytes).catch((error: DiskError) => {
+      if (error.code !== diskErrorCodes.noSpace) throw error;
+    });
   }
 
   /** Marks the WAL as failed, and reports the error to `batches` and to all queued batches. Later appends fail too. */
@@ -369,13 +387,14 @@ export class LogWriter {
     for (const batch of [...batches, ...this.#queue.splice(0)]) batch.done(failure);
   }
 
-  #startCut(): void {
-    this.#cutting = true;
+  /** Makes appends wait until `work` is done. The WAL fails if it rejects. */
+  #pauseFor(work: Promise<void>): void {
+    this.#isPaused = true;
     const resume = (): void => {
-      this.#cutting = false;
+      this.#isPaused = false;
       this.#drain();
     };
-    this.#cut().then(resume, (error: Error) => {
+    work.then(resume, (error: Error) => {
       this.#fail(error, []);
       resume();
     });
@@ -402,6 +421,7 @@ export class LogWriter {
     this.#offset = this.#encoder.length;
     this.#encoder.clear();
     this.#cutAtBytes = this.#state.segmentSizeBytes;
+    this.#zeroed.startSegment();
     log.info("created a new WAL segment", { path: `${this.#state.dir}/${this.#tail.name.name}` });
 
     // Release the unused preallocated space. Readers are unaffected if the truncation fails.

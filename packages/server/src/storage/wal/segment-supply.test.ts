@@ -5,7 +5,6 @@ import type { FakeDiskOptions } from "../../ports/testing/index.ts";
 import { createSegmentFile, SegmentSupply } from "./segment-supply.ts";
 import { walFakes } from "./testing/wal-fixture.ts";
 
-const mebibyte = 2 ** 20;
 const next = { sequence: 1, firstIndex: 2 };
 
 function fixture(sizeBytes: number, options: Partial<FakeDiskOptions> = {}) {
@@ -13,23 +12,13 @@ function fixture(sizeBytes: number, options: Partial<FakeDiskOptions> = {}) {
   return { ...fakes, supply: new SegmentSupply(fakes, { dir: "member", sizeBytes }) };
 }
 
-async function preparedBytes({ supply }: ReturnType<typeof fixture>): Promise<number> {
-  supply.prepare();
-  assert.equal(supply.isReady, false);
-  await setImmediate();
-  assert.equal(supply.isReady, true);
-  return (await supply.take()).file.sizeBytes();
-}
-
-test("a segment is preallocated in steps, which end early if it is needed or the disk is nearly full", async () => {
-  assert.equal(await preparedBytes(fixture(9 * mebibyte)), 9 * mebibyte);
-  assert.equal(await preparedBytes(fixture(9 * mebibyte, { capacityBytes: 40 * mebibyte })), 8 * mebibyte);
-  assert.equal(await (await fixture(9 * mebibyte).supply.take()).file.sizeBytes(), 4 * mebibyte);
+test("a spare file has the requested number of zeros", async () => {
+  const { file } = await fixture(512).supply.take();
+  assert.equal(await file.sizeBytes(), 512);
 });
 
 test("the spare file alternates between two names, and an unused one is removed on close", async () => {
   const { disk, supply } = fixture(512);
-  assert.equal(supply.isReady, false);
   const first = await supply.take();
   await supply.publish(first, next);
 
@@ -77,11 +66,7 @@ test("a segment that another process has locked is not created again", async () 
   await assert.rejects(createSegmentFile(disk, "member/segment", 512), { code: "ELOCKED", message: /lock/ });
 });
 
-test("preallocation makes no step beyond the segment's size, and a failed one does not fail the close", async () => {
-  const whole = fixture(8 * mebibyte);
-  await preparedBytes(whole);
-  assert.equal(whole.disk.trace().match(/^preallocate/gm)?.length, 2);
-
+test("a failed preparation does not fail the close", async () => {
   const { supply } = fixture(512, { fault: ({ kind }) => (kind === "sync" ? "EIO" : undefined) });
   supply.prepare();
   await supply.close();

@@ -2,26 +2,12 @@
  * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a
  * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
  * overwritten. The caller must rename a file before its temporary name is reused. At most one spare file exists.
- *
- * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records. The
- * reason is that appends are blocked until the file is ready, and zeroing a whole segment can take longer than an
- * election timeout.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { Segment } from "./segment.ts";
 import { formatSegmentName } from "./segment-name.ts";
 
-/**
- * Number of bytes preallocated per step. Preallocation can stop after any step, so this bounds how long `take` waits.
- */
-const stepBytes = 4 * 1024 * 1024;
-
-/**
- * Number of bytes of free disk space that are reserved for the backend. Preallocation stops early instead of using
- * them.
- */
-const reserveBytes = 32 * 1024 * 1024;
 /** Maximum attempts, and the delay between them, for a directory fsync that fails for lack of file descriptors. */
 const syncTriesMax = 200;
 const syncPauseMs = 50;
@@ -39,12 +25,9 @@ export class SegmentSupply {
   readonly #dir: string;
   readonly #sizeBytes: number;
   #count = 0;
-  /** Whether `take` is waiting for the file being prepared. */
-  #isAwaited = false;
   #next: Promise<SpareSegment> | undefined;
-  /** The promise of the last segment preparation that has settled, successfully or not. */
-  #ended: Promise<SpareSegment> | undefined;
 
+  /** `sizeBytes` is the number of zeros that a new file starts with. */
   constructor({ disk, clock }: { disk: Disk; clock: Clock }, options: { dir: string; sizeBytes: number }) {
     this.#disk = disk;
     this.#clock = clock;
@@ -55,18 +38,8 @@ export class SegmentSupply {
   /** Starts preparing the next segment file, unless one is ready or being prepared. A failure is reported by `take`. */
   prepare(): void {
     if (this.#next !== undefined) return;
-    this.#isAwaited = false;
-    const next = this.#make();
-    this.#next = next;
-    const end = () => {
-      this.#ended = next;
-    };
-    next.then(end, end);
-  }
-
-  /** Whether `take` would settle without waiting, with a file or an error. */
-  get isReady(): boolean {
-    return this.#next !== undefined && this.#next === this.#ended;
+    this.#next = this.#make();
+    this.#next.catch(() => {});
   }
 
   /**
@@ -75,7 +48,6 @@ export class SegmentSupply {
    */
   async take(): Promise<SpareSegment> {
     this.prepare();
-    this.#isAwaited = true;
     const next = this.#next;
     this.#next = undefined;
     return (await next)!;
@@ -111,11 +83,7 @@ export class SegmentSupply {
     const path = `${this.#dir}/${this.#count % 2}.tmp`;
     let file: DiskFile | undefined;
     try {
-      file = await createSegmentFile(this.#disk, path, Math.min(stepBytes, this.#sizeBytes));
-      for (let madeBytes = stepBytes; madeBytes < this.#sizeBytes && !this.#isAwaited; madeBytes += stepBytes) {
-        if ((await this.#disk.freeBytes(this.#dir)) < reserveBytes + stepBytes) break;
-        await file.preallocate(Math.min(madeBytes + stepBytes, this.#sizeBytes));
-      }
+      file = await createSegmentFile(this.#disk, path, this.#sizeBytes);
       await file.sync();
       this.#count++;
       return { file, path };

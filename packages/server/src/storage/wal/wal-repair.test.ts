@@ -14,7 +14,9 @@ import {
   walMetadata,
 } from "./testing/wal-fixture.ts";
 
-const tuning = { segmentSizeBytes: 8190 };
+/** The size of a new segment's file, which is a quarter of the segment size. */
+const fileBytes = 8190;
+const tuning = { segmentSizeBytes: 4 * fileBytes };
 
 /** Returns a closed WAL with two synced entries, of which the second lies between the offsets `start` and `end`. */
 async function written() {
@@ -39,7 +41,7 @@ test("a stray byte anywhere in the space after the last record is zeroed", async
     await openWal(fakes, tuning);
 
     const rest = fakes.disk.contents(path).slice(end);
-    assert.deepEqual([rest.length, rest.includes(1)], [tuning.segmentSizeBytes - end, false], `${position}`);
+    assert.deepEqual([rest.length, rest.includes(1)], [8192 - end, false], `${position}`);
   }
 });
 
@@ -84,7 +86,7 @@ test("a WAL is repaired even if there is no room for the copy", async () => {
 test("a WAL whose last segment is missing is refused", async () => {
   const { fakes } = await written();
   const { wal } = await openWal(fakes, tuning);
-  await appended(wal, { entries: [entryOf(3, 1, 8000)] });
+  await appended(wal, { entries: [entryOf(3, 1, tuning.segmentSizeBytes)] });
   await appended(wal, { entries: [entryOf(4)] });
   await wal.close();
 
@@ -132,6 +134,20 @@ test("a segment that is cut between two records is only short", async () => {
   fakes.disk.place(path, fakes.disk.contents(path).slice(0, start));
 
   await assert.rejects(openWal(fakes, tuning), { name: "ShortWalError" });
+});
+
+test("a copy of a growing segment, which ends with a page within a record, is only short", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes);
+  for (const index of [1, 2]) await appended(wal, { entries: [entryOf(index, 1, 3000)] });
+  await wal.close();
+  const path = `${walDir}/${(await segmentNames(fakes.disk))[0]}`;
+  const whole = fakes.disk.contents(path);
+
+  fakes.disk.place(path, whole.slice(0, 4096));
+  await assert.rejects(openWal(fakes), { name: "ShortWalError" });
+  fakes.disk.place(path, whole.slice(0, 4104));
+  await assert.rejects(openWal(fakes), { name: "WalCorruptionError" });
 });
 
 test("a bug while the damaged segment is copied is not taken for a disk fault", async (t) => {

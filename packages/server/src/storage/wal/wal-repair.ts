@@ -4,19 +4,16 @@
  * unsynced data may be truncated: a WAL that ends before its sync mark is rejected, unless the caller accepts that.
  */
 import { type Disk, DiskError, type DiskFile, type Logger } from "../../ports/index.ts";
+import { frameHeaderBytes, readFrameHeader } from "./frame.ts";
 import type { SegmentEnd } from "./record-reader.ts";
 import type { Segment } from "./segment.ts";
 import { readSyncMark, removeSyncMark, type SyncedEnd } from "./sync-mark.ts";
 import { bytesToSectorEnd } from "./torn-record.ts";
 import { ShortWalError, WalCorruptionError } from "./wal-errors.ts";
 import { writeAt } from "./write-at.ts";
+import { pageBytes, sizeAfterZeroing } from "./zeroed-space.ts";
 
 const copyBytes = 1024 * 1024;
-/**
- * Number of bytes preallocated before the first append. It is small, because startup waits for this preallocation. The
- * next segment is fully preallocated while the current one fills.
- */
-export const firstRoomBytes: number = 1024 * 1024;
 
 /** The state of a WAL after all its records were read, as input to `makeWritable`. */
 export interface ReadLog {
@@ -33,7 +30,7 @@ export interface ReadLog {
 /**
  * Truncates the last segment after its last record and preallocates it again. If the space after that record is already
  * zeroed, as after a clean shutdown and most crashes, it is left as it is. Resolves, once the segment and its records
- * are durable, with the size in bytes at which the segment counts as full. Rejects with `WalCorruptionError` or
+ * are durable, with the size of its file in bytes. Rejects with `WalCorruptionError` or
  * `ShortWalError`, and changes nothing, if synced records are missing and the caller does not accept that.
  */
 export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
@@ -58,15 +55,13 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   // the segment.
   const from = synced === undefined || synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
   await copy(file, file, { from, to: end.offset });
-  const wantedBytes = Math.min(end.offset + firstRoomBytes, segmentSizeBytes);
-  let sizeBytes = await file.sizeBytes();
-  if (end.torn || sizeBytes < wantedBytes || !(await isZeroBetween(file, end.offset, sizeBytes))) {
+
+  if (end.torn || !(await isZeroBetween(file, end.offset, await file.sizeBytes()))) {
     await file.truncate(end.offset);
-    await file.preallocate(wantedBytes);
-    sizeBytes = wantedBytes;
+    await file.preallocate(sizeAfterZeroing(end.offset, segmentSizeBytes));
   }
   await file.sync();
-  return Math.min(sizeBytes, segmentSizeBytes);
+  return file.sizeBytes();
 }
 
 /** Describes the synced records that the log lacks; undefined if it has all of them. */
@@ -82,7 +77,8 @@ function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog)
 
 /**
  * Returns whether the segment looks as it did at some earlier moment: records, perhaps the beginning of one more, and
- * then only unwritten space. Data behind a gap, or a file that is cut within a record, is damage.
+ * then only unwritten space. Data behind a gap is damage. So is a file that is cut within a record, unless it ends
+ * with a page: a backup tool copies a growing file only up to the size that it had when the copy began.
  */
 async function isEarlierState(file: DiskFile, end: SegmentEnd): Promise<boolean> {
   const sizeBytes = await file.sizeBytes();
@@ -92,7 +88,16 @@ async function isEarlierState(file: DiskFile, end: SegmentEnd): Promise<boolean>
     const sector = new Uint8Array(bytesToSectorEnd(at));
     if (isZero(sector, await file.read(sector, at))) return isZeroBetween(file, at, sizeBytes);
   }
-  return false;
+  return sizeBytes % pageBytes === 0 && (await endOfRecord(file, end.offset)) > sizeBytes;
+}
+
+/** Returns the offset at which the record at `offset` ends, according to its frame header. */
+async function endOfRecord(file: DiskFile, offset: number): Promise<number> {
+  const header = new Uint8Array(frameHeaderBytes);
+  await file.read(header, offset);
+
+  const { recordBytes = 0, paddingBytes = 0 } = readFrameHeader(header, 0) ?? {};
+  return offset + frameHeaderBytes + recordBytes + paddingBytes;
 }
 
 /** Returns whether a range of the file is all zeros. Checking is faster than zeroing the range again. */

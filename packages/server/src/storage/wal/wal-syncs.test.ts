@@ -124,7 +124,7 @@ test("in the thread pool's mode, a write of up to 512 KiB is still made at once,
     [2 ** 19 + 8, true],
   ] as const) {
     const fakes = walFakes((clock) => ({ clock, delayMs: ({ range }) => (range?.sizeBytes === recordBytes ? 5 : 0) }));
-    const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 2 ** 21 });
+    const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 2 ** 23 });
     wal.append({ entries: [filling(1, recordBytes)], mustSync: false }, () => {});
 
     assert.deepEqual([wal.isBusy, fakes.disk.trace().includes(`+${recordBytes}\n`)], [isBusy, true]);

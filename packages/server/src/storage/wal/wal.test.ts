@@ -166,47 +166,7 @@ test("a batch with mustWrite is written without a sync, and survives a process k
   assert.deepEqual(hardState, state(1));
 });
 
-test("the first segment starts at 1 MiB and grows until the next one is preallocated, so that no write waits for preallocation", async () => {
-  const segmentSizeBytes = 4 * 1024 * 1024;
-  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
-  const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
-  const wal = await createWal(fakes, { segmentSizeBytes });
-  const [first] = await segmentNames(fakes.disk);
-  const sizeOfFirst = () => fakes.disk.contents(`${walDir}/${first}`).length;
-  assert.equal(sizeOfFirst(), 1024 * 1024);
-  for (let index = 1; index <= 3; index++) await appended(wal, { entries: [entryOf(index, 1, 600_000)] });
-  assert.deepEqual([await segmentNames(fakes.disk), sizeOfFirst() > 1_800_000], [[first], true]);
-  fakes.clock.advance(50);
-  for (let hop = 0; hop < 20; hop++) await undefined;
-  for (let index = 4; index <= 5; index++) await appended(wal, { entries: [entryOf(index)] });
-  assert.equal((await segmentNames(fakes.disk)).length, 2);
-  await wal.close();
-  assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4, 5]);
-});
-
-test("if a segment fills up before the next one is fully preallocated, the log rotates to the partly preallocated segment", async () => {
-  const mebibyte = 1024 * 1024;
-  const segmentSizeBytes = 12 * mebibyte;
-  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
-  const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
-  const wal = await createWal(fakes, { segmentSizeBytes });
-  const passed = async () => {
-    for (let hop = 0; hop < 50; hop++) await undefined;
-    fakes.clock.advance(50);
-  };
-  const sizeOf = (name: string) => fakes.disk.contents(`${walDir}/${name}`).length;
-  for (const index of [1, 2]) await appended(wal, { entries: [entryOf(index, 1, 6 * mebibyte)] });
-  await passed();
-  await appended(wal, { entries: [entryOf(3)] });
-  assert.equal(sizeOf((await segmentNames(fakes.disk))[1]!), 4 * mebibyte);
-  await appended(wal, { entries: [entryOf(4, 1, 7 * mebibyte)] });
-  for (let step = 0; step < 4; step++) await passed();
-  assert.equal(sizeOf("1.tmp"), segmentSizeBytes, "one that nobody waits for is made whole");
-  await wal.close();
-  assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4]);
-});
-
-test("reopening a small segment preallocates only about 1 MiB beyond its records", async () => {
+test("reopening an intact segment zeroes no more space", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1, 1, 600_000)] });
@@ -214,7 +174,7 @@ test("reopening a small segment preallocates only about 1 MiB beyond its records
   await (await openWal(fakes)).wal.close();
   const [first] = await segmentNames(fakes.disk);
   const { length } = fakes.disk.contents(`${walDir}/${first}`);
-  assert.ok(length > 1_600_000 && length < 1_700_000, `${length}`);
+  assert.equal(length, 1024 * 1024);
 });
 
 test("close() writes pending records that needed no sync", async () => {
@@ -420,16 +380,6 @@ test("a lack of file descriptors during segment rotation delays the rotation and
       assert.equal((await openWal(fakes)).entries.length, 12);
     }
   }
-});
-
-test("on a nearly full disk, the next segment is only partly preallocated, to leave space for the store", async () => {
-  const mebibyte = 1024 * 1024;
-  const fakes = walFakes(() => ({ capacityBytes: 50 * mebibyte }));
-  const wal = await createWal(fakes);
-  await appended(wal, { entries: [entryOf(1, 1, 600_000)] });
-  for (let hop = 0; hop < 500; hop++) await undefined;
-  assert.equal((await fakes.disk.stat(`${walDir}/0.tmp`))?.sizeBytes, 16 * mebibyte);
-  await wal.close();
 });
 
 test("open() reports corruption if it reads past a snapshot record whose term differs from that of the entry at its index", async () => {

@@ -20,8 +20,9 @@ import { removeSyncMark } from "./sync-mark.ts";
 import type { SyncMode } from "./sync-policy.ts";
 import { throwWithRepair } from "./wal-errors.ts";
 import { declareWalMetrics } from "./wal-metrics.ts";
-import { firstRoomBytes, makeWritable } from "./wal-repair.ts";
+import { makeWritable } from "./wal-repair.ts";
 import { writeAt } from "./write-at.ts";
+import { zeroingStepOf } from "./zeroed-space.ts";
 
 /**
  * Default size of a WAL segment, the same as in etcd. The last batch of a segment may make the file larger than this.
@@ -107,8 +108,8 @@ export class Wal extends LogWriter {
     await removeSyncMark(disk, dir);
     const name = parseSegmentName(formatSegmentName(0, 0))!;
     const path = `${dir}/${name.name}`;
-    const fullAtBytes = Math.min(firstRoomBytes, options.segmentSizeBytes ?? defaultSegmentSizeBytes);
-    const file = await createSegmentFile(disk, `${path}.tmp`, fullAtBytes);
+    const fileBytes = zeroingStepOf(options.segmentSizeBytes ?? defaultSegmentSizeBytes);
+    const file = await createSegmentFile(disk, `${path}.tmp`, fileBytes);
     const encoder = new RecordEncoder(0);
     encodeSegmentHead(encoder, { metadata, hardState: emptyState });
     encoder.snapshot({ index: 0, term: 0, confState: undefined });
@@ -122,7 +123,7 @@ export class Wal extends LogWriter {
       await file.close().catch(() => {});
       throw error;
     }
-    const start = { segments: [{ file, name }], offset: encoder.length, crc: encoder.crc, fullAtBytes };
+    const start = { segments: [{ file, name }], offset: encoder.length, crc: encoder.crc, fileBytes };
     return Wal.#writing(deps, options, { ...start, metadata, hardState: emptyState, lastIndex: 0 });
   }
 
@@ -147,13 +148,13 @@ export class Wal extends LogWriter {
       const metadata = collector.metadata!;
       const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
       const tail = segments.at(-1)!;
-      const fullAtBytes = await makeWritable(deps, { ...options, tail, metadata, end, segmentSizeBytes });
+      const fileBytes = await makeWritable(deps, { ...options, tail, metadata, end, segmentSizeBytes });
 
       // The previous process may have ended between the rename of the last segment and the fsync of its name.
       await deps.disk.syncDirectory(dir);
       await syncParent(deps.disk, dir);
 
-      const start = { segments, offset: end.offset, fullAtBytes, crc: reader.crc, metadata, hardState, lastIndex };
+      const start = { segments, offset: end.offset, fileBytes, crc: reader.crc, metadata, hardState, lastIndex };
       return { wal: Wal.#writing(deps, options, start), metadata, hardState, entries };
     } catch (error) {
       await closeAll(segments);

@@ -122,9 +122,10 @@ class History {
     for (const entry of batch.entries) this.#model.add({ kind: "entry", entry });
     if (batch.hardState !== undefined) this.#model.add({ kind: "state", state: batch.hardState });
     const count = this.#model.records.length;
+    const disk = this.#disk;
     return new Promise((resolve, reject) => {
       wal.append(batch, (error) => {
-        if (this.#disk.isOff) return;
+        if (disk.isOff) return;
         if (error !== undefined) reject(error);
         else {
           if (batch.mustSync) this.#model.durableCount = Math.max(this.#model.durableCount, count);
