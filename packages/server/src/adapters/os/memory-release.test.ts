@@ -10,7 +10,7 @@ const mebibyte = 1024 * 1024;
  * Returns a function that simulates one second with the given memory use and CPU load (as a fraction of a core). That
  * function resolves to the number of garbage collections so far.
  */
-function watchedProcess() {
+function watchedProcess(limitYoung: (bytesMax: number) => void = () => {}) {
   const clock = new FakeClock();
   let anonymousBytes = 60 * mebibyte;
   let workedMs = 0;
@@ -21,6 +21,7 @@ function watchedProcess() {
     cpuMs: () => workedMs,
     memory: {
       measure: () => ({ anonymousBytes, mappedBytes: 0, bufferBytes: 0, heapShare: 0 }),
+      limitYoung,
       collectIncrementally: () => Promise.resolve(void collections++),
     },
   });
@@ -42,6 +43,38 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
+});
+
+test("under light load, a full collection waits until memory use has grown by 16 MiB", async () => {
+  const collectionsAfter = watchedProcess();
+
+  assert.equal(await collectionsAfter({ mebibytes: 75, load: 0.15 }), 0);
+  assert.equal(await collectionsAfter({ mebibytes: 76, load: 0.15 }), 1);
+});
+
+test("the young generation is limited every second in which the process is not busy", async () => {
+  const limits: number[] = [];
+  const collectionsAfter = watchedProcess((bytesMax) => limits.push(bytesMax));
+
+  for (const load of [0, 0.15, 0.3]) await collectionsAfter({ mebibytes: 60, load });
+  assert.deepEqual(limits, [2 * mebibyte, 2 * mebibyte]);
+});
+
+test("limitYoung() collects the young generation only if it holds more than the limit", () => {
+  const program = `
+    import { getHeapSpaceStatistics } from "node:v8";
+    import { NodeMemory } from ${JSON.stringify(new URL("node-memory.js", import.meta.url))};
+    const usedBytes = () => getHeapSpaceStatistics().find((space) => space.space_name === "new_space").space_used_size;
+    const memory = new NodeMemory(2 ** 30);
+    while (usedBytes() < 8 * 2 ** 20) globalThis.garbage = new Array(1000).fill(0);
+    for (const limit of [16, 2]) {
+      memory.limitYoung(limit * 2 ** 20);
+      console.log(usedBytes() >= 8 * 2 ** 20);
+    }`;
+  const args = ["--min-semi-space-size=32", "--max-semi-space-size=32", "--input-type=module", "--eval", program];
+
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 60_000 });
+  assert.equal(stdout + stderr, "true\nfalse\n");
 });
 
 test("under light load, a process that grows from 100 to 120 MiB waits five seconds for its next collection", async () => {

@@ -2,6 +2,9 @@
  * Returns memory to the operating system unless the process is busy. V8 frees unreachable buffers only after another
  * 64 MB have been allocated, and glibc retains freed memory. Without this module, a lightly loaded process would grow
  * as large as a saturated one, and never shrink.
+ *
+ * A full collection delays requests, so it must be rare. Most growth is garbage in the young generation, which V8
+ * leaves there until that is full. Collecting it early takes a millisecond, and also lets V8 shrink it.
  */
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../../ports/index.ts";
@@ -9,8 +12,10 @@ import type { NodeMemory } from "./node-memory.ts";
 
 const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
-/** Minimum growth of memory use, in bytes, since memory was last released, before another garbage collection runs. */
-const growthBytesMin = 8 * mebibyte;
+/** Minimum growth of memory use, in bytes, since memory was last released, before another full collection runs. */
+const growthBytesMin = { idle: 8 * mebibyte, loaded: 16 * mebibyte } as const;
+/** The content of the young generation, in bytes, from which it is collected early. */
+const youngBytesMax = 2 * mebibyte;
 /**
  * Maximum event loop utilization at which the process counts as idle. An idle process may collect garbage again without
  * waiting for `pauseMsPerMebibyte`.
@@ -31,7 +36,7 @@ const pauseMsPerMebibyte = 50;
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */
 export interface MemoryReleaseParts {
   readonly clock: Clock;
-  readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
+  readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally"> & Partial<Pick<NodeMemory, "limitYoung">>;
   /**
    * Returns the total time for which the event loop has been active. By default, this process's event loop is measured.
    */
@@ -64,11 +69,14 @@ export function releaseMemoryByLoad({
     clock.setTimer(intervalMs, () => {
       const isIdle = activeMs() - activeBeforeMs <= idleShareMax * intervalMs;
       const isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
-      if (isBusy || (!isIdle && clock.nowMs() < pauseEndMs)) return checkLater();
+      if (isBusy) return checkLater();
+
+      memory.limitYoung?.(youngBytesMax);
+      if (!isIdle && clock.nowMs() < pauseEndMs) return checkLater();
 
       const { anonymousBytes } = memory.measure();
       lowBytes = Math.min(lowBytes, anonymousBytes);
-      if (anonymousBytes - lowBytes < growthBytesMin) return checkLater();
+      if (anonymousBytes - lowBytes < (isIdle ? growthBytesMin.idle : growthBytesMin.loaded)) return checkLater();
 
       void release();
     });

@@ -48,19 +48,24 @@ export function openProcessMemory(configured: number | "auto" | "off", log: Logg
 
 let gc: ((isMinor?: boolean) => void) | undefined;
 
-/**
- * Runs a blocking garbage collection of this thread's heap. A young-generation collection takes about a millisecond.
- */
-export function collectGarbage(generation: "young" | "all" = "all"): void {
+/** Returns V8's `gc` function. Any argument, even false, selects a young-generation collection. */
+function exposedGc(): (isMinor?: boolean) => void {
   if (gc === undefined) {
     setFlagsFromString("--expose-gc");
     gc = runInNewContext("gc") as () => void;
   }
-  // Any argument, even false, selects a young-generation collection.
-  if (generation === "young") gc(true);
-  else gc();
+  return gc;
+}
+
+/**
+ * Runs a blocking garbage collection of this thread's heap. A young-generation collection takes about a millisecond.
+ */
+export function collectGarbage(generation: "young" | "all" = "all"): void {
+  const collect = exposedGc();
+  if (generation === "young") collect(true);
+  else collect();
   // Dead buffers are freed on another thread. A second collection waits until that has finished.
-  gc(true);
+  collect(true);
 }
 
 /** Measures and releases the memory of this process, through Node and glibc. */
@@ -108,6 +113,12 @@ export class NodeMemory implements ProcessMemory {
   collectYoung(): void {
     collectGarbage("young");
     this.#trim();
+  }
+
+  /** Collects the young generation if it holds more than `bytesMax`. Does not trim the C heap. */
+  limitYoung(bytesMax: number): void {
+    const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+    if (young !== undefined && young.space_used_size > bytesMax) exposedGc()(true);
   }
 
   /**
