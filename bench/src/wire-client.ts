@@ -29,7 +29,7 @@ export async function connectWire(
   { isSecure, hasAuth, isGoLike, tls = isSecure ? { rejectUnauthorized: false } : undefined }: WireOptions = {},
 ): Promise<LoadClient> {
   const [host = "", port = ""] = endpoint.split(":");
-  const socket = await connect({ host, port: Number(port), ...(tls && { tls }) });
+  const socket = await connect({ host, port: Number(port), isDirect: true, ...(tls && { tls }) });
   const stream = isGoLike ? new PingingStream(socket) : socket;
   const clock = isGoLike ? hastyClock : gatheringClock;
   const client = new GrpcClient(stream, { clock, authority: endpoint, limits });

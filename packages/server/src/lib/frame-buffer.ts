@@ -1,80 +1,95 @@
 /**
- * Buffers the chunks of a stream, so that they can be read in pieces of a given size. A piece that lies inside one
- * chunk is a view of that chunk. A piece that spans chunks is copied once, when its last byte has arrived. Chunks are
- * never modified.
+ * Reads numbers and frames of a given size from the chunks of a stream. Each byte of a frame is copied once, into
+ * memory that the caller may keep, so the stream can reuse a chunk as soon as it has been read.
+ *
+ * A read that runs out of bytes returns undefined and remembers what it got. Repeat it after the next `push`.
  */
-export class FrameBuffer {
-  #chunks: Uint8Array[] = [];
-  /** Offset of the next unread byte in the first chunk. */
-  #at = 0;
-  #length = 0;
 
-  /** Number of bytes that can be taken. */
+/** Size of the slab that consecutive small frames share. A retained frame retains its whole slab. */
+const slabBytes = 64 * 1024;
+/**
+ * Maximum number of bytes that are allocated for a frame before they arrive. The array of a larger frame doubles as it
+ * fills, so that a corrupt size allocates little.
+ */
+const advanceBytesMax = 4 * 1024 * 1024;
+const noBytes = new Uint8Array(0);
+
+/** The read position in one stream. */
+export class FrameBuffer {
+  #chunk: Uint8Array = noBytes;
+  /** Offset of the next unread byte in the chunk. */
+  #at = 0;
+  /** Number of bytes received of the number or frame that is being read. */
+  #filled = 0;
+  #number = 0;
+  #frame: Uint8Array | undefined = undefined;
+  #slab = new ArrayBuffer(0);
+  #slabUsed = 0;
+
+  /** Number of unread bytes in the current chunk. */
   get length(): number {
-    return this.#length;
+    return this.#chunk.length - this.#at;
   }
 
-  /** Appends a chunk without copying it. */
+  /** Continues with the next chunk. The previous one must have been read to its end. */
   push(chunk: Uint8Array): void {
-    if (chunk.length === 0) return;
-    this.#chunks.push(chunk);
-    this.#length += chunk.length;
+    this.#chunk = chunk;
+    this.#at = 0;
   }
 
   /** Consumes the next byte, which must exist. */
   byte(): number {
-    const first = this.#chunks[0]!;
-    const byte = first[this.#at]!;
-    this.#pass(first, 1);
-    return byte;
+    return this.#chunk[this.#at++]!;
   }
 
-  /** Consumes a big-endian 64-bit integer, exact up to 2^53; undefined if fewer than eight bytes are buffered. */
+  /** Consumes a big-endian 64-bit integer, exact up to 2^53; undefined if the chunk ends first. */
   uint64(): number | undefined {
-    if (this.#length < 8) return undefined;
-    let value = 0;
-    for (let i = 0; i < 8; i++) value = value * 256 + this.byte();
+    let value = this.#filled === 0 ? 0 : this.#number;
+    for (; this.#filled < 8 && this.length > 0; this.#filled++) value = value * 256 + this.byte();
+
+    if (this.#filled < 8) {
+      this.#number = value;
+      return undefined;
+    }
+    this.#filled = 0;
     return value;
   }
 
-  /** Consumes and returns the next `size` bytes, or returns undefined if fewer are buffered. */
+  /** Consumes the next `size` bytes and returns a copy of them; undefined if the chunk ends first. */
   take(size: number): Uint8Array | undefined {
-    if (size > this.#length) return undefined;
-    const first = this.#chunks[0];
-    if (first === undefined) return new Uint8Array(0);
+    const count = Math.min(size - this.#filled, this.length);
+    const frame = this.#frameWithRoom(this.#filled + count, size);
+    frame.set(this.#chunk.subarray(this.#at, this.#at + count), this.#filled);
+    this.#at += count;
+    this.#filled += count;
 
-    if (size <= first.length - this.#at) {
-      const piece = first.subarray(this.#at, this.#at + size);
-      this.#pass(first, size);
-      return piece;
+    if (this.#filled < size) {
+      this.#frame = frame;
+      return undefined;
     }
-
-    this.#length -= size;
-    const joined = new Uint8Array(size);
-    let used = 0;
-    for (let filled = 0; filled < size; ) {
-      const chunk = this.#chunks[used]!;
-      const piece = chunk.subarray(this.#at, Math.min(chunk.length, this.#at + size - filled));
-      joined.set(piece, filled);
-      filled += piece.length;
-      this.#at += piece.length;
-
-      if (this.#at === chunk.length) {
-        used++;
-        this.#at = 0;
-      }
-    }
-
-    this.#chunks.splice(0, used);
-    return joined;
+    this.#frame = undefined;
+    this.#filled = 0;
+    return frame;
   }
 
-  /** Consumes `count` bytes of the first chunk. */
-  #pass(first: Uint8Array, count: number): void {
-    this.#length -= count;
-    this.#at += count;
-    if (this.#at < first.length) return;
-    this.#chunks.shift();
-    this.#at = 0;
+  /** Returns the array for the current frame of `size` bytes, with room for at least `neededBytes`. */
+  #frameWithRoom(neededBytes: number, size: number): Uint8Array {
+    const partial = this.#frame;
+    if (partial !== undefined && neededBytes <= partial.length) return partial;
+
+    const frame = this.#allocate(Math.min(size, Math.max(advanceBytesMax, 2 * neededBytes)));
+    if (partial !== undefined) frame.set(partial);
+    return frame;
+  }
+
+  #allocate(size: number): Uint8Array {
+    if (size > slabBytes / 4) return new Uint8Array(size);
+
+    if (this.#slabUsed + size > this.#slab.byteLength) {
+      this.#slab = new ArrayBuffer(slabBytes);
+      this.#slabUsed = 0;
+    }
+    this.#slabUsed += size;
+    return new Uint8Array(this.#slab, this.#slabUsed - size, size);
   }
 }

@@ -42,7 +42,7 @@ export class AppendEncoder implements StreamEncoder {
   encode(message: Message, into: Uint8Array[]): void {
     const { index, term, logTerm, entries, commit } = message;
     if (index === this.#index && logTerm === this.#term && logTerm === term) {
-      into.push(this.#entries.encode(entries));
+      for (const piece of this.#entries.encode(entries)) into.push(piece);
       const tail = new Uint8Array(8);
       writeUint64(tail, 0, commit);
       into.push(tail);

@@ -52,7 +52,11 @@ function decoded(decoder: StreamDecoder, stream: Uint8Array, cuts: readonly numb
   let at = 0;
   for (const cut of [...cuts, stream.length]) {
     const end = Math.min(stream.length, at + cut);
-    decoder.push(stream.subarray(at, end), messages);
+
+    // Overwrite each chunk afterwards, as a socket's next read would.
+    const chunk = new Uint8Array(stream.subarray(at, end));
+    decoder.push(chunk, messages);
+    chunk.fill(0xee);
     at = end;
   }
   return messages;
@@ -86,11 +90,25 @@ test("an append that directly follows the previous one is sent as a compact fram
   assert.equal(hex(encoded(encoder, [second])), `01${length(2)}${body}${length(6)}`);
 });
 
+test("the data of a large entry is passed to the stream without a copy", () => {
+  const { entries } = append({ term: 1, index: 0, datas: ["a", "b".repeat(2000), "c"], commit: 0 });
+  assert.ok(new EntriesEncoder().encode(entries).includes(entries[1]!.data));
+});
+
+test("a frame of 9 MiB, whose array grows as it arrives, is decoded whole", () => {
+  const message = append({ term: 2, index: 7, datas: ["0123456".repeat(1_350_000)], commit: 0 });
+  const stream = encoded(new MessageEncoder(), [message]);
+
+  const [found] = decoded(new MessageDecoder(), stream, new Array<number>(9).fill(2 ** 20));
+  assert.equal(Buffer.compare(found!.entries[0]!.data, message.entries[0]!.data), 0);
+});
+
 test("any sequence of MsgApp messages round-trips through the append stream codec, however the bytes are split into chunks", () => {
+  const longData = fc.constantFrom(1024, 1025, 20_000).map((length) => "0123456".repeat(3000).slice(0, length));
   const step = fc.record({
     jump: fc.boolean(),
     term: fc.integer({ min: 1, max: 3 }),
-    datas: fc.array(fc.string({ maxLength: 40 }), { maxLength: 4 }),
+    datas: fc.array(fc.oneof(fc.string({ maxLength: 40 }), longData), { maxLength: 4 }),
     commit: fc.nat({ max: 2 ** 40 }),
   });
   fc.assert(

@@ -28,8 +28,8 @@ export interface StreamEncoder {
 /** Decodes the messages of one stream. */
 export interface StreamDecoder {
   /**
-   * Decodes a chunk, and appends each message that is now complete to `into`, except keep-alives. Throws
-   * StreamFormatError or DecodeError.
+   * Decodes a chunk, and appends each message that is now complete to `into`, except keep-alives. The
+   * messages share no memory with the chunk. Throws StreamFormatError or DecodeError.
    */
   push(chunk: Uint8Array, into: Message[]): void;
 }

@@ -40,6 +40,7 @@ export interface StreamEnd {
 export interface StreamEvents {
   /** Called with the response headers when the peer accepts the stream. */
   onOpen(headers: LinkHeaders): void;
+  /** Called with the next bytes of the stream. The chunk is valid only during the call. */
   onData(chunk: Uint8Array): void;
   /** Called with `refusal` if the peer rejected the stream, `error` if it failed, or neither if the peer closed it. */
   onEnd(end: StreamEnd): void;

@@ -20,6 +20,8 @@ export interface ConnectOptions {
   readonly requiresAlpn?: boolean;
   /** Connect timeout, including the TLS handshake. Default: 10 s. */
   readonly timeoutMs?: number;
+  /** Whether reads bypass Node's streams; see `NodeByteStream`. */
+  readonly isDirect?: boolean;
 }
 
 const highWaterMark = 256 * 1024;
@@ -32,7 +34,7 @@ const highWaterMark = 256 * 1024;
 export function connect(options: ConnectOptions): Promise<ByteStream> {
   const socket = openSocket(options);
   return new Promise((resolve, reject) => {
-    const stream = new NodeByteStream(socket);
+    const stream = new NodeByteStream(socket, options);
     const timer = new NodeClock().setTimer(options.timeoutMs ?? 10_000, () =>
       socket.destroy(new Error("connecting took too long")),
     );

@@ -10,7 +10,7 @@
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { retainable } from "../lib/index.ts";
+import { copyOf, retainable } from "../lib/index.ts";
 
 /** The native (libuv) handle of a socket. */
 interface Handle {
@@ -18,12 +18,8 @@ interface Handle {
   useUserBuffer?(buffer: Uint8Array): void;
 }
 
-/** Read buffer shared by all sockets. Received bytes are copied out immediately. */
+/** Read buffer shared by all sockets. Its content is valid until the next read. */
 const readBuffer = new Uint8Array(64 * 1024);
-/** Size of the slab that small chunks share, as in Node's Buffer pool. A retained chunk retains its whole slab. */
-const slabBytes = 8 * 1024;
-let slab = new ArrayBuffer(slabBytes);
-let slabUsedBytes = 0;
 
 /**
  * Writes directly to the file descriptor of a connected socket, in order with other writes to that socket. Direct
@@ -84,16 +80,21 @@ export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
 
 /**
  * Passes everything a socket reads to `onChunk`, starting with any bytes that were put back with `unshift`. `onChunk`
- * owns each chunk, and must return false if it has paused the socket. The socket must have no other `data` listener.
+ * must return false if it has paused the socket. It owns each chunk or, with `lendsChunks`, may use it only during the
+ * call. The socket must have no other `data` listener.
  */
-export function readDirectly(socket: Socket, onChunk: (chunk: Uint8Array) => boolean): void {
+export function readDirectly(
+  socket: Socket,
+  onChunk: (chunk: Uint8Array) => boolean,
+  { lendsChunks = false }: { readonly lendsChunks?: boolean | undefined } = {},
+): void {
   let hasTried = false;
   socket.on("data", (chunk: Buffer) => {
     // Pass a plain Uint8Array instead of a Buffer, so that the receiver's code stays monomorphic.
     const goesOn = onChunk(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     if (hasTried || !goesOn || socket.readableLength > 0) return;
     hasTried = true;
-    setOnRead(socket, (count) => onChunk(copyFromReadBuffer(count)));
+    setOnRead(socket, (count) => onChunk(lendsChunks ? readBuffer.subarray(0, count) : copyOf(readBuffer, 0, count)));
   });
 }
 
@@ -108,18 +109,6 @@ function setOnRead(socket: Socket, callback: (count: number) => boolean): void {
   fields[bufferKey] = readBuffer;
   fields[callbackKey] = callback;
   handle.useUserBuffer(readBuffer);
-}
-
-function copyFromReadBuffer(count: number): Uint8Array {
-  if (count > slabBytes / 2) return readBuffer.slice(0, count);
-  if (slabUsedBytes + count > slabBytes) {
-    slab = new ArrayBuffer(slabBytes);
-    slabUsedBytes = 0;
-  }
-  const chunk = new Uint8Array(slab, slabUsedBytes, count);
-  slabUsedBytes += count;
-  chunk.set(readBuffer.subarray(0, count));
-  return chunk;
 }
 
 function handleOf(socket: Socket): Handle | undefined {

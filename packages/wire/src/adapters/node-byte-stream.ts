@@ -83,7 +83,7 @@ export class NodeByteStream implements ByteStream {
       return !this.#isPaused;
     };
     if (this.#direct === undefined) socket.on("data", onChunk);
-    else readDirectly(socket, onChunk);
+    else readDirectly(socket, onChunk, { lendsChunks: listener.borrowsChunks });
     socket.on("drain", () => listener.onDrain());
     socket.on("end", () => {
       // If an earlier listener has destroyed the socket with an error, `onClose` reports that error.

@@ -90,9 +90,9 @@ export interface StreamCall extends ServerCall {
   /** Calls `run` each time the queue drains after `send` returned false. */
   onWritable(run: () => void): void;
   /**
-   * Enables extra backpressure: after sending small messages, `sendFramed` returns false if the client has more than
-   * half a flow-control window of unread data. This backpressure lasts at most 100 ms. Use it in handlers that can
-   * batch their pending messages.
+   * Enables extra backpressure: after sending small messages, `sendFramed` and `sendWith` return false if the client
+   * has more than half a flow-control window of unread data. This backpressure lasts at most 100 ms. Use it in handlers
+   * that can batch their pending messages.
    */
   limitUnread(): void;
   /**

@@ -58,6 +58,7 @@ export class FairReader implements ByteStream {
 
   attach(listener: ByteListener): void {
     this.#stream.attach({
+      borrowsChunks: listener.borrowsChunks,
       onBytes: (chunk) => (chunk.length < timedChunkBytes ? listener.onBytes(chunk) : this.#timed(listener, chunk)),
       onDrain: () => listener.onDrain(),
       onEnd: () => listener.onEnd(),

@@ -1,10 +1,10 @@
 /**
  * Parses gRPC messages for server and client calls: splits DATA payloads into messages, checks their size and
- * decompresses them. A message contained in one frame (the common case) is delivered without a copy; others are
+ * decompresses them. A message contained in one frame (the common case) is copied out of that frame; others are
  * reassembled by `message-assembly.ts`.
  */
 import { Http2Stream } from "../http2/index.ts";
-import { assert } from "../lib/index.ts";
+import { assert, copyOf } from "../lib/index.ts";
 import type { MessageCodec } from "./compression.ts";
 import { MessageAssembly, messageSizeAt, prefixSize } from "./message-assembly.ts";
 import { GrpcCode } from "./status.ts";
@@ -35,6 +35,10 @@ export abstract class MessageReceiver extends Http2Stream {
     return this.#assembly !== undefined;
   }
 
+  override get borrowsData(): boolean {
+    return true;
+  }
+
   override onData(bytes: Uint8Array, start: number, end: number): void {
     let at = start;
     while (at < end && this.wantsMessages) {
@@ -42,7 +46,7 @@ export abstract class MessageReceiver extends Http2Stream {
       if (this.#assembly === undefined && bodyAt <= end) {
         const size = messageSizeAt(bytes, at);
         if (size <= end - bodyAt && size <= this.intake.messageSizeMax) {
-          const message = new Uint8Array(bytes.buffer, bytes.byteOffset + bodyAt, size);
+          const message = copyOf(bytes, bodyAt, bodyAt + size);
           if (bytes[at] === 0) this.onWholeMessage(message);
           else this.#coded(bytes[at]!, message);
           at = bodyAt + size;

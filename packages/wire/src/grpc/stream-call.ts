@@ -68,7 +68,7 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     this.sendHeaders();
     this.owner.observer.onMessageSent(this.path);
     sendEncoded(this, sizeBytes, encode);
-    return this.#noteRoom(this.#hasRoom());
+    return this.#noteRoom(this.#hasRoomAfter(sizeBytes));
   }
 
   sendFramed(frames: Uint8Array, count: number): boolean {
@@ -76,8 +76,7 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     this.sendHeaders();
     for (let sent = 0; sent < count; sent++) this.owner.observer.onMessageSent(this.path);
     sendBytes(this, frames, { areLent: false });
-    const isHeld = frames.length < count * joinedSizeBytes && this.#unread?.holds() === true;
-    return this.#noteRoom(this.#hasRoom() && !isHeld);
+    return this.#noteRoom(this.#hasRoomAfter(frames.length / count));
   }
 
   beginMessage(sizeBytes: number): void {
@@ -99,7 +98,9 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     return this.#noteRoom(this.queue === undefined);
   }
 
-  #hasRoom(): boolean {
+  /** Returns whether the handler may send more, after it has sent messages of this average size. */
+  #hasRoomAfter(messageBytes: number): boolean {
+    if (messageBytes < joinedSizeBytes && this.#unread?.holds() === true) return false;
     return this.queue === undefined || this.queuedBytes <= this.connection.limits.sendHighWaterSize;
   }
 

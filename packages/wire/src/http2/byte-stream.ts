@@ -5,7 +5,9 @@
 
 /** Receives the events of a byte stream. Its methods are never called reentrantly. */
 export interface ByteListener {
-  /** Called with received bytes. The listener takes ownership of the chunk: the stream must not modify it again. */
+  /** Whether the listener keeps no reference to a chunk after `onBytes`, so that the stream may reuse its memory. */
+  readonly borrowsChunks?: boolean | undefined;
+  /** Called with received bytes. Without `borrowsChunks`, the stream must not modify the chunk again. */
   onBytes(chunk: Uint8Array): void;
   /** Called when writing may resume after `write` returned false. */
   onDrain(): void;

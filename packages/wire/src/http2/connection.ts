@@ -44,6 +44,7 @@ const drainPing = new Uint8Array([0x64, 0x72, 0x61, 0x69, 0x6e, 0, 0, 1]);
 
 /** One end of an HTTP/2 connection, client or server. */
 export class Http2Connection implements ByteListener {
+  readonly borrowsChunks = true;
   readonly role: ConnectionRole;
   readonly limits: WireLimits;
   readonly clock: WireClock;

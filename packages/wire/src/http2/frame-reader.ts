@@ -1,8 +1,9 @@
 /**
  * Splits input chunks into frames. A frame contained in one chunk is delivered without a copy; one that spans chunks is
- * copied into its own array. Either way, a view of a frame's bytes stays valid for as long as it is referenced. At most
- * one partial frame is buffered.
+ * copied into a pooled array. Either way, a frame's bytes are valid only while the sink handles it. At most one partial
+ * frame is buffered.
  */
+import { connectionBuffers } from "../lib/index.ts";
 import { clientPreface, frameHeaderSize } from "./frames.ts";
 
 /** Receives parsed frames and framing errors. */
@@ -15,16 +16,17 @@ export interface FrameSink {
   onBadPreface(): void;
 }
 
-const noBytes = new Uint8Array(0);
-
 /** Frame parser of one connection. */
 export class FrameReader {
   readonly #sink: FrameSink;
   readonly #frameSizeMax: number;
   #prefaceLeft: number;
   #isStopped = false;
-  // The partial frame is `#carry[0, #carried)`. The array is sized to the frame once its length is known.
-  #carry: Uint8Array = noBytes;
+  /** The header of the partial frame. */
+  readonly #header = new Uint8Array(frameHeaderSize);
+  /** The array that receives the payload of the partial frame; undefined until its header is complete. */
+  #payload: Uint8Array | undefined = undefined;
+  /** Number of bytes received of the partial frame, including its header. */
   #carried = 0;
 
   constructor(sink: FrameSink, options: { expectsPreface: boolean; frameSizeMax: number }) {
@@ -43,14 +45,14 @@ export class FrameReader {
     if (this.#isStopped) return;
     const start = this.#prefaceLeft > 0 ? this.#preface(chunk) : 0;
     if (start < 0) return;
-    const from = this.#carried > 0 ? this.#completeCarry(chunk, start) : start;
+    const from = this.#carried > 0 ? this.#carry(chunk, start) : start;
     if (from >= 0) this.#frames(chunk, from);
   }
 
   /** Ignores further chunks and discards any partial frame. */
   stop(): void {
     this.#isStopped = true;
-    this.#carry = noBytes;
+    this.#payload = undefined;
     this.#carried = 0;
   }
 
@@ -69,74 +71,56 @@ export class FrameReader {
     let at = from;
     const end = chunk.length;
     while (end - at >= frameHeaderSize) {
-      const next = at + frameHeaderSize + sizeAt(chunk, at);
+      const size = sizeAt(chunk, at);
+      const next = at + frameHeaderSize + size;
       if (next > end) break;
-      if (!this.#emit(chunk, at, next)) return;
+      if (size > this.#frameSizeMax) return this.#oversized(size);
+      if (!this.#emit(chunk, at, chunk, at + frameHeaderSize, next)) return;
       at = next;
     }
-    if (at < end) this.#keep(chunk, at);
+    if (at < end) this.#carry(chunk, at);
   }
 
-  #emit(bytes: Uint8Array, at: number, end: number): boolean {
-    if (end - at - frameHeaderSize > this.#frameSizeMax) return this.#oversized(end - at - frameHeaderSize);
-    const id = ((bytes[at + 5]! & 0x7f) << 24) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 8) | bytes[at + 8]!;
-    const goesOn = this.#sink.onFrame(bytes[at + 3]!, bytes[at + 4]!, id, bytes, at + frameHeaderSize, end);
+  /** Passes the frame with the header at `header[at…]` and the payload `bytes[start, end)` to the sink. */
+  #emit(header: Uint8Array, at: number, bytes: Uint8Array, start: number, end: number): boolean {
+    const id = ((header[at + 5]! & 0x7f) << 24) | (header[at + 6]! << 16) | (header[at + 7]! << 8) | header[at + 8]!;
+    const goesOn = this.#sink.onFrame(header[at + 3]!, header[at + 4]!, id, bytes, start, end);
     return goesOn && !this.#isStopped;
   }
 
-  #oversized(sizeBytes: number): false {
+  #oversized(sizeBytes: number): void {
     this.#isStopped = true;
     this.#sink.onOversizedFrame(sizeBytes);
-    return false;
-  }
-
-  #keep(chunk: Uint8Array, at: number): void {
-    const left = chunk.length - at;
-    let size = frameHeaderSize;
-    if (left >= frameHeaderSize) {
-      const payload = sizeAt(chunk, at);
-      if (payload > this.#frameSizeMax) {
-        this.#oversized(payload);
-        return;
-      }
-      size += payload;
-    }
-    this.#carry = new Uint8Array(size);
-    this.#carry.set(chunk.subarray(at));
-    this.#carried = left;
   }
 
   /**
-   * Adds bytes from `chunk` to the partial frame that an earlier chunk left. Returns the offset of the next frame in
-   * `chunk`, or -1 if there is nothing more to read.
+   * Adds bytes from `chunk` to the partial frame, and emits that frame if it is now complete. Returns the offset of the
+   * next frame in `chunk`, or -1 if there is nothing more to read.
    */
-  #completeCarry(chunk: Uint8Array, start: number): number {
+  #carry(chunk: Uint8Array, start: number): number {
     let at = start;
-    if (this.#carried < frameHeaderSize) {
-      at = this.#fill(chunk, at, frameHeaderSize);
-      if (this.#carried < frameHeaderSize) return -1;
-      const payload = sizeAt(this.#carry, 0);
-      if (payload > this.#frameSizeMax) {
-        this.#oversized(payload);
-        return -1;
-      }
-      const whole = new Uint8Array(frameHeaderSize + payload);
-      whole.set(this.#carry.subarray(0, frameHeaderSize));
-      this.#carry = whole;
-    }
-    at = this.#fill(chunk, at, this.#carry.length);
-    if (this.#carried < this.#carry.length) return -1;
-    const frame = this.#carry;
-    this.#carry = noBytes;
-    this.#carried = 0;
-    return this.#emit(frame, 0, frame.length) ? at : -1;
-  }
+    while (this.#carried < frameHeaderSize && at < chunk.length) this.#header[this.#carried++] = chunk[at++]!;
+    if (this.#carried < frameHeaderSize) return -1;
 
-  #fill(chunk: Uint8Array, at: number, wanted: number): number {
-    const taken = Math.min(wanted - this.#carried, chunk.length - at);
-    this.#carry.set(chunk.subarray(at, at + taken), this.#carried);
+    const size = sizeAt(this.#header, 0);
+    if (size > this.#frameSizeMax) {
+      this.#oversized(size);
+      return -1;
+    }
+
+    this.#payload ??= connectionBuffers.take(size);
+    const payload = this.#payload;
+    const filled = this.#carried - frameHeaderSize;
+    const taken = Math.min(size - filled, chunk.length - at);
+    payload.set(chunk.subarray(at, at + taken), filled);
     this.#carried += taken;
-    return at + taken;
+    if (filled + taken < size) return -1;
+
+    this.#payload = undefined;
+    this.#carried = 0;
+    const goesOn = this.#emit(this.#header, 0, payload, 0, size);
+    connectionBuffers.give(payload);
+    return goesOn ? at + taken : -1;
   }
 }
 

@@ -7,6 +7,7 @@
  * with `return this.abort(stream, code)`.
  */
 import type { HeaderBlock, HpackDecoder } from "../hpack/index.ts";
+import { copyOf } from "../lib/index.ts";
 import { AbuseBudget } from "./abuse-budget.ts";
 import type { ConnectionRole } from "./connection-role.ts";
 import type { FrameSink } from "./frame-reader.ts";
@@ -196,7 +197,8 @@ export class Inbound implements FrameSink {
     if (!expects(stream, to - from, isEnd)) return this.abort(stream, ErrorCode.protocolError);
     // Set `remoteClosed` before delivering the data, so that a synchronous response can close the stream.
     stream.remoteClosed = isEnd;
-    if (to > from) stream.onData(bytes, from, to);
+    if (to > from && stream.borrowsData) stream.onData(bytes, from, to);
+    else if (to > from) stream.onData(copyOf(bytes, from, to), 0, to - from);
     if (isEnd) this.#ended(stream);
     else if (!stream.isGone) this.#creditStream(stream);
   }
@@ -247,14 +249,14 @@ export class Inbound implements FrameSink {
       return this.#violation("self-dependency");
     const endStream = (flags & Flag.endStream) !== 0;
     if ((flags & Flag.endHeaders) !== 0) return this.#section(id, endStream, bytes, from, to);
-    const part = bytes.slice(from, to);
+    const part = copyOf(bytes, from, to);
     this.#assembly = new HeaderAssembly({ id, endStream, part, startedMs: this.#connection.nowMs });
   }
 
   #continuation(flags: number, id: number, bytes: Uint8Array, start: number, end: number): undefined {
     const assembly = this.#assembly;
     if (assembly === undefined || assembly.id !== id) return this.#violation("unexpected CONTINUATION");
-    if (!assembly.add(bytes.slice(start, end), this.#connection.limits)) {
+    if (!assembly.add(copyOf(bytes, start, end), this.#connection.limits)) {
       return this.#connection.fail(ErrorCode.enhanceYourCalm, "too many CONTINUATION frames");
     }
     if ((flags & Flag.endHeaders) === 0) return;
@@ -377,7 +379,7 @@ export class Inbound implements FrameSink {
     if (connection.role.isServer && !this.pings.allows(connection.nowMs, connection.streams.size)) {
       return connection.fail(ErrorCode.enhanceYourCalm, "too_many_pings");
     }
-    if (connection.role.isServer && hasSent) connection.answerPingSoon(bytes.slice(start, end));
+    if (connection.role.isServer && hasSent) connection.answerPingSoon(new Uint8Array(bytes.subarray(start, end)));
     else writePing(connection.out, { bytes, start, isAck: true });
   }
 

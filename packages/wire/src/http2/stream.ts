@@ -84,9 +84,17 @@ export abstract class Http2Stream {
     this.sendWindow = connection.peerSettings.initialWindowSize;
   }
 
+  /** Whether `onData` keeps no reference to its bytes, which saves a copy of each frame. */
+  get borrowsData(): boolean {
+    return false;
+  }
+
   /** Called with response headers, or with trailers if `endStream` is set. */
   abstract onHeaders(block: HeaderBlock, endStream: boolean): void;
-  /** Called with DATA payload in `bytes[start, end)`, which is never empty. The bytes stay valid after the call. */
+  /**
+   * Called with DATA payload in `bytes[start, end)`, which is never empty. The bytes stay valid after the call, unless
+   * the stream `borrowsData`.
+   */
   abstract onData(bytes: Uint8Array, start: number, end: number): void;
   /** Called when the peer has sent END_STREAM. */
   abstract onRemoteEnd(): void;

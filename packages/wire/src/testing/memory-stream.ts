@@ -77,7 +77,7 @@ export class MemoryStream implements ByteStream {
     const { other } = this;
     if (other === undefined || other.isPaused || other.#listener === undefined || this.isDestroyed) return false;
     const chunks = this.outgoing.splice(0);
-    for (const chunk of chunks) for (const piece of cut(chunk)) other.#listener.onBytes(piece);
+    for (const chunk of chunks) for (const piece of cut(chunk)) feed(other.#listener, piece);
     if (this.isEnded && !this.#endDelivered && !other.isDestroyed) {
       this.#endDelivered = true;
       other.#listener.onEnd();
@@ -88,4 +88,13 @@ export class MemoryStream implements ByteStream {
     }
     return chunks.length > 0;
   }
+}
+
+/** Passes bytes to a listener. Overwrites a borrowed chunk afterwards, as a socket's next read would. */
+function feed(listener: ByteListener, bytes: Uint8Array): void {
+  if (listener.borrowsChunks !== true) return listener.onBytes(bytes);
+
+  const lent = new Uint8Array(bytes);
+  listener.onBytes(lent);
+  lent.fill(0xee);
 }

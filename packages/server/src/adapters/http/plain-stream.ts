@@ -12,7 +12,6 @@ import {
   type Socket,
   type TcpNetConnectOpts,
 } from "node:net";
-import { joined } from "../../lib/bytes.ts";
 import {
   type LinkHeaders,
   type LinkResponse,
@@ -25,10 +24,8 @@ import { ChunkedReader } from "./chunked-reader.ts";
 import { readHeaderLines } from "./http1-header-lines.ts";
 
 const headBytesMax = 64 * 1024;
-/** Size of a slab, the buffer that consecutive reads share. Retaining any slice of a slab retains all of it. */
-const slabBytes = 64 * 1024;
-/** Minimum free space in bytes for the next read. If the current slab has less, a new slab is allocated. */
-const roomBytesMin = 16 * 1024;
+/** The read buffer of all streams. Its content is valid until the next read. */
+const readBuffer = new Uint8Array(64 * 1024);
 
 /** The request that opens a stream. */
 export interface PlainStreamRequest {
@@ -69,14 +66,12 @@ class PlainStream implements OpenedStream {
   #refusal: Refusal | undefined;
   /** The part of the response head received so far; undefined once it is parsed. */
   #head: Buffer | undefined = Buffer.alloc(0);
-  /** The free part of the slab, which receives the next read. */
-  #room = new Uint8Array(slabBytes);
   #hasEnded = false;
 
   constructor(request: PlainStreamRequest, events: PlainStreamEvents) {
     const query = questionOf(request);
     this.#events = events;
-    const onread = { buffer: () => this.#room, callback: (count: number) => this.#take(count) };
+    const onread = { buffer: readBuffer, callback: (count: number) => this.#take(count) };
     const where = { ...request.where, onread };
     const { host = "localhost" } = where;
     // SNI does not allow IP addresses (RFC 6066, section 3).
@@ -99,14 +94,9 @@ class PlainStream implements OpenedStream {
     this.#end({});
   }
 
-  /** Consumes `count` bytes just read into the slab, and advances the read buffer past them. */
+  /** Consumes the `count` bytes that were just read into the read buffer. */
   #take(count: number): true {
-    const { buffer, byteOffset, length } = this.#room;
-    this.#room =
-      length - count < roomBytesMin
-        ? new Uint8Array(slabBytes)
-        : new Uint8Array(buffer, byteOffset + count, length - count);
-    this.#read(new Uint8Array(buffer, byteOffset, count));
+    this.#read(readBuffer.subarray(0, count));
     return true;
   }
 
@@ -138,7 +128,7 @@ class PlainStream implements OpenedStream {
   }
 
   #refuse({ status, headers, length, body }: Refusal, content: Uint8Array): void {
-    const whole = joined([body, content]);
+    const whole = new Uint8Array(Buffer.concat([body, content]));
     if (whole.length >= length) this.#end({ refusal: { status, headers, body: whole.subarray(0, length) } });
     else this.#refusal = { status, headers, length, body: whole };
   }

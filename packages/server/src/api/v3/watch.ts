@@ -106,13 +106,14 @@ function sinkOf(
 ): WatchSink {
   // Report queued bytes to the memory guard at once, because one event can fill the queues of thousands of streams
   // before any timer runs.
-  const queued = (bytes: Uint8Array) => {
-    memory.allocated(bytes.length);
+  const queued = (sizeBytes: number) => {
+    memory.allocated(sizeBytes);
     return false;
   };
   return {
-    send: (response) => call.send(response) || queued(response),
-    sendFramed: (frames, count) => call.sendFramed(frames, count) || queued(frames),
+    send: (response) => call.send(response) || queued(response.length),
+    sendFramed: (frames, count) => call.sendFramed(frames, count) || queued(frames.length),
+    sendWith: (sizeBytes, encode) => call.sendWith(sizeBytes, encode) || queued(sizeBytes),
     queueReplay: (slice) => scheduler.queueSlice(call.peer.address, slice),
     pieces: {
       begin: (sizeBytes) => call.beginMessage(sizeBytes),

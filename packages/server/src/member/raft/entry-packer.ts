@@ -1,6 +1,6 @@
 /**
  * Keeps the memory use of the in-memory Raft log close to the size of its entries. An entry's data is usually a view of
- * an encoder's slab or of a socket's read buffer. When writes are rare, that buffer holds mostly responses and
+ * an encoder's or a decoder's slab. When writes are rare, that buffer holds mostly responses and
  * heartbeats, which the entry would keep alive, so the data is copied out. When writes are frequent, the buffer holds
  * mostly other entries, and nothing is copied.
  */
@@ -35,7 +35,8 @@ export class EntryPacker {
   #group: Entry[] = [];
   #dataBytes = 0;
   #bufferBytes = 0;
-  #lastBuffer: ArrayBufferLike | undefined;
+  /** The buffers that the group's entries are views of. */
+  #buffers: ArrayBufferLike[] = [];
 
   /** Adds the next entry. This call or a later one may replace its `data` with an equal copy. */
   add(entry: Entry): void {
@@ -45,8 +46,10 @@ export class EntryPacker {
     const { buffer } = data;
     if (buffer.byteLength === data.length) return;
 
-    if (buffer !== this.#lastBuffer) this.#bufferBytes += buffer.byteLength;
-    this.#lastBuffer = buffer;
+    if (this.#buffers.lastIndexOf(buffer) < 0) {
+      this.#buffers.push(buffer);
+      this.#bufferBytes += buffer.byteLength;
+    }
     this.#dataBytes += data.length;
     if (this.#group.push(entry) === groupEntries) this.#endGroup();
   }
@@ -57,7 +60,7 @@ export class EntryPacker {
     this.#group = [];
     this.#dataBytes = 0;
     this.#bufferBytes = 0;
-    this.#lastBuffer = undefined;
+    this.#buffers = [];
   }
 }
 

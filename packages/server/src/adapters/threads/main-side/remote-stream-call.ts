@@ -6,6 +6,9 @@ import { kept } from "../channel/payloads.ts";
 import type { ToMain } from "../protocol.ts";
 import { RemoteCall, sentStatusOf } from "./remote-request.ts";
 
+/** Size of the flag and the big-endian length that precede a gRPC message. */
+const grpcPrefixBytes = 5;
+
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
 /**
@@ -71,7 +74,16 @@ export class RemoteStreamCall extends RemoteCall implements StreamCall {
   sendWith(sizeBytes: number, encode: EncodeMessage): boolean {
     if (this.isOver) return false;
 
-    this.postEncoded({ sizeBytes, encode }, (payload) => ({ scope: "stream", kind: "send", id: this.id, payload }));
+    // Post a framed message, because `limitUnread` does not apply to `send`.
+    const framed = {
+      sizeBytes: grpcPrefixBytes + sizeBytes,
+      encode(buffer: Uint8Array, offset: number) {
+        buffer[offset] = 0;
+        for (let i = 1; i < grpcPrefixBytes; i++) buffer[offset + i] = sizeBytes >>> (32 - 8 * i);
+        encode(buffer, offset + grpcPrefixBytes);
+      },
+    };
+    this.postEncoded(framed, (payload) => ({ scope: "stream", kind: "sendFramed", id: this.id, payload, count: 1 }));
     return this.#countSent(1, sizeBytes);
   }
 

@@ -96,6 +96,7 @@ export class ForwardingConnection implements ByteStream {
 
   attach(listener: ByteListener): void {
     this.#stream.attach({
+      borrowsChunks: listener.borrowsChunks,
       onBytes: (chunk) => listener.onBytes(chunk),
       onDrain: () => listener.onDrain(),
       onEnd: () => listener.onEnd(),

@@ -8,6 +8,7 @@
 import type { HeaderCache } from "./header-cache.ts";
 import type { Outbox } from "./outbox.ts";
 import { sizeOfResponse } from "./response-writer.ts";
+import type { EventField } from "./shared-event.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** The header cache and the size limits that `deliver` uses to write responses. */
@@ -31,7 +32,7 @@ export function deliver(
   { headers, fragmentBytes, answerBytes }: DeliveryParts,
 ): number {
   const { pending, idField } = watcher;
-  const eventFields: Uint8Array[] = [];
+  const eventFields: EventField[] = [];
   let bytes = 0;
   // Take whole revisions only: always the first one, and further ones while they fit in `answerBytes`.
   let lastRevisionAt = 0;
@@ -40,7 +41,7 @@ export function deliver(
       if (bytes > answerBytes) break;
       lastRevisionAt = at;
     }
-    const field = pending[at]!.field(watcher.prevKv);
+    const field = pending[at]!.fieldForResponse(watcher.prevKv);
     eventFields.push(field);
     bytes += field.length;
   }
@@ -64,10 +65,10 @@ export function deliver(
  * its own.
  */
 function* fragments(
-  eventFields: readonly Uint8Array[],
+  eventFields: readonly EventField[],
   bytesMax: number,
-): Generator<{ eventFields: Uint8Array[]; last: boolean }> {
-  let piece: Uint8Array[] = [];
+): Generator<{ eventFields: EventField[]; last: boolean }> {
+  let piece: EventField[] = [];
   let bytes = 0;
   for (const field of eventFields) {
     if (piece.length > 0 && bytes + field.length >= bytesMax) {

@@ -5,7 +5,13 @@
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import { joined } from "../../../lib/bytes.ts";
-import { messagesOf, type ResponseParts, type ResponseWriter, sizeOfResponse } from "./response-writer.ts";
+import {
+  encodeResponse,
+  messagesOf,
+  type ResponseParts,
+  type ResponseWriter,
+  sizeOfResponse,
+} from "./response-writer.ts";
 
 /**
  * Receives the responses of a watch stream. If the sink returns `false`, it has accepted the response, but the stream
@@ -20,6 +26,11 @@ export interface WatchSink {
    * Sends several messages at once, each with gRPC's 5-byte prefix. A sink without this method gets them one by one.
    */
   sendFramed?(frames: Uint8Array, count: number): boolean;
+  /**
+   * Sends one WatchResponse of `sizeBytes`, which `encode` writes into the sink's buffer during the call. A sink
+   * without this method gets large responses like small ones.
+   */
+  sendWith?(sizeBytes: number, encode: (buffer: Uint8Array, offset: number) => void): boolean;
   /**
    * The sink for the responses of large revisions, which are written in pieces. If absent, each such response goes to
    * `send` whole.
@@ -72,6 +83,8 @@ function gathering(sink: WatchSink): PieceSink {
  * and the events that queue up during the pause are combined into fewer responses.
  */
 const handoverBytes = 8 * 1024;
+/** Maximum size of a response that is buffered. A larger one is encoded into the sink, to save an allocation. */
+const bufferedBytesMax = 2 * 1024;
 
 /** Sends the responses of one stream in order. */
 export class Outbox {
@@ -126,13 +139,22 @@ export class Outbox {
     for (const message of held) if (!this.#sink.send(message)) this.paused = true;
   }
 
-  /** Buffers a response with events. The buffer is passed to the sink by `emit`, or when it reaches `handoverBytes`. */
+  /**
+   * Sends a response with events. A small one is buffered until `emit` is called or the buffer reaches `handoverBytes`.
+   */
   events(parts: ResponseParts): void {
     const size = sizeOfResponse(parts);
+    this.sentBytes += size;
+
+    if (size > bufferedBytesMax && this.#sink.sendWith !== undefined) {
+      this.emit();
+      if (!this.#sink.sendWith(size, (buffer, offset) => encodeResponse(parts, buffer, offset))) this.paused = true;
+      return;
+    }
+
     if (!this.#writer.fits(size)) this.emit();
     this.#writer.write(parts, size);
     if (this.#writer.sizeBytes >= handoverBytes) this.emit();
-    this.sentBytes += size;
   }
 
   /** Passes all buffered responses to the sink. Afterwards, another stream may use the shared writer. */

@@ -7,6 +7,7 @@
  * The caller owns the bytes that `take` returns: the writer never overwrites them.
  */
 import { assert } from "../../../lib/assert.ts";
+import type { EventField } from "./shared-event.ts";
 
 /** The size in bytes of the gRPC prefix in front of each message. */
 export const framePrefixBytes = 5;
@@ -17,7 +18,7 @@ export interface ResponseParts {
   readonly headerField: Uint8Array;
   readonly idField: Uint8Array;
   readonly fragment: boolean;
-  readonly eventFields: readonly Uint8Array[];
+  readonly eventFields: readonly EventField[];
 }
 
 /** Returns the size in bytes of the WatchResponse that consists of these parts. */
@@ -25,6 +26,23 @@ export function sizeOfResponse({ headerField, idField, fragment, eventFields }: 
   let size = headerField.length + idField.length + (fragment ? 2 : 0);
   for (const field of eventFields) size += field.length;
   return size;
+}
+
+/** Writes the WatchResponse that consists of these parts at `bytes[start…]`, and returns the offset after it. */
+export function encodeResponse(parts: ResponseParts, bytes: Uint8Array, start: number): number {
+  let at = put(bytes, start, parts.headerField);
+  at = put(bytes, at, parts.idField);
+  if (parts.fragment) {
+    bytes[at++] = tagFragment;
+    bytes[at++] = 1;
+  }
+
+  for (const field of parts.eventFields) {
+    if (field instanceof Uint8Array) put(bytes, at, field);
+    else field.encodeInto(bytes, at);
+    at += field.length;
+  }
+  return at;
 }
 
 /** Returns the bytes of a response that precede its events. */
@@ -70,21 +88,15 @@ export class ResponseWriter {
       this.#at = 0;
     }
     const slab = this.#slab;
-    let at = this.#at;
+    const at = this.#at;
     const end = at + framePrefixBytes + size;
     slab[at] = 0;
     slab[at + 1] = size >>> 24;
     slab[at + 2] = (size >>> 16) & 255;
     slab[at + 3] = (size >>> 8) & 255;
     slab[at + 4] = size & 255;
-    at = put(slab, at + framePrefixBytes, parts.headerField);
-    at = put(slab, at, parts.idField);
-    if (parts.fragment) {
-      slab[at++] = tagFragment;
-      slab[at++] = 1;
-    }
-    for (const field of parts.eventFields) at = put(slab, at, field);
-    assert(at === end, "a response came out longer or shorter than measured");
+    const written = encodeResponse(parts, slab, at + framePrefixBytes);
+    assert(written === end, "a response came out longer or shorter than measured");
     this.#at = end;
     this.#count++;
   }

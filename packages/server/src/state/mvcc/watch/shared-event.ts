@@ -1,6 +1,7 @@
 /**
- * An event on its way to watchers, encoded once for each of its two shapes (with and without the previous value) and
- * shared by all who get it. The bytes are those of the field `events` of a WatchResponse, tag and length included:
+ * An event on its way to watchers, shared by all who get it. A small event is encoded once for each of its two shapes
+ * (with and without the previous value), and a large one directly into each response. The bytes are those of the field
+ * `events` of a WatchResponse, tag and length included:
  *
  *   5a len { 08 01 (only of a deletion) | 12 len kv | 1a len prev_kv }
  */
@@ -16,8 +17,48 @@ const tagKv = 0x12;
 const tagPrevKv = 0x1a;
 
 const noBytes = new Uint8Array(0);
+/** Maximum size of an event that is encoded into an array of its own. A larger array costs more than it saves. */
+const sharedBytesMax = 1024;
 
-/** One event of one revision, which is encoded once and shared by all watchers that receive it. */
+/** An `events` field that is encoded directly into a response, from the stored records. */
+export class RecordField {
+  readonly length: number;
+  readonly #type: EventType;
+  readonly #kv: Uint8Array;
+  readonly #prevKv: Uint8Array | undefined;
+
+  constructor(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined) {
+    const size = sizeOfEvent(type, kv, prevKv);
+    this.length = 1 + sizeOfVarint32(size) + size;
+    this.#type = type;
+    this.#kv = kv;
+    this.#prevKv = prevKv;
+  }
+
+  /** Writes the field at `bytes[start…]`. It writes backwards, so that each length is known when it is needed. */
+  encodeInto(bytes: Uint8Array, start: number): void {
+    const end = start + this.length;
+    let at = end;
+    if (this.#prevKv !== undefined) {
+      at = writeBytes(bytes, at, this.#prevKv);
+      bytes[--at] = tagPrevKv;
+    }
+    at = writeBytes(bytes, at, this.#kv);
+    bytes[--at] = tagKv;
+    if (this.#type !== eventTypes.put) {
+      bytes[--at] = this.#type;
+      bytes[--at] = tagType;
+    }
+    at = writeVarint32(bytes, at, end - at);
+    bytes[--at] = tagEvents;
+    assert(at === start, "an event came out longer or shorter than measured");
+  }
+}
+
+/** An `events` field of a WatchResponse: its bytes, or the records that it is made of. */
+export type EventField = Uint8Array | RecordField;
+
+/** One event of one revision, which is shared by all watchers that receive it. */
 export class SharedEvent {
   readonly revision: number;
   readonly type: EventType;
@@ -72,6 +113,14 @@ export class SharedEvent {
     return this.#withPrev;
   }
 
+  /** Like `field`, but does not encode a large event, so that its records are copied only into the response. */
+  fieldForResponse(withPrev: boolean): EventField {
+    if (this.sizeBytes <= sharedBytesMax) return this.field(withPrev);
+
+    assert(!withPrev || this.#prevKv !== undefined, "the previous value was not looked up");
+    return new RecordField(this.type, this.#kv, withPrev ? (this.#prevKv ?? undefined) : undefined);
+  }
+
   /** Returns the size in bytes of what `field` would return, without encoding the event. */
   fieldBytes(withPrev: boolean): number {
     const size = sizeOfEvent(this.type, this.#kv, withPrev ? (this.#prevKv ?? undefined) : undefined);
@@ -97,27 +146,10 @@ export class SharedEvent {
   }
 }
 
-/**
- * Encodes an event as one `events` field of a WatchResponse. It writes backwards, so that each length is known when it
- * must be written.
- */
 function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): Uint8Array {
-  const size = sizeOfEvent(type, kv, prevKv);
-  const bytes = new Uint8Array(1 + sizeOfVarint32(size) + size);
-  let at = bytes.length;
-  if (prevKv !== undefined) {
-    at = writeBytes(bytes, at, prevKv);
-    bytes[--at] = tagPrevKv;
-  }
-  at = writeBytes(bytes, at, kv);
-  bytes[--at] = tagKv;
-  if (type !== eventTypes.put) {
-    bytes[--at] = type;
-    bytes[--at] = tagType;
-  }
-  at = writeVarint32(bytes, at, size);
-  bytes[--at] = tagEvents;
-  assert(at === 0, "an event came out longer or shorter than measured");
+  const field = new RecordField(type, kv, prevKv);
+  const bytes = new Uint8Array(field.length);
+  field.encodeInto(bytes, 0);
   return bytes;
 }
 

@@ -37,6 +37,7 @@ export class WatchClient implements WatchSink {
     this.framed = framed;
     const sink: WatchSink = { send: (message) => this.send(message), ...(framed && { pieces: this.#pieceSink() }) };
     if (framed) sink.sendFramed = (frames) => this.sendFramed(frames);
+    if (framed) sink.sendWith = (sizeBytes, encode) => this.sendWith(sizeBytes, encode);
     this.stream = hub.openStream({ ...sink, ...(queueReplay && { queueReplay }) });
   }
 
@@ -69,6 +70,13 @@ export class WatchClient implements WatchSink {
   #useRoom(): boolean {
     this.room = Math.max(0, this.room - 1);
     return this.room > 0;
+  }
+
+  sendWith(sizeBytes: number, encode: (buffer: Uint8Array, offset: number) => void): boolean {
+    const offset = 5;
+    const buffer = new Uint8Array(offset + sizeBytes);
+    encode(buffer, offset);
+    return this.send(buffer.subarray(offset));
   }
 
   sendFramed(frames: Uint8Array): boolean {
