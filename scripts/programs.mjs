@@ -62,7 +62,7 @@ export const programs = {
     ),
     // [--keys N] [--go-etcdctl BINARY] [--exec BINARY]
     data: compiled("bench/dist/data-tools.js"),
-    // [--etcd BINARY] [--kubernetes] [--rounds N] [--seconds N] [--no-idle] [--exec BINARY]
+    // [--etcd BINARY] [--kubernetes] [--rounds N] [--seconds N] [--no-warm] [--exec BINARY]
     day: compiled("bench/dist/day/main.js"),
     // [--keys N] [--leased N]
     delete: compiled("bench/dist/store/large-delete.js"),

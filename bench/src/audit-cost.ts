@@ -57,7 +57,8 @@ try {
   for (const [side, name] of ["off", "on"].entries()) {
     const figure = (field: keyof Round) => median(rounds.map((pair) => pair[side]![field]))!;
     console.log(
-      `audit log ${name}: ${Math.round(figure("perSecond"))} puts/s, ${figure("cpuUs").toFixed(1)} µs of CPU time per put`,
+      `audit log ${name}: ${Math.round(figure("perSecond"))} puts/s, ` +
+        `${figure("cpuUs").toFixed(1)} µs of CPU time per put`,
     );
   }
   const loss = 1 - median(rounds.map(([off, on]) => on.perSecond / off.perSecond))!;

@@ -77,7 +77,8 @@ async function measureRestore({ bin, dir, options }: Run): Promise<void> {
   if (goTool === "") return;
   const go = await timed(goTool, ["snapshot", "restore", file, "--data-dir", join(dir, "go")]);
   console.log(
-    `Go's etcdutl on a snapshot file of the final state: ${go.text}; ours takes ${(ours.seconds / go.seconds).toFixed(2)} times as long`,
+    `Go's etcdutl on a snapshot file of the final state: ${go.text}; ` +
+      `ours takes ${(ours.seconds / go.seconds).toFixed(2)} times as long`,
   );
 }
 

@@ -49,7 +49,8 @@ export async function main(args: readonly string[], ownBinary: string): Promise<
   const importRate = keyCount / large.import.seconds;
   const speedup = importRate / mirrorRate;
   console.log(
-    `import ${Math.round(importRate)} keys/s, make-mirror ${Math.round(mirrorRate)} keys/s: ${speedup.toFixed(1)} times`,
+    `import ${Math.round(importRate)} keys/s, make-mirror ${Math.round(mirrorRate)} keys/s: ` +
+      `${speedup.toFixed(1)} times`,
   );
 
   const misses: string[] = [];

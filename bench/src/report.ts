@@ -66,7 +66,7 @@ export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): str
 }
 
 /** The table's footnote, which explains the ¹ mark on rows where the load generator was the bottleneck. */
-export const tableFoot = "¹ The load generator used more than 0.9 cores, so this server may be faster than the figure.";
+export const tableFoot = "¹ The load generator used more than 0.9 cores, so this server may be faster than that.";
 
 function brief(value: number | undefined): string {
   if (value === undefined) return "–";

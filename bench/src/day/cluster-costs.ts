@@ -7,17 +7,11 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { get } from "node:https";
 import { text } from "node:stream/consumers";
 import { type ProcessCluster, readTlsFiles } from "@etcd-ts/test";
-import { median } from "../median.ts";
 import { diskCountsOf, kernelCounts } from "../member-counts.ts";
 import { sharedCertificate } from "../shapes/index.ts";
 import { segmentsBetween, segmentsSince, sentSegments } from "../tcp-segments.ts";
 
 const sectorBytes = 512;
-/**
- * Interval between readings of the block device's counter. It is long enough to include several backend commits and a
- * compaction.
- */
-const deviceIntervalMs = 10_000;
 
 /** The average resource usage of a member over a period. A figure that this machine cannot measure is NaN. */
 export interface Costs {
@@ -33,11 +27,6 @@ export interface Costs {
   readonly backendCommits: number;
   /** KiB written to the block device of the data directories, by any process and by the file system's journal. */
   readonly deviceKib: number;
-  /**
-   * An estimate of `deviceKib` without bursts such as WAL preallocation. It is extrapolated from the median of the
-   * samples taken every `deviceIntervalMs`.
-   */
-  readonly steadyDeviceKib: number;
 }
 
 /**
@@ -52,15 +41,11 @@ export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promi
   const diskBefore = await readDiskCounts(cluster);
   const segmentsBefore = sentSegments();
   const before = readKernelCounts(cluster);
-  const deviceReadings = [before.deviceBytes];
-  const timer = setInterval(() => deviceReadings.push(bytesWrittenToDeviceOf(cluster.dir)), deviceIntervalMs);
-  const result = await work().finally(() => clearInterval(timer));
+  const result = await work();
   const after = readKernelCounts(cluster);
   const segments = segmentsSince(segmentsBefore)?.filter(({ pid }) => pids.includes(pid));
   const diskAfter = await readDiskCounts(cluster);
 
-  const intervalBytes = median(deviceReadings.slice(1).map((bytes, i) => bytes - deviceReadings[i]!)) ?? Number.NaN;
-  const steadyBytes = (intervalBytes * (after.nowMs - before.nowMs)) / deviceIntervalMs;
   const costs = {
     seconds: (after.nowMs - before.nowMs) / 1000,
     cpuMs: (after.cpuUs - before.cpuUs) / 1000 / pids.length,
@@ -70,7 +55,6 @@ export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promi
     walSyncs: (diskAfter.syncs - diskBefore.syncs) / pids.length,
     backendCommits: (diskAfter.commits - diskBefore.commits) / pids.length,
     deviceKib: (after.deviceBytes - before.deviceBytes) / 1024 / pids.length,
-    steadyDeviceKib: steadyBytes / 1024 / pids.length,
   };
   return [result, costs];
 }

@@ -1,18 +1,27 @@
 /** The interfaces that a load implements for `npm run bench -- day`. */
 import type { ProcessCluster } from "@etcd-ts/test";
-import type { PacedLatencies } from "./paced-calls.ts";
+import type { LatencyHistogram } from "../latency-histogram.ts";
 
 /** The latencies that the clients saw. */
 export interface Latencies {
-  readonly writes: PacedLatencies;
+  readonly writes: LatencyHistogram;
   /** The latencies of reads. Undefined if the load itself sends no reads. */
-  readonly reads?: PacedLatencies;
+  readonly reads?: LatencyHistogram;
+}
+
+/** The length of a period with requests, and their rate as a multiple of the load's own. */
+export interface Period {
+  readonly seconds: number;
+  readonly rateFactor: number;
 }
 
 /** Clients that are connected and ready to send their requests. */
 export interface DayClients {
-  /** Sends requests for `seconds`, and returns their latencies. Rejects if a request fails. */
-  run(seconds: number): Promise<Latencies>;
+  /** Sends requests, and returns their latencies. Rejects if a request fails. It may be called again afterwards. */
+  run(period: Period): Promise<Latencies>;
+  /** Removes the history of the requests so far, so that a later compaction does not have to. */
+  dropHistory(): Promise<void>;
+  /** Disconnects. Rejects if a background client has failed. */
   close(): Promise<void>;
 }
 

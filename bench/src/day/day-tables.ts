@@ -3,15 +3,13 @@ import { type Comparison, comparisonTable } from "../comparison.ts";
 import { median } from "../median.ts";
 import type { Side } from "../servers.ts";
 import type { Costs } from "./cluster-costs.ts";
-import type { DayRun } from "./day-run.ts";
-import { warmUpSeconds } from "./paced-calls.ts";
+import type { DayPeriod, DayPeriods } from "./day-run.ts";
 
-type Runs = Record<Side, readonly DayRun[]>;
 /**
  * The name of a row, and a function that reads the row's figure from one run. A row is left out unless both servers
  * have the figure.
  */
-type Figure = readonly [name: string, read: (run: DayRun) => number | undefined];
+type Figure = readonly [name: string, read: (run: DayPeriod) => number | undefined];
 
 const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
   ["wake-ups", "wakeUps"],
@@ -23,34 +21,26 @@ const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
 ];
 
 /** Returns the rows of the summary table: a member's CPU use, memory, latency and disk writes. */
-export function summaryOf(runs: Runs, writeName: string): Comparison[] {
+export function summaryOf(runs: DayPeriods, writeName: string): Comparison[] {
   return compare(runs, [
     ["CPU, millicores", ({ loaded }) => loaded.cpuMs / loaded.seconds],
     ["CPU when idle, millicores", ({ idle }) => idle && idle.cpuMs / idle.seconds],
     ["RSS, MB", ({ rssMb }) => rssMb],
     ["anonymous memory, MB", ({ anonymousMb }) => anonymousMb],
-    [`${writeName} p50, ms`, ({ writes }) => writes.all.percentileMs(0.5)],
-    [`${writeName} p99, ms`, ({ writes }) => writes.all.percentileMs(0.99)],
-    [
-      `the same after the first ${warmUpSeconds} s`,
-      ({ writes }) => (writes.warm.count === 0 ? undefined : writes.warm.percentileMs(0.99)),
-    ],
-    ["get p50, ms", ({ reads }) => reads?.all.percentileMs(0.5)],
-    ["get p99, ms", ({ reads }) => reads?.all.percentileMs(0.99)],
-    [`KiB written to the device per ${writeName}`, ({ loaded, writes }) => loaded.deviceKib / writes.all.count],
-    ["the same in the median 10 s", ({ loaded, writes }) => loaded.steadyDeviceKib / writes.all.count],
+    [`${writeName} p50, ms`, ({ writes }) => writes.percentileMs(0.5)],
+    [`${writeName} p99, ms`, ({ writes }) => writes.percentileMs(0.99)],
+    ["get p50, ms", ({ reads }) => reads?.percentileMs(0.5)],
+    ["get p99, ms", ({ reads }) => reads?.percentileMs(0.99)],
+    [`KiB written to the device per ${writeName}`, ({ loaded, writes }) => loaded.deviceKib / writes.count],
   ]);
 }
 
 /**
  * Returns the Markdown table of a member's wake-ups, socket writes and disk writes, per request and per idle second.
  */
-export function countsTable(runs: Runs): string {
+export function countsTable(runs: DayPeriods): string {
   const perRequest = counts.map(([name, field]): Figure => {
-    return [
-      `${name} per request`,
-      ({ loaded, writes, reads }) => loaded[field] / (writes.all.count + (reads?.all.count ?? 0)),
-    ];
+    return [`${name} per request`, ({ loaded, writes, reads }) => loaded[field] / (writes.count + (reads?.count ?? 0))];
   });
   const perIdleSecond = counts.map(([name, field]): Figure => {
     return [`${name} per idle second`, ({ idle }) => idle && idle[field] / idle.seconds];
@@ -58,7 +48,7 @@ export function countsTable(runs: Runs): string {
   return comparisonTable("per member", compare(runs, [...perRequest, ...perIdleSecond]));
 }
 
-function compare(runs: Runs, figures: readonly Figure[]): Comparison[] {
+function compare(runs: DayPeriods, figures: readonly Figure[]): Comparison[] {
   return figures.flatMap(([name, read]) => {
     const medianOf = (side: Side) => median(runs[side].map((run) => read(run) ?? Number.NaN).filter(Number.isFinite));
     const ours = medianOf("ours");

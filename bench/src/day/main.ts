@@ -21,7 +21,7 @@ export function main(args: string[], ours: string): Promise<number> {
         kubernetes: { type: "boolean", default: false },
         rounds: { type: "string", default: "3" },
         seconds: { type: "string", default: "60" },
-        "no-idle": { type: "boolean", default: false },
+        "no-warm": { type: "boolean", default: false },
       },
     });
     const load = values.kubernetes ? nodeLeaseLoad : ordinaryLoad;
@@ -29,14 +29,13 @@ export function main(args: string[], ours: string): Promise<number> {
       load,
       rounds: positive("--rounds", values.rounds),
       seconds: positive("--seconds", values.seconds),
-      // Skip the idle period with --kubernetes: it has no clients, so its result would be the same as without that
-      // flag.
-      measuresIdle: !values["no-idle"] && !values.kubernetes,
+      measuresWarm: !values["no-warm"],
     };
 
-    const runs = await runDays({ ours: values.exec, etcd: values.etcd }, options);
+    const { fresh, warm } = await runDays({ ours: values.exec, etcd: values.etcd }, options);
 
-    console.log(comparisonTable("per member", summaryOf(runs, load.writeName)));
-    console.log(`\n${countsTable(runs)}`);
+    console.log(comparisonTable("after the start, per member", summaryOf(fresh, load.writeName)));
+    if (options.measuresWarm) console.log(`\n${comparisonTable("warm, per member", summaryOf(warm, load.writeName))}`);
+    console.log(`\n${countsTable(options.measuresWarm ? warm : fresh)}`);
   });
 }

@@ -46,7 +46,11 @@ async function connect({ members }: ProcessCluster): Promise<DayClients> {
     leases[node] = await renewLease(apiServer, leases[node]!);
   };
   return {
-    run: async (seconds) => ({ writes: await runPaced(renew, { perSecond: nodeCount / renewalSeconds, seconds }) }),
+    run: async ({ seconds, rateFactor }) => ({
+      writes: await runPaced(renew, { perSecond: (rateFactor * nodeCount) / renewalSeconds, seconds }),
+    }),
+    // kube-apiserver compacts during the pause that follows.
+    dropHistory: async () => {},
     close: () => apiServer.stop(),
   };
 }

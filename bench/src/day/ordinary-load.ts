@@ -3,14 +3,14 @@
  * held lock.
  */
 import { randomBytes, randomInt } from "node:crypto";
-import { RangeRequest, services, v3lockpb } from "@etcd-ts/proto";
+import { RangeRequest, RangeResponse, services, v3lockpb } from "@etcd-ts/proto";
 import { eventually, type ProcessCluster, readTlsFiles } from "@etcd-ts/test";
 import { callUnary, type LoadClient } from "../load-client.ts";
 import { keyOf, putRequest } from "../requests.ts";
 import { type HeldLease, holdLease, watchPrefix } from "../resident-clients.ts";
-import { sharedCertificate } from "../shapes/index.ts";
+import { compact, sharedCertificate } from "../shapes/index.ts";
 import { connectWire } from "../wire-client.ts";
-import type { DayClients, DayLoad, Latencies } from "./day-load.ts";
+import type { DayClients, DayLoad, Latencies, Period } from "./day-load.ts";
 import { runPaced } from "./paced-calls.ts";
 
 const perSecond = 50;
@@ -33,17 +33,27 @@ async function connect({ members }: ProcessCluster): Promise<DayClients> {
   const watchers = await Promise.all(residents.map((client) => watchPrefix(client, "key-")));
   const lock = await holdLock(residents[0]!);
 
+  let putCount = 0;
   return {
-    async run(seconds) {
-      const latencies = await putAndGet({ writers, readers }, seconds);
+    async run(period) {
+      const latencies = await putAndGet({ writers, readers }, period);
 
-      lock.stop();
-      const hasSeenAll = () => watchers.every(({ events }) => events === latencies.writes.all.count);
+      putCount += latencies.writes.count;
+      const hasSeenAll = () => watchers.every(({ events }) => events === putCount);
       await eventually("every watcher has seen every put", async () => hasSeenAll() || undefined);
       return latencies;
     },
+    async dropHistory() {
+      const request = RangeRequest.encode(RangeRequest.create({ key: keyOf(0) }));
+      const read = (response: Uint8Array) => RangeResponse.decode(response).header!.revision;
+      await compact(writers[0]!, await callUnary(readers[0]!, { path: services.KV.Range.path, request, read }));
+    },
     async close() {
-      for (const client of [...writers, ...readers, ...residents]) client.close();
+      try {
+        lock.stop();
+      } finally {
+        for (const client of [...writers, ...readers, ...residents]) client.close();
+      }
     },
   };
 }
@@ -58,7 +68,7 @@ async function holdLock(client: LoadClient): Promise<HeldLease> {
 
 async function putAndGet(
   { writers, readers }: Record<"writers" | "readers", readonly LoadClient[]>,
-  seconds: number,
+  { seconds, rateFactor }: Period,
 ): Promise<Latencies> {
   const put = (number: number) => {
     const request = putRequest(keyOf(randomInt(keyCount)), randomBytes(valueBytes));
@@ -69,7 +79,7 @@ async function putAndGet(
     return callUnary(readers[number % readers.length]!, { path: services.KV.Range.path, request, read: () => {} });
   };
 
-  const pace = { perSecond, seconds };
+  const pace = { perSecond: rateFactor * perSecond, seconds };
   const [writes, reads] = await Promise.all([runPaced(put, pace), runPaced(get, pace)]);
   return { writes, reads };
 }

@@ -2,19 +2,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LatencyHistogram } from "../latency-histogram.ts";
 
-/**
- * The length of a run's warm-up, during which V8 compiles the request path and etcd-ts preallocates its second WAL
- * segment.
- */
-export const warmUpSeconds = 20;
-
-/** The latencies of a series of calls. */
-export interface PacedLatencies {
-  readonly all: LatencyHistogram;
-  /** The latencies of only those calls that began after `warmUpSeconds`. */
-  readonly warm: LatencyHistogram;
-}
-
 /** The rate and the duration of a series of calls. */
 export interface Pace {
   readonly perSecond: number;
@@ -28,8 +15,8 @@ export interface Pace {
 export async function runPaced(
   call: (number: number) => Promise<unknown>,
   { perSecond, seconds }: Pace,
-): Promise<PacedLatencies> {
-  const latencies = { all: new LatencyHistogram(), warm: new LatencyHistogram() };
+): Promise<LatencyHistogram> {
+  const latencies = new LatencyHistogram();
   const calls: Promise<void>[] = [];
   const failures: unknown[] = [];
   const startedMs = performance.now();
@@ -39,11 +26,7 @@ export async function runPaced(
     await sleep(Math.max(0, dueMs - performance.now()));
 
     const sentMs = performance.now();
-    const record = () => {
-      const latencyMs = performance.now() - sentMs;
-      latencies.all.record(latencyMs);
-      if (number >= warmUpSeconds * perSecond) latencies.warm.record(latencyMs);
-    };
+    const record = () => latencies.record(performance.now() - sentMs);
     calls.push(call(number).then(record, (error) => void failures.push(error)));
   }
 

@@ -54,7 +54,9 @@ export async function walBytes(postgres: PostgresProcess): Promise<number> {
  */
 export async function statementCounts(postgres: PostgresProcess, database: string) {
   const [row] = await postgres.query<{ statements: string; rows: string; connections: string }>(
-    `SELECT sum(calls) AS statements, sum(rows) AS rows, (SELECT count(*) FROM pg_stat_activity WHERE datname = '${database}' AND backend_type = 'client backend') AS connections
+    `SELECT sum(calls) AS statements, sum(rows) AS rows,
+       (SELECT count(*) FROM pg_stat_activity
+        WHERE datname = '${database}' AND backend_type = 'client backend') AS connections
     FROM pg_stat_statements WHERE dbid = (SELECT oid FROM pg_database WHERE datname = '${database}')`,
   );
   return { statements: Number(row!.statements), rows: Number(row!.rows), connections: Number(row!.connections) };

@@ -126,10 +126,12 @@ async function runPhase(member: ServerProcess, phase: Phase & { name: string; wa
     `${phase.name}: ${complete} of ${counts.length} watchers got all ${phase.events} events in ${seconds.toFixed(1)} s`,
   );
   console.log(
-    `  writes failed: ${failures.length}; member killed: ${!member.alive}; peak anonymous memory: ${mebibytes(peakBytes)}`,
+    `  writes failed: ${failures.length}; member killed: ${!member.alive}; peak anonymous memory: ` +
+      `${mebibytes(peakBytes)}`,
   );
   console.log(
-    `  slowest renewal: ${Math.round(slowestMs)} ms; lease lost: ${isLost}; member CPU time: ${cpuSeconds.toFixed(1)} s`,
+    `  slowest renewal: ${Math.round(slowestMs)} ms; lease lost: ${isLost}; member CPU time: ` +
+      `${cpuSeconds.toFixed(1)} s`,
   );
   for (const failure of new Set(failures)) console.log(`    ${failure}`);
   return complete === counts.length && failures.length === 0 && member.alive && !isLost;

@@ -23,7 +23,9 @@ export function ratioChart(title: string, comparisons: readonly Comparison[]): s
   const height = bottom + 12;
 
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" font-family="sans-serif" font-size="13" fill="${colours.text}">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +
+      `viewBox="0 0 ${width} ${height}" role="img" font-family="sans-serif" font-size="13" ` +
+      `fill="${colours.text}">`,
     `<title>${title}</title>`,
     `<rect width="${width}" height="${height}" rx="6" fill="#fff"/>`,
     `<text x="16" y="26" font-size="15" font-weight="bold">${title}</text>`,
@@ -42,8 +44,10 @@ function drawRow({ name, ours, etcd }: Comparison, { y, widthOfOne }: { y: numbe
 
   return [
     `<text x="${barsLeft - 10}" y="${textY}" text-anchor="end">${name}</text>`,
-    `<rect x="${barsLeft}" y="${y}" width="${(ratio * widthOfOne).toFixed(1)}" height="${barHeight}" fill="${colour}"/>`,
+    `<rect x="${barsLeft}" y="${y}" width="${(ratio * widthOfOne).toFixed(1)}" height="${barHeight}" ` +
+      `fill="${colour}"/>`,
     `<text x="${barsLeft + barsWidth + 12}" y="${textY}" font-weight="bold">${ratio.toFixed(2)}</text>`,
-    `<text x="${width - 16}" y="${textY}" text-anchor="end" fill="${colours.faint}">${brief(ours)} / ${brief(etcd)}</text>`,
+    `<text x="${width - 16}" y="${textY}" text-anchor="end" ` +
+      `fill="${colours.faint}">${brief(ours)} / ${brief(etcd)}</text>`,
   ];
 }

@@ -1,7 +1,7 @@
 /** Defines the generated sections of docs/performance.md: how each is measured, and how it is formatted as Markdown. */
 import { measureBigStore } from "../big-store.ts";
 import { brief, comparisonTable, markdownTable } from "../comparison.ts";
-import { countsTable, nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
+import { nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
 import { type FailoverResult, measureFailover } from "../leader-failover.ts";
 import { loads } from "../loads.ts";
 import { fullEffort, measureLoad } from "../main.ts";
@@ -44,27 +44,27 @@ export const sections: Readonly<Record<string, (options: SectionOptions) => Prom
 };
 
 async function day({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
-  const seconds = Math.ceil(120 * scale);
-  const runs = await runDays(binaries, { load: ordinaryLoad, rounds, seconds, measuresIdle: true });
-  const summary = summaryOf(runs, ordinaryLoad.writeName);
+  const seconds = Math.ceil(60 * scale);
+  const { fresh, warm } = await runDays(binaries, { load: ordinaryLoad, rounds, seconds, measuresWarm: true });
+  const summary = summaryOf(warm, ordinaryLoad.writeName);
 
   return {
     blocks: [
       `![The ratios of the table below, as a bar chart](${chartFile})`,
-      comparisonTable("per member", summary),
-      countsTable(runs),
+      comparisonTable("warm, per member", summary),
+      comparisonTable("after the start, per member", summaryOf(fresh, ordinaryLoad.writeName)),
     ],
-    method: `Medians of ${rounds} runs of ${seconds} s`,
-    chart: ratioChart("An ordinary day: etcd-ts compared with etcd, per member (less is better)", summary),
+    method: `Medians of ${rounds} runs, with ${seconds} s for each table`,
+    chart: ratioChart("An ordinary day: warm members of etcd-ts compared with etcd (less is better)", summary),
   };
 }
 
 async function kubernetes({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
   const seconds = Math.ceil(60 * scale);
-  const runs = await runDays(binaries, { load: nodeLeaseLoad, rounds, seconds, measuresIdle: false });
+  const { fresh } = await runDays(binaries, { load: nodeLeaseLoad, rounds, seconds, measuresWarm: false });
 
   return {
-    blocks: [comparisonTable("per member", summaryOf(runs, nodeLeaseLoad.writeName))],
+    blocks: [comparisonTable("after the start, per member", summaryOf(fresh, nodeLeaseLoad.writeName))],
     method: `Medians of ${rounds} runs of ${seconds} s`,
   };
 }
@@ -92,7 +92,8 @@ async function threeMembers(options: SectionOptions): Promise<Section> {
 
   return {
     blocks: [
-      "Clients that behave like Go's send puts of 256 bytes or linearizable gets, without TLS. The number in a load's name is that of its clients. RSS is that of all members.",
+      "Clients that behave like Go's send puts of 256 bytes or linearizable gets, without TLS. " +
+        "The number in a load's name is that of its clients. RSS is that of all members.",
       ...tableOf(rows),
     ],
     method: `Medians of ${options.rounds} rounds of ${effortOf(options).seconds} s`,
@@ -115,7 +116,9 @@ async function oneMember(options: SectionOptions): Promise<Section> {
   const keys = effort.bigStoreKeys.toLocaleString("en");
   return {
     blocks: tableOf(rows),
-    method: `The \`1m\` rows are from one run with ${keys} keys, and the others are medians of ${effort.rounds} rounds of ${effort.seconds} s`,
+    method:
+      `The \`1m\` rows are from one run with ${keys} keys, ` +
+      `and the others are medians of ${effort.rounds} rounds of ${effort.seconds} s`,
   };
 }
 

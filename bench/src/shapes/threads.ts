@@ -39,7 +39,8 @@ const warmUpRounds = 3;
  */
 const parallel = "parallel";
 const tableHead = [
-  "| load | I/O threads | busiest thread, µs | all threads, µs | etcd, µs | cores with which etcd catches up | per second: ours / etcd | anonymous MB |",
+  "| load | I/O threads | busiest thread, µs | all threads, µs | etcd, µs | " +
+    "cores with which etcd catches up | per second: ours / etcd | anonymous MB |",
   "| --- | --- | --- | --- | --- | --- | --- | --- |",
 ].join("\n");
 

@@ -42,8 +42,8 @@ test("the repository has sources to check", () => {
 
 for (const { promise, rule } of rules) test(promise, () => expectNone(sources.flatMap(rule)));
 
-test("no code outside bench/ extends beyond 120 columns, unless it cannot be split", () => {
-  expectNone(sources.filter(({ path }) => !path.startsWith("bench/")).flatMap(codeColumnsRule));
+test("no code extends beyond 120 columns, unless it cannot be split", () => {
+  expectNone(sources.flatMap(codeColumnsRule));
 });
 
 test("at least 95 % of the exports of each workspace are documented", () => {
