@@ -28,7 +28,7 @@ function byteLength(chunks: readonly NodeJS.ArrayBufferView[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0);
 }
 
-const { writev, writevSync } = fs;
+const { writeSync, writev, writevSync } = fs;
 fs.writev = ((descriptor: number, chunks: NodeJS.ArrayBufferView[], position: number, done: never) => {
   try {
     claim(descriptor, position + byteLength(chunks));
@@ -41,6 +41,12 @@ fs.writevSync = (descriptor, chunks, position) => {
   claim(descriptor, (position ?? 0) + byteLength(chunks));
   return writevSync(descriptor, chunks, position);
 };
+fs.writeSync = ((...args: [descriptor: number, data: Uint8Array, from?: number, length?: number, at?: number]) => {
+  // Only the WAL writes at a position; logs are appended.
+  const [descriptor, , , length, at] = args;
+  if (length !== undefined && typeof at === "number") claim(descriptor, at + length);
+  return writeSync(...args);
+}) as typeof fs.writeSync;
 
 const probe = await open(process.execPath, "r");
 const prototype = Object.getPrototypeOf(probe) as FileHandle;

@@ -135,7 +135,7 @@ async function loopDelay(server: ServerProcess): Promise<string> {
 
 /**
  * Runs the suite, and returns the exit code. On a quiet machine, `--mib 1024 --strict` checks the figures of
- * docs/performance.md.
+ * bench/README.md.
  */
 export const main = defineSuite({
   name: "large",

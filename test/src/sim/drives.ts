@@ -46,6 +46,8 @@ export class Drives {
   #store = new MemoryDisk();
   #backend: MemoryBackend | undefined;
   #slowMs = 0;
+  /** The size to which each WAL segment was last preallocated, by the path under which it was opened. */
+  readonly #zeroedBytes = new Map<string, number>();
   #full = false;
   /** The number of disk operations up to and including the one that fails with EIO; 0 if none is to fail. */
   #failingIn = 0;
@@ -151,7 +153,10 @@ export class Drives {
 
   #faultOf(operation: DiskOperation): "ENOSPC" | "EIO" | undefined {
     if (this.#failingIn > 0 && failingKinds.has(operation.kind) && --this.#failingIn === 0) return "EIO";
-    return this.#full && grows(operation) ? "ENOSPC" : undefined;
+    if (this.#full) return grows(operation, this.#zeroedBytes.get(operation.path)) ? "ENOSPC" : undefined;
+
+    if (operation.kind === "preallocate") this.#zeroedBytes.set(operation.path, operation.range!.sizeBytes);
+    return undefined;
   }
 
   #delayMs({ kind }: Pick<DiskOperation, "kind">): number {
@@ -178,9 +183,8 @@ function writtenLength(bytes: Uint8Array): number {
   return length;
 }
 
-/** Returns whether an operation allocates disk space. */
-function grows({ kind, path }: DiskOperation): boolean {
+/** Returns whether an operation allocates disk space. `zeroedBytes` is the size to which its file was preallocated. */
+function grows({ kind, path, range }: DiskOperation, zeroedBytes = Number.POSITIVE_INFINITY): boolean {
   if (kind === "preallocate" || kind === "create" || kind === "mkdir") return true;
-  // A write to the WAL needs no new space, because WAL segments are preallocated.
-  return kind === "write" && !path.includes("/wal/");
+  return kind === "write" && (!path.includes("/wal/") || range!.position + range!.sizeBytes > zeroedBytes);
 }

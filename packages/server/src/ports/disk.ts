@@ -83,7 +83,7 @@ export interface DiskFile {
   truncate(sizeBytes: number): Promise<void>;
   /**
    * Extends the file with allocated zeros to at least `sizeBytes`, so that later writes in that range cannot run out of
-   * space.
+   * space. It may sync the file. The error of a failed sync has the operation `datasync`.
    */
   preallocate(sizeBytes: number): Promise<void>;
   /**

@@ -90,8 +90,8 @@ export class NodeDiskFile implements DiskFile {
     return this.#attempt("truncate", () => this.#handle.truncate(sizeBytes));
   }
 
-  preallocate(sizeBytes: number): Promise<void> {
-    return this.#attempt("preallocate", async () => {
+  async preallocate(sizeBytes: number): Promise<void> {
+    const hasGrown = await this.#attempt("preallocate", async () => {
       zeros ??= new Uint8Array(zeroPieceBytes);
 
       // Write synchronously, as for a small append: appends wait meanwhile, and on a busy event loop each round trip to
@@ -101,9 +101,10 @@ export class NodeDiskFile implements DiskFile {
       for (let at = startBytes; at < sizeBytes; ) {
         at += fs.writeSync(descriptor, zeros, 0, Math.min(zeroPieceBytes - (at % zeroPieceBytes), sizeBytes - at), at);
       }
-
-      if (this.#syncs && startBytes < sizeBytes) await this.#handle.datasync();
+      return startBytes < sizeBytes;
     });
+
+    if (hasGrown && this.#syncs) await this.#attempt("datasync", () => this.#handle.datasync());
   }
 
   datasync(done: DiskDone): void {

@@ -370,11 +370,11 @@ export class LogWriter {
 
   /**
    * Extends the tail with zeros. All its records must be synced: zeroing includes an fsync, whose failure would be
-   * reported only once. Lack of space is not an error, because records may still fit.
+   * reported only once. A write that finds no space is not an error, because records may still fit.
    */
   async #zeroUpTo(sizeBytes: number): Promise<void> {
     await this.#tail.file.preallocate(sizeBytes).catch((error: DiskError) => {
-      if (error.code !== diskErrorCodes.noSpace) throw error;
+      if (error.code !== diskErrorCodes.noSpace || error.operation === "datasync") throw error;
     });
   }
 

@@ -139,7 +139,8 @@ test("a segment that is cut between two records is only short", async () => {
 test("a copy of a growing segment, which ends with a page within a record, is only short", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
-  for (const index of [1, 2]) await appended(wal, { entries: [entryOf(index, 1, 3000)] });
+  const withZeros = { ...entryOf(2), data: new Uint8Array(5000).fill(1, 2000) };
+  for (const entry of [entryOf(1), withZeros]) await appended(wal, { entries: [entry] });
   await wal.close();
   const path = `${walDir}/${(await segmentNames(fakes.disk))[0]}`;
   const whole = fakes.disk.contents(path);

@@ -83,12 +83,13 @@ function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog)
 async function isEarlierState(file: DiskFile, end: SegmentEnd): Promise<boolean> {
   const sizeBytes = await file.sizeBytes();
   if (!end.torn) return isZeroBetween(file, end.offset, sizeBytes);
+  if (sizeBytes % pageBytes === 0 && (await endOfRecord(file, end.offset)) > sizeBytes) return true;
 
   for (let at = end.offset + bytesToSectorEnd(end.offset); at < sizeBytes; at += bytesToSectorEnd(at)) {
     const sector = new Uint8Array(bytesToSectorEnd(at));
     if (isZero(sector, await file.read(sector, at))) return isZeroBetween(file, at, sizeBytes);
   }
-  return sizeBytes % pageBytes === 0 && (await endOfRecord(file, end.offset)) > sizeBytes;
+  return false;
 }
 
 /** Returns the offset at which the record at `offset` ends, according to its frame header. */

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { DiskError } from "../../ports/index.ts";
 import type { DiskFault, DiskOperation } from "../../ports/testing/index.ts";
 import { appended, createWal, entryOf, openWal, type WalFakes, walDir, walFakes } from "./testing/wal-fixture.ts";
 import type { Wal } from "./wal.ts";
@@ -85,5 +86,15 @@ test("if there is no room for the zeros, records are still appended", async () =
 
 test("an I/O error while zeroing is fatal, because the content of that space is unknown", async () => {
   const wal = await createWal(failingZeroing("EIO"));
+  await assert.rejects(appendEach(wal, { count: 160 }), WalFailedError);
+});
+
+test("a failed fsync of the zeros is fatal, even for lack of space", async (t) => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes);
+  const files = Object.getPrototypeOf(await fakes.disk.open(firstSegment, "read"));
+  const failure = new DiskError("ENOSPC", { operation: "datasync", path: firstSegment });
+  t.mock.method(files, "preallocate", () => Promise.reject(failure));
+
   await assert.rejects(appendEach(wal, { count: 160 }), WalFailedError);
 });
