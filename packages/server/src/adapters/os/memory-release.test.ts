@@ -45,13 +45,6 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
 });
 
-test("under light load, a full collection waits until memory use has grown by 16 MiB", async () => {
-  const collectionsAfter = watchedProcess();
-
-  assert.equal(await collectionsAfter({ mebibytes: 75, load: 0.15 }), 0);
-  assert.equal(await collectionsAfter({ mebibytes: 76, load: 0.15 }), 1);
-});
-
 test("the young generation is limited every second in which the process is not busy", async () => {
   const limits: number[] = [];
   const collectionsAfter = watchedProcess((bytesMax) => limits.push(bytesMax));

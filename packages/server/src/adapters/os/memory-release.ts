@@ -13,7 +13,7 @@ import type { NodeMemory } from "./node-memory.ts";
 const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
 /** Minimum growth of memory use, in bytes, since memory was last released, before another full collection runs. */
-const growthBytesMin = { idle: 8 * mebibyte, loaded: 16 * mebibyte } as const;
+const growthBytesMin = 8 * mebibyte;
 /** The content of the young generation, in bytes, from which it is collected early. */
 const youngBytesMax = 2 * mebibyte;
 /**
@@ -76,7 +76,7 @@ export function releaseMemoryByLoad({
 
       const { anonymousBytes } = memory.measure();
       lowBytes = Math.min(lowBytes, anonymousBytes);
-      if (anonymousBytes - lowBytes < (isIdle ? growthBytesMin.idle : growthBytesMin.loaded)) return checkLater();
+      if (anonymousBytes - lowBytes < growthBytesMin) return checkLater();
 
       void release();
     });
