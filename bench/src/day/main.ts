@@ -22,6 +22,8 @@ export function main(args: string[], ours: string): Promise<number> {
         rounds: { type: "string", default: "3" },
         seconds: { type: "string", default: "60" },
         "no-warm": { type: "boolean", default: false },
+        // Another name of --no-warm: the idle period is measured on warm members.
+        "no-idle": { type: "boolean", default: false },
       },
     });
     const load = values.kubernetes ? nodeLeaseLoad : ordinaryLoad;
@@ -29,7 +31,7 @@ export function main(args: string[], ours: string): Promise<number> {
       load,
       rounds: positive("--rounds", values.rounds),
       seconds: positive("--seconds", values.seconds),
-      measuresWarm: !values["no-warm"],
+      measuresWarm: !values["no-warm"] && !values["no-idle"],
     };
 
     const { fresh, warm } = await runDays({ ours: values.exec, etcd: values.etcd }, options);

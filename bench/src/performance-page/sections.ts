@@ -1,8 +1,7 @@
 /** Defines the generated sections of docs/performance.md: how each is measured, and how it is formatted as Markdown. */
 import { measureBigStore } from "../big-store.ts";
-import { brief, comparisonTable, markdownTable } from "../comparison.ts";
+import { comparisonTable } from "../comparison.ts";
 import { nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
-import { type FailoverResult, measureFailover } from "../leader-failover.ts";
 import { loads } from "../loads.ts";
 import { fullEffort, measureLoad } from "../main.ts";
 import { onQuietHost } from "../quiet-host.ts";
@@ -18,9 +17,7 @@ export const chartFile = "ordinary-day.svg";
 export interface SectionOptions {
   readonly binaries: Record<Side, string>;
   readonly rounds: number;
-  /**
-   * A multiplier for the length of each round, and for the number of failovers. Below 1, it also shrinks the big store.
-   */
+  /** A multiplier for the length of each round. Below 1, it also shrinks the big store. */
   readonly scale: number;
 }
 
@@ -36,7 +33,6 @@ export interface Section {
 /** Map from a section's name to the function that measures it, in the order of the page. */
 export const sections: Readonly<Record<string, (options: SectionOptions) => Promise<Section>>> = {
   day,
-  failover,
   kubernetes,
   "three-members": threeMembers,
   production,
@@ -67,24 +63,6 @@ async function kubernetes({ binaries, rounds, scale }: SectionOptions): Promise<
     blocks: [comparisonTable("after the start, per member", summaryOf(fresh, nodeLeaseLoad.writeName))],
     method: `Medians of ${rounds} runs of ${seconds} s`,
   };
-}
-
-async function failover({ binaries, scale }: SectionOptions): Promise<Section> {
-  const counts = { kills: Math.ceil(20 * scale), freezes: Math.ceil(20 * scale), restarts: Math.ceil(5 * scale) };
-  const ours = await measureFailover(binaries.ours, counts);
-  const etcd = await measureFailover(binaries.etcd, counts);
-
-  const columns: Readonly<Record<string, (result: FailoverResult) => number | string>> = {
-    "failed writes": ({ errors }) => errors.length,
-    "lost or applied twice": ({ lost, appliedTwice }) => lost + appliedTwice,
-    "slowest write of the median event (s)": ({ medianSlowestMs }) => brief(medianSlowestMs / 1000),
-    "slowest write of the worst event (s)": ({ slowestMs }) => brief(slowestMs / 1000),
-  };
-  const rows = ours.map((result, index) => [
-    result.events,
-    ...Object.values(columns).map((read) => `${read(result)} / ${read(etcd[index]!)}`),
-  ]);
-  return { blocks: [markdownTable(["events", ...Object.keys(columns)], rows)], method: "One cluster of each server" };
 }
 
 async function threeMembers(options: SectionOptions): Promise<Section> {
