@@ -271,7 +271,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is appended in a later term than it was forwarded for",
     hosts: 3,
-    seed: 1,
+    seed: 4,
     complaint: /a proposal was applied twice/,
     ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
   },
