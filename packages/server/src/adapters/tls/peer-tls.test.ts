@@ -251,7 +251,7 @@ test("a stream is received completely over TLS, and a member's host name is sent
     const url = `https://${host}:${(server.address() as AddressInfo).port}`;
     const heard: Uint8Array[] = [];
     const end = await new Promise((onEnd) => {
-      const events = { onOpen() {}, onData: (piece: Uint8Array) => void heard.push(piece), onEnd };
+      const events = { onOpen() {}, onData: (piece: Uint8Array) => void heard.push(Buffer.from(piece)), onEnd };
       connector.openStream(url, { path: "/raft/stream/message/1", headers: {}, silenceMs: 10_000 }, events);
     });
     assert.deepEqual(end, {});
