@@ -25,7 +25,7 @@ const questions: Readonly<Record<string, string>> = {
   "database space exceeded": "etcdctl alarm disarm",
   "add a node to the cluster": "--join",
   "install on Kubernetes": "helm install",
-  "switch from Go etcd without downtime": "Replace the members one at a time",
+  "switch from Go etcd without downtime": "Switch the members to etcd-ts one at a time",
   "require a password": "etcdctl auth enable",
   "set up a three node cluster": "etcdutl init cluster",
   "only one instance should process the queue": "withLock",
