@@ -28,3 +28,8 @@ test("tableLine() prints a dash for each figure that was not measured", () => {
   const row = rowOf("put-1", { ours: [], etcd: [round(1234.5)] });
   assert.equal(tableLine(row), "| put-1 | – / 1,235 | – / 1.00 | – / – | – / – | – / – |");
 });
+
+test("tableLine() marks the throughput that the load generator has limited, and rounds a large ratio", () => {
+  const row = rowOf("count", { ours: [round(2469, 0.99)], etcd: [round(2)] });
+  assert.match(tableLine(row), /^\| count \| 2,469¹ \/ 2\.00 \(1,235\) \|/);
+});

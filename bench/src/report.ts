@@ -4,6 +4,7 @@
  */
 import type { Figures, Measurement } from "./measurement.ts";
 import { median } from "./median.ts";
+import type { Side } from "./servers.ts";
 
 /** Figures of both servers under one load. */
 export interface Row {
@@ -15,7 +16,7 @@ export interface Row {
    * The servers for which the load generator used over 0.9 cores in the median round. These servers may be faster than
    * reported.
    */
-  readonly generatorBound: readonly string[];
+  readonly generatorBound: readonly Side[];
 }
 
 const names = ["throughput", "p50Ms", "p99Ms", "cpuUsPerOp", "rssMb"] as const satisfies readonly (keyof Figures)[];
@@ -52,11 +53,12 @@ export const tableHead = [
 /** One line of the table, as Markdown. */
 export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): string {
   const pair = (name: keyof Figures): string => `${brief(ours[name])} / ${brief(etcd[name])}`;
-  const times = (name: keyof Figures): string => (ratio[name] === undefined ? "" : ` (${ratio[name].toFixed(2)})`);
-  const note = generatorBound.length === 0 ? "" : ` ¹ ${generatorBound.join(", ")}`;
+  const times = (name: keyof Figures): string => (ratio[name] === undefined ? "" : ` (${brief(ratio[name])})`);
+  const mark = (side: Side): string => (generatorBound.includes(side) ? "¹" : "");
+  const throughputs = `${brief(ours.throughput)}${mark("ours")} / ${brief(etcd.throughput)}${mark("etcd")}`;
   const cells = [
-    load + note,
-    pair("throughput") + times("throughput"),
+    load,
+    throughputs + times("throughput"),
     pair("p50Ms"),
     pair("p99Ms"),
     pair("cpuUsPerOp") + times("cpuUsPerOp"),
@@ -65,7 +67,7 @@ export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): str
   return `| ${cells.join(" | ")} |`;
 }
 
-/** The table's footnote, which explains the ¹ mark on rows where the load generator was the bottleneck. */
+/** The table's footnote, which explains the ¹ mark on a throughput that the load generator has limited. */
 export const tableFoot = "¹ The load generator used more than 0.9 cores, so this server may be faster than that.";
 
 function brief(value: number | undefined): string {
