@@ -7,7 +7,7 @@ import { readText } from "../tidy/index.ts";
 const endings = {
   comparison: "once it has compared its data with all voters",
   otherHistoryGone: "once the other history's members are empty",
-  flags: "with other flags",
+  flags: "once you restart it with corrected flags",
   nothing: "never",
 };
 

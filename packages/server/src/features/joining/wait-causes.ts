@@ -33,13 +33,13 @@ export const waitCauses = {
     keptBy: "majority",
   },
   "reverted-holder": {
-    summary: "It ran alone with the witness, and its data is from before that.",
+    summary: "It served alone with the witness's vote, but its data is from before that time.",
     endsBy: "nothing",
     mayHaveOwnWrites: false,
     keptBy: "majority",
   },
   copy: {
-    summary: "The same member runs elsewhere. The start that discovers this exits with 1; later ones wait.",
+    summary: "It is a copy of a member that runs elsewhere. It exits with 1 once, and waits after a restart.",
     endsBy: "nothing",
     mayHaveOwnWrites: false,
     keptBy: "restart",
@@ -58,14 +58,14 @@ export const waitCauses = {
   },
   "second-cluster": {
     summary:
-      "It is empty or was restored alone, but another cluster has a member at its address, " +
-      "at a former peer's, or at a `--join` URL.",
+      "It was bootstrapped or restored as a new cluster, but another cluster lists its peer URL, " +
+      "or answers at the URL of a former peer or of `--join`.",
     endsBy: "otherHistoryGone",
     mayHaveOwnWrites: false,
     keptBy: "restart",
   },
   diverged: {
-    summary: "The cluster lacks writes that it has committed, because a disk was reverted or the witness was copied.",
+    summary: "It has committed writes that the cluster lost through a reverted disk or a copied witness.",
     endsBy: "nothing",
     mayHaveOwnWrites: true,
     keptBy: "recovery",
@@ -77,7 +77,7 @@ export const waitCauses = {
     keptBy: "majority",
   },
   fenced: {
-    summary: "The witness shows a recovery on another member, or on a copy.",
+    summary: "The witness records that another member, or a copy of one, has run a recovery.",
     endsBy: "nothing",
     mayHaveOwnWrites: true,
     keptBy: "majority",
