@@ -59,3 +59,14 @@ test("a file that names another choice than this member's data requests no quoru
   assert.equal(await cluster.finish(touch(cluster, host, { text: "backup\n" }).trigger.consume()), "backup");
   assert.equal(await readRequest(host.disk, `${host.name}.etcd`), undefined);
 });
+
+test("a file with a misspelled choice is deleted, and requests no recovery from this member's data", async () => {
+  const cluster = await BareCluster.start(1);
+  assert.equal(await touch(cluster, cluster.hosts[0]!, { text: "clutser\n" }).restart(), undefined);
+});
+
+test("a choice may have capitals, a byte order mark and a Windows line end", async () => {
+  const cluster = await BareCluster.start(1);
+  const { trigger } = touch(cluster, cluster.hosts[0]!, { text: "\ufeffCluster\r\n" });
+  assert.equal(await cluster.finish(trigger.consume()), "cluster");
+});

@@ -1,8 +1,8 @@
 /**
  * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum`
  * while the container's first process locks the data directory, and creates this file instead. If the file contains
- * `accept-data-loss`, it acts like that flag. If it contains `cluster` or `backup`, it stands for that choice of
- * `etcdutl recover --keep`.
+ * `accept-data-loss`, it acts like that flag. If it contains `this`, `cluster` or `backup`, it stands for that choice
+ * of `etcdutl recover --keep`. Any other text is refused, because it may be a misspelled choice.
  *
  * Invariant: the file applies only to the state in which it was created. It is deleted when the member starts or has a
  * working quorum, and is invalid once the log has advanced.
@@ -21,6 +21,8 @@ const quorumCheckMs = 2_000;
  * WAL.
  */
 const shutdownMs = 15_000;
+/** The valid contents of the trigger file. An empty file requests a quorum recovery. */
+const choices = ["", "this", "cluster", "backup", "accept-data-loss"];
 
 /** The I/O interfaces that the trigger needs. */
 export interface TriggerPorts extends Pick<MemberPorts, "disk" | "clock" | "log"> {
@@ -50,8 +52,8 @@ export class RecoveryTrigger {
     const text = await readTextFile(disk, this.#path);
     if (text === undefined) return undefined;
 
-    const choice = text.trim();
-    const obstacle = await this.#obstacle();
+    const choice = text.trim().toLowerCase();
+    const obstacle = await this.#obstacle(choice);
     if (obstacle !== undefined) return this.#discard(obstacle).then(() => undefined);
 
     // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice
@@ -85,7 +87,10 @@ export class RecoveryTrigger {
     }
   }
 
-  async #obstacle(): Promise<string | undefined> {
+  async #obstacle(choice: string): Promise<string | undefined> {
+    if (!choices.includes(choice))
+      return "the file must be empty, or contain this, cluster, backup or accept-data-loss";
+
     const ports = this.#ports;
     const { wal } = memberPaths(this.#directories);
     if (!(await Wal.exists(ports.disk, wal))) return "this pod has no data: recover on a pod that has";
