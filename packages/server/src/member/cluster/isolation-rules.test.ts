@@ -50,7 +50,7 @@ test("a member is not isolated before it has served, without a cluster version, 
 
   const { isolation, log } = fixture([v3Entry("authEnable")]);
   assert.deepEqual([isolation.begin(), isolation.isActive], [false, false]);
-  assert.match(log.takeTexts().join(), /ends with an auth change .* restart with --force-new-cluster/);
+  assert.match(log.takeTexts().join(), /ends with an auth change .* run etcdutl recover/);
 });
 
 test("isolation is logged, and its end is reported once to the listeners that remain", () => {

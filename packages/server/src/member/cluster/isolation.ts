@@ -66,7 +66,7 @@ export class Isolation {
     if (this.hasAuthChange()) {
       log.warn(
         "no leader, and the log ends with an auth change that may be committed: clients are not served " +
-          "until a quorum is back. If the other members are lost, restart with --force-new-cluster",
+          "until a quorum is back. If the other members are lost, stop this one and run etcdutl recover",
       );
       return false;
     }
