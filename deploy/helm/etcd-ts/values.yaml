@@ -25,8 +25,8 @@ tls:
   # Existing secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them. If both names are empty, the chart generates
   # a CA and certificates that are valid for ten years. `helm uninstall` keeps the secret with that CA.
   # Name your own with tools that only run `helm template`, such as Argo CD.
-  # The members' certificate, for server and client authentication. It needs the names RELEASE.NAMESPACE.svc and
-  # *.RELEASE-members.NAMESPACE.svc.CLUSTER_DOMAIN.
+  # The members' certificate, for server and client authentication. It needs the names localhost,
+  # RELEASE.NAMESPACE.svc and *.RELEASE-members.NAMESPACE.svc.CLUSTER_DOMAIN.
   memberSecret: ""
   # The client certificate of `kubectl exec POD -- etcdctl`. Its common name must be a user with the role root.
   adminSecret: ""
