@@ -74,7 +74,8 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
   const session = ports.random.uint64();
   const budgets = memoryBudgets(ports.memory?.limitBytes);
   const limits = options.namedRequestLimits ?? namedRequestLimits(budgets.requestIdBytes);
-  const named = new NamedRequests(state.store, { ...limits, seed: Number(BigInt.asIntN(32, session)) });
+  const seed = Number(BigInt.asIntN(32, session));
+  const named = new NamedRequests(state.store, { ...limits, seed, clock: ports.clock });
 
   const stagedBytesMax = Math.min(commitSchedule.stagedBytesMax, budgets.stagedBytes);
   const commitScheduler = new CommitScheduler(

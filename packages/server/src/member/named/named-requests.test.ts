@@ -115,7 +115,7 @@ test("a restarted member knows the IDs in its WAL, and accepts a position from b
 test("after a restore, a position is refused if the restored data is newer, whatever its index", () => {
   const named = new NamedRequests(
     { appliedIndex: 3, currentRevision: 8, compactRevision: 0 },
-    { windowCount: 4, resultBytes: 0, seed: 0 },
+    { windowCount: 4, resultBytes: 0, seed: 0, clock: { nowMs: () => 0 } },
   );
   named.startAt(3);
 

@@ -7,6 +7,7 @@
  * position.
  */
 import { etcdError } from "@etcd-ts/proto";
+import type { Clock } from "../../ports/index.ts";
 import type { AppliedRequest, Outcome } from "../../state/apply/index.ts";
 import { type MvccStore, revisionHeader } from "../../state/mvcc/index.ts";
 import { digestOf, keyOf, type LogPosition, nameBytes, positionOf, type RequestName } from "./request-name.ts";
@@ -45,11 +46,12 @@ export interface NamedHeader {
 }
 
 type Store = Pick<MvccStore, "appliedIndex" | "currentRevision" | "compactRevision">;
+type Options = NamedRequestLimits & { readonly seed: number; readonly clock: Pick<Clock, "nowMs"> };
 
 /** Remembers the recent named requests and their results. */
 export class NamedRequests {
   readonly #store: Store;
-  readonly #options: NamedRequestLimits & { readonly seed: number };
+  readonly #options: Options;
   readonly #results: ResultCache;
   /** Created with the first record, so that a cluster without named requests needs no memory for them. */
   #window: RequestWindow | undefined;
@@ -64,10 +66,10 @@ export class NamedRequests {
   readonly #appended = new Set<string>();
   #appendedTerm = 0;
 
-  constructor(store: Store, options: NamedRequestLimits & { readonly seed: number }) {
+  constructor(store: Store, options: Options) {
     this.#store = store;
     this.#options = options;
-    this.#results = new ResultCache(store, options.resultBytes);
+    this.#results = new ResultCache(store, options.resultBytes, options.clock);
   }
 
   /** The position to give to clients. Every entry up to it is committed. */

@@ -22,7 +22,7 @@ function requestOf(id: number, changes: Partial<NamedWrite> = {}) {
 /** Returns the requests of a member that has started at `position`. */
 function fixture(resultBytes = 100_000): NamedRequests {
   const store = { appliedIndex: position.index, currentRevision: position.revision, compactRevision: 0 };
-  const named = new NamedRequests(store, { windowCount: 4, resultBytes, seed: 0 });
+  const named = new NamedRequests(store, { windowCount: 4, resultBytes, seed: 0, clock: { nowMs: () => 0 } });
   named.startAt(position.index);
   return named;
 }

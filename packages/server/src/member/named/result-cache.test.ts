@@ -5,6 +5,7 @@ import { revisionHeader } from "../../state/mvcc/index.ts";
 import { ResultCache } from "./result-cache.ts";
 
 const header = revisionHeader(9);
+const stoppedClock = { nowMs: () => 0 };
 const succeeded = (response: object) => ({ error: undefined, response });
 const failed = { error: new Error("refused"), response: undefined };
 
@@ -30,7 +31,7 @@ function responsesOf(bytes: Uint8Array) {
 test("a cached result shares no memory with the response, and each caller may replace its header", () => {
   const bytes = new Uint8Array(10).fill(1);
   const expected = responsesOf(bytes.slice()).map(([response]) => succeeded(response));
-  const cache = new ResultCache({ compactRevision: 0 }, 100_000);
+  const cache = new ResultCache({ compactRevision: 0 }, 100_000, stoppedClock);
 
   for (const [index, [response]] of responsesOf(bytes).entries()) cache.add(index, succeeded(response));
   bytes.fill(0);
@@ -44,7 +45,7 @@ test("a cached result shares no memory with the response, and each caller may re
 test("a result is cached only if it takes at most an eighth of the cache", () => {
   for (const [response, sizeBytes] of responsesOf(new Uint8Array(10))) {
     const cachedIn = (bytesMax: number) => {
-      const cache = new ResultCache({ compactRevision: 0 }, bytesMax);
+      const cache = new ResultCache({ compactRevision: 0 }, bytesMax, stoppedClock);
       cache.add(1, succeeded(response));
       return cache.get(1);
     };
@@ -54,7 +55,7 @@ test("a result is cached only if it takes at most an eighth of the cache", () =>
 });
 
 test("a full cache evicts as few of the oldest results as it must, and an error takes 1,000 bytes", () => {
-  const cache = new ResultCache({ compactRevision: 0 }, 2_000);
+  const cache = new ResultCache({ compactRevision: 0 }, 2_000, stoppedClock);
   const indexes = [1, 2, 3, 4, 5, 6, 7, 8, 9];
   const kept = () => indexes.filter((index) => cache.get(index) !== undefined);
 
@@ -76,7 +77,7 @@ test("an unread range is bound to its transaction's revision, and the result is 
     [5, 5],
   ] as const) {
     const store = { compactRevision: bound as number };
-    const cache = new ResultCache(store, 100_000);
+    const cache = new ResultCache(store, 100_000, stoppedClock);
 
     cache.add(1, succeeded(txnOf(Uint8Array.of(1), requested)));
     assert.deepEqual(cache.get(1), succeeded(txnOf(Uint8Array.of(1), bound)));
@@ -84,4 +85,16 @@ test("an unread range is bound to its transaction's revision, and the result is 
     store.compactRevision++;
     assert.equal(cache.get(1), undefined);
   }
+});
+
+test("a new result evicts those that are more than five minutes old, although the cache has room", () => {
+  let minutes = 0;
+  const cache = new ResultCache({ compactRevision: 0 }, 100_000, { nowMs: () => minutes * 60_000 });
+  const addAt = (minute: number) => {
+    minutes = minute;
+    cache.add(minute, succeeded({ header }));
+    return [0, 1, 5, 6, 60].filter((index) => cache.get(index) !== undefined);
+  };
+
+  assert.deepEqual([0, 1, 5, 6, 60].map(addAt), [[0], [0, 1], [0, 1, 5], [1, 5, 6], [60]]);
 });

@@ -1,8 +1,9 @@
 /**
- * The results of the most recent named requests, by log index, within a limit in bytes. The cache stores copies,
- * because a response consists of views into larger buffers, which it would keep alive.
+ * The results of the most recent named requests, by log index, within limits on their size and age. The cache stores
+ * copies, because a response consists of views into larger buffers, which it would keep alive.
  */
 import { RangeRequest } from "@etcd-ts/proto";
+import type { Clock } from "../../ports/index.ts";
 import type { AppliedResponses, Outcome } from "../../state/apply/index.ts";
 import type { MvccStore, TxnParts } from "../../state/mvcc/index.ts";
 import type { NamedField } from "./request-name.ts";
@@ -11,11 +12,17 @@ import type { NamedField } from "./request-name.ts";
 const overheadBytes = { result: 200, array: 120, error: 1_000 } as const;
 /** The largest share of the cache that one result may take, so that it does not evict all others. */
 const resultShareMax = 1 / 8;
+/**
+ * The age after which a result may be evicted. Clients resend within seconds, and at light load the size limit alone
+ * would let the cache grow for hours.
+ */
+const ageMaxMs = 5 * 60_000;
 
 type Response = AppliedResponses[NamedField];
 
 interface CachedResult extends Outcome {
   readonly sizeBytes: number;
+  readonly addedMs: number;
   /** The lowest revision from which the response's ranges are still to be read; infinity if it has no such ranges. */
   readonly readRevision: number;
 }
@@ -24,14 +31,17 @@ interface CachedResult extends Outcome {
 export class ResultCache {
   readonly #bytesMax: number;
   readonly #store: Pick<MvccStore, "compactRevision">;
+  readonly #clock: Pick<Clock, "nowMs">;
   /** The results in log order. */
   readonly #results = new Map<number, CachedResult>();
-  /** Yields the oldest result. A new iterator would have to skip all deleted ones. */
-  readonly #oldest = this.#results.entries();
+  /** Yields the results after `#oldest`. A new iterator would have to skip all deleted ones. */
+  readonly #younger = this.#results.entries();
+  #oldest: [number, CachedResult] | undefined;
   #bytes = 0;
 
-  constructor(store: Pick<MvccStore, "compactRevision">, bytesMax: number) {
+  constructor(store: Pick<MvccStore, "compactRevision">, bytesMax: number, clock: Pick<Clock, "nowMs">) {
     this.#store = store;
+    this.#clock = clock;
     this.#bytesMax = bytesMax;
   }
 
@@ -42,13 +52,18 @@ export class ResultCache {
     if (copier.isTooLarge) return;
 
     const sizeBytes = error === undefined ? copier.sizeBytes : overheadBytes.error;
-    this.#results.set(index, { error, response: copy, sizeBytes, readRevision: copier.readRevision });
+    const addedMs = this.#clock.nowMs();
+    this.#results.set(index, { error, response: copy, sizeBytes, addedMs, readRevision: copier.readRevision });
     this.#bytes += sizeBytes;
 
-    while (this.#bytes > this.#bytesMax) {
-      const [oldestIndex, oldest] = this.#oldest.next().value!;
+    while (this.#results.size > 0) {
+      this.#oldest ??= this.#younger.next().value!;
+      const [oldestIndex, oldest] = this.#oldest;
+      if (this.#bytes <= this.#bytesMax && addedMs - oldest.addedMs <= ageMaxMs) break;
+
       this.#results.delete(oldestIndex);
       this.#bytes -= oldest.sizeBytes;
+      this.#oldest = undefined;
     }
   }
 
