@@ -56,6 +56,8 @@ export const programs = {
     // [--quick] [--json FILE] [--only LOAD…] [--rounds N] [--seconds N] [--keys N] [--exec BINARY]
     compare: compiled("bench/dist/main.js"),
     backup: compiled("bench/dist/backup-cost.js", ({ main }, args) => main(args, join(root, "bin"))),
+    // [--etcd BINARY] [--benchmark BINARY] [--only LOAD,…] [--rounds N] [--exec BINARY]
+    budgets: compiled("bench/dist/budgets/main.js"),
     // [SECONDS]
     clients: compiled("bench/dist/client-race.js", ({ raceClients }, [seconds = 5]) =>
       raceClients(etcd, Number(seconds)),

@@ -2,6 +2,7 @@
  * Builds the rows of the report. A row has the median figures of etcd-ts and Go etcd under one load, and their ratio.
  * It is output in a table for people and as JSON for tools.
  */
+import { brief } from "./comparison.ts";
 import type { Figures, Measurement } from "./measurement.ts";
 import { median } from "./median.ts";
 import type { Side } from "./servers.ts";
@@ -52,10 +53,10 @@ export const tableHead = [
 
 /** One line of the table, as Markdown. */
 export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): string {
-  const pair = (name: keyof Figures): string => `${brief(ours[name])} / ${brief(etcd[name])}`;
+  const pair = (name: keyof Figures): string => `${cellOf(ours[name])} / ${cellOf(etcd[name])}`;
   const times = (name: keyof Figures): string => (ratio[name] === undefined ? "" : ` (${brief(ratio[name])})`);
   const mark = (side: Side): string => (generatorBound.includes(side) ? "¹" : "");
-  const throughputs = `${brief(ours.throughput)}${mark("ours")} / ${brief(etcd.throughput)}${mark("etcd")}`;
+  const throughputs = `${cellOf(ours.throughput)}${mark("ours")} / ${cellOf(etcd.throughput)}${mark("etcd")}`;
   const cells = [
     load,
     throughputs + times("throughput"),
@@ -70,8 +71,6 @@ export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): str
 /** The table's footnote, which explains the ¹ mark on a throughput that the load generator has limited. */
 export const tableFoot = "¹ The load generator used more than 0.9 cores, so this server may be faster than that.";
 
-function brief(value: number | undefined): string {
-  if (value === undefined) return "–";
-  if (value >= 100) return Math.round(value).toLocaleString("en");
-  return value.toPrecision(value >= 1 ? 3 : 2);
+function cellOf(value: number | undefined): string {
+  return value === undefined ? "–" : brief(value);
 }

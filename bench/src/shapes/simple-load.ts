@@ -2,11 +2,10 @@
  * Sends a fixed number of puts or paginated reads from closed-loop clients, with etcd's `benchmark` tool or with our
  * own client.
  */
-import { execFile } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { promisify } from "node:util";
 import { RangeRequest, services } from "@etcd-ts/proto";
 import type { ProcessCluster } from "@etcd-ts/test";
+import { runBenchmarkTool } from "../benchmark-tool.ts";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { callUnary } from "../load-client.ts";
 import { keyOf, putRequest } from "../requests.ts";
@@ -45,14 +44,9 @@ export async function runTool(
   const args = [
     ...[`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, `--conns=${load.clients}`, `--clients=${load.clients}`],
     `--endpoints=${cluster.members.map(({ clientUrl }) => clientUrl).join(",")}`,
-    ...[...commandOf(load), "--precise"],
+    ...commandOf(load),
   ];
-  const { stdout } = await promisify(execFile)(load.tool, args, { maxBuffer: 2 ** 26 });
-  const throughput = Number(/Requests\/sec:\s+(\S+)/.exec(stdout)?.[1]);
-  if (stdout.includes("Error distribution") || Number.isNaN(throughput)) {
-    throw new Error(`${load.tool} reported failed requests: ${stdout.slice(-500)}`);
-  }
-  return { operations: load.total, throughput, p99Ms: 1000 * Number(/ 99% in (\S+)/.exec(stdout)?.[1]) };
+  return { operations: load.total, ...(await runBenchmarkTool(load.tool, args)) };
 }
 
 function commandOf(load: SimpleLoad | WatchLoad): string[] {
