@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MethodInfo, RequestOp, services } from "@etcd-ts/proto";
+import { Compare, type MethodInfo, RequestOp, services } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
 import type { LocalCallError } from "./local-calls.ts";
 import { ApiMember } from "./testing/api-member.ts";
@@ -74,6 +74,20 @@ test("a transaction whose ranges have been compacted reports its revision instea
   await api.ask(KV.Compact, { revision: 3 });
 
   await assert.rejects(api.ask(KV.Txn, txn, named(1)), /no longer available: applied at revision 2$/);
+});
+
+test("a transaction whose comparison failed is not reported as applied once its result is lost", async () => {
+  const { api, named } = await fixture();
+  const compare = [Compare.create({ key, version: 5 })];
+  const failure = [RequestOp.create({ requestRange: KV.Range.request.create(prefix) })];
+  const txn = { compare, success: [RequestOp.create({ requestPut: KV.Put.request.create(put) })], failure };
+  await api.ask(KV.Put, put);
+  assert.equal((await api.ask(KV.Txn, txn, named(1))).succeeded, false);
+
+  await api.ask(KV.Put, put);
+  await api.ask(KV.Compact, { revision: 3 });
+
+  await assert.rejects(api.ask(KV.Txn, txn, named(1)), /no longer available$/);
 });
 
 test("an ID is refused for another request, and for another user", async () => {

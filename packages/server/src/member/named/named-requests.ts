@@ -45,6 +45,13 @@ export interface NamedHeader {
   readonly username: string;
 }
 
+/** The fields of a response that decide what its record stores. */
+interface KeptResponse {
+  readonly header: { readonly revision: number };
+  readonly prevKv?: Uint8Array;
+  readonly succeeded?: boolean;
+}
+
 type Store = Pick<MvccStore, "appliedIndex" | "currentRevision" | "compactRevision">;
 type Options = NamedRequestLimits & { readonly seed: number; readonly clock: Pick<Clock, "nowMs"> };
 
@@ -153,15 +160,16 @@ export class NamedRequests {
 
   /**
    * Caches a result, and returns the revision for its record. Most puts respond with only a revision. That is returned
-   * negated, and needs no place in the cache.
+   * negated, and needs no place in the cache. A transaction whose comparison failed gets 0, so that it is never
+   * reported as applied.
    */
   #keep(index: number, [, outcome, field]: AppliedRequest): number {
-    const response = outcome.response as { header: { revision: number }; prevKv?: Uint8Array } | undefined;
+    const response = outcome.response as KeptResponse | undefined;
     const revision = response?.header.revision ?? 0;
     if (field === "put" && response !== undefined && response.prevKv === undefined) return -revision;
 
     this.#results.add(index, outcome);
-    return revision;
+    return response?.succeeded === false ? 0 : revision;
   }
 }
 

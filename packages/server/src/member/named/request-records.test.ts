@@ -85,11 +85,13 @@ test("a further attempt gets the first result, or its revision if the cache lack
   const lost = failed(etcdError("requestResultLost", { detail: "applied at revision 6" }));
   const withPrevious = succeeded({ header, prevKv: Uint8Array.of(1) });
   const deleted = succeeded({ header, prevKvs: [] });
+  const held = succeeded({ header, succeeded: true, responses: [] });
 
   for (const [field, outcome, cached, uncached] of [
     ["put", succeeded({ header }), succeeded({ header }), succeeded({ header })],
     ["put", withPrevious, withPrevious, lost],
     ["deleteRange", deleted, deleted, lost],
+    ["txn", held, held, lost],
     ["put", failed(refusal), failed(new FinalError(refusal)), failed(etcdError("requestResultLost"))],
   ] as const) {
     const outcomes = [fixture(), fixture(0)].map((named) => {

@@ -21,7 +21,7 @@ export interface RequestRecord {
   /** The index of the request's log entry. */
   readonly index: number;
   readonly username: string;
-  /** The revision in the header of the response; 0 if the request failed, or if its result is unknown. */
+  /** The revision in the response's header; 0 if the request or its comparison failed, or its result is unknown. */
   readonly revision: number;
 }
 
