@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BareCluster, type BareClusterHost } from "../../member/testing/index.ts";
-import { silentLogger } from "../../ports/index.ts";
+import { type Logger, silentLogger } from "../../ports/index.ts";
 import { readRequest } from "./recovery-files.ts";
 import { RecoveryTrigger } from "./recovery-trigger.ts";
 
@@ -15,16 +15,15 @@ function touch(cluster: BareCluster, { disk, name }: BareClusterHost, { text = "
   disk.place(path, new TextEncoder().encode(text));
 
   const modifiedMs = async (file: string) => (file === path ? 0 : ageMs);
-  const trigger = new RecoveryTrigger(
-    { disk, clock: cluster.clock, log: silentLogger, modifiedMs },
-    { dataDir, walDir: undefined },
-  );
+  const reasons: unknown[] = [];
+  const log: Logger = { ...silentLogger, error: (_message, fields) => void reasons.push(fields?.["reason"]) };
+  const trigger = new RecoveryTrigger({ disk, clock: cluster.clock, log, modifiedMs }, { dataDir, walDir: undefined });
   const restart = async () => {
     await cluster.finish(trigger.consume());
     assert.equal(await disk.stat(path), undefined);
     return readRequest(disk, dataDir);
   };
-  return { trigger, restart };
+  return { trigger, restart, reasons };
 }
 
 test("a recover-quorum file on an empty volume is deleted at startup, and requests no recovery", async () => {
@@ -62,7 +61,10 @@ test("a file that names another choice than this member's data requests no quoru
 
 test("a file with a misspelled choice is deleted, and requests no recovery from this member's data", async () => {
   const cluster = await BareCluster.start(1);
-  assert.equal(await touch(cluster, cluster.hosts[0]!, { text: "clutser\n" }).restart(), undefined);
+  const { restart, reasons } = touch(cluster, cluster.hosts[0]!, { text: "clutser\n" });
+
+  assert.equal(await restart(), undefined);
+  assert.match(String(reasons), /^the file contained "clutser", and was deleted: /);
 });
 
 test("a choice may have capitals, a byte order mark and a Windows line end", async () => {

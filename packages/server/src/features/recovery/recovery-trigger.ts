@@ -23,6 +23,7 @@ const quorumCheckMs = 2_000;
 const shutdownMs = 15_000;
 /** The valid contents of the trigger file. An empty file requests a quorum recovery. */
 const choices = ["", "this", "cluster", "backup", "accept-data-loss"];
+const shownLengthMax = 64;
 
 /** The I/O interfaces that the trigger needs. */
 export interface TriggerPorts extends Pick<MemberPorts, "disk" | "clock" | "log"> {
@@ -89,7 +90,10 @@ export class RecoveryTrigger {
 
   async #obstacle(choice: string): Promise<string | undefined> {
     if (!choices.includes(choice))
-      return "the file must be empty, or contain this, cluster, backup or accept-data-loss";
+      return (
+        `the file contained ${JSON.stringify(choice.slice(0, shownLengthMax))}, and was deleted: ` +
+        'write "this", "cluster", "backup" or "accept-data-loss" to it, and restart the member'
+      );
 
     const ports = this.#ports;
     const { wal } = memberPaths(this.#directories);
