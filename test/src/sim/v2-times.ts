@@ -4,8 +4,8 @@
  *
  * - a node's expiration is the receiving member's wall-clock time plus the requested TTL;
  * - no node expires before some wall clock has reached that time;
- * - once a leader has committed a request that was sent after the expiration, and has led for half an election timeout
- *   more, no request that goes through the log finds the node.
+ * - once a leader has applied a request that it received after the expiration, and has led for half an election timeout
+ *   more, neither its next request nor any request after that one finds the node.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
@@ -149,15 +149,17 @@ export class V2Times {
   }
 
   /**
-   * Returns the start time of the last call that completed well before `call` was sent. Any expiry that was due before
-   * that time must precede `call` in the log.
+   * Returns a time such that any expiry that was due before it must precede `call` in the log.
+   *
+   * Only the leader's own calls prove its progress. Followers can respond while a slow disk keeps the leader from
+   * applying its last `SYNC`, and after a failed leadership transfer their proposals can overtake the leader's.
    */
-  #provenMs({ calls }: Reign, call: V2Call): number {
-    let provenMs = Number.NEGATIVE_INFINITY;
-    for (const other of calls) {
-      if (other.returnedMs <= call.calledMs - proposeMs - roundingMs) provenMs = Math.max(provenMs, other.calledMs);
-    }
-    return provenMs;
+  #provenMs({ calls, host }: Reign, call: V2Call): number {
+    const lastCompletedBy = (ms: number) =>
+      calls.findLast((other) => other.host === host && other.returnedMs <= ms)?.calledMs ?? Number.NEGATIVE_INFINITY;
+
+    const proposedMs = call.host === host ? call.calledMs : lastCompletedBy(call.calledMs);
+    return lastCompletedBy(proposedMs - proposeMs - roundingMs);
   }
 
   #complain({ step, host, asked, calledMs }: V2Call, text: string): void {
