@@ -51,3 +51,8 @@ test("a leader that was paused when a v2 key was due to expire may append forwar
   const { complaints } = await runPlan(createPlan({ seed: 859, seconds: 30 }));
   assert.deepEqual(complaints, []);
 });
+
+test("the last checks wait for the expiry of a lease whose grant was in flight when the faults ended", async () => {
+  const { complaints } = await runPlan(createPlan({ seed: 1613, seconds: 30 }));
+  assert.deepEqual(complaints, []);
+});

@@ -175,9 +175,9 @@ class Simulation {
     if (!(await this.#recovered())) return this.#complain("somebody does not serve although everything was healed");
     if (this.#witness !== undefined) await this.#loseHalf(this.#witness);
     this.#lastCallMs = this.#world.clock.nowMs();
-    const isQuiet = () => this.#serve() && this.#shortLeases() === 0 && this.#v2.overdue() === 0;
-    await this.#holds(isQuiet, shortTtlSeconds * 1000 + 2 * recoveryMs);
-    await this.#readEverything();
+    await this.#readAfterExpiries();
+    // A grant that a fault had delayed can be applied during that read.
+    if (this.#shortLeases() > 0) await this.#readAfterExpiries();
     if (this.#plan.endsEarly === true) return;
     for (const host of this.#hosts) host.crash("stop", 0);
     await this.#pass(100);
@@ -273,6 +273,13 @@ class Simulation {
       if (!host.wanted) this.#operator.place(index, { stays: true, asLearner: index % 2 === 0 });
     }
     if (!(await this.#holds(() => !this.#operator.busy, placingMs))) this.#complain("a change of members never ended");
+  }
+
+  /** Waits until all short leases and overdue v2 nodes have expired, then reads everything. */
+  async #readAfterExpiries(): Promise<void> {
+    const isQuiet = () => this.#serve() && this.#shortLeases() === 0 && this.#v2.overdue() === 0;
+    await this.#holds(isQuiet, shortTtlSeconds * 1000 + 2 * recoveryMs);
+    await this.#readEverything();
   }
 
   async #readEverything(): Promise<void> {
