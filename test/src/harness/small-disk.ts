@@ -4,7 +4,7 @@
  * native writes, but it does see the free-space check before each of them.
  */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { usedBytesBelow } from "./used-bytes.ts";
 
 /** A location for a data directory, and the settings that a server needs to use it. */
@@ -14,13 +14,21 @@ export interface SmallDisk {
   readonly kind: "tmpfs" | "simulated";
   /** Environment variables that a server needs in order to see this disk's limit. */
   readonly env: Readonly<Record<string, string>>;
-  /** Fills the disk until only `freeBytes` are free. */
+  /** Fills the disk until at most `freeBytes` are free. A server may write to it meanwhile. */
   fill(freeBytes: number): void;
   /** Frees the space that `fill` took. */
   makeRoom(): void;
   /** Removes the disk and everything on it. */
   remove(): void;
 }
+
+/** A file that takes up the free space of its disk. */
+export interface Ballast {
+  freeBytes(): number;
+  append(bytes: number): void;
+}
+
+const ballastStepBytes = 2 ** 20;
 
 const mountPoints = new Set<string>();
 // Unmount at exit. Otherwise a mount would outlive an interrupted run, and its temporary folder could not be removed.
@@ -35,19 +43,36 @@ export function makeSmallDisk(dir: string, sizeBytes: number): SmallDisk {
   return mounted.status === 0 ? realDisk(dir) : simulatedDisk(dir);
 }
 
+/**
+ * Appends to the ballast until at most `freeBytes` are free. It measures the free space before each step, because a
+ * running server changes it.
+ */
+export function growBallast(ballast: Ballast, freeBytes: number): void {
+  try {
+    for (let left = ballast.freeBytes(); left > freeBytes; left = ballast.freeBytes())
+      ballast.append(Math.min(left - freeBytes, ballastStepBytes));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
+  }
+}
+
 function realDisk(dir: string): SmallDisk {
-  const ballast = `${dir}/ballast`;
-  const fill = (freeBytes: number): void => {
-    const { bavail, bsize } = statfsSync(dir);
-    writeFileSync(ballast, new Uint8Array(Math.max(0, bavail * bsize - freeBytes)));
+  const path = `${dir}/ballast`;
+  const ballast: Ballast = {
+    freeBytes: () => {
+      const { bavail, bsize } = statfsSync(dir);
+      return bavail * bsize;
+    },
+    append: (bytes) => appendFileSync(path, new Uint8Array(bytes)),
   };
+  const fill = (freeBytes: number): void => growBallast(ballast, freeBytes);
   const remove = (): void => {
     unmount(dir);
     rmSync(dir, { recursive: true, force: true });
   };
 
   mountPoints.add(dir);
-  return { dir, kind: "tmpfs", env: {}, fill, makeRoom: () => rmSync(ballast, { force: true }), remove };
+  return { dir, kind: "tmpfs", env: {}, fill, makeRoom: () => rmSync(path, { force: true }), remove };
 }
 
 function unmount(dir: string): void {
