@@ -13,12 +13,14 @@ import { freshDirectory } from "../process/index.ts";
 const ciFolder = fileURLToPath(new URL("../../../.ci", import.meta.url));
 
 const stages = `
-phases=("2 bad good" "1 aborted optional served")
+phases=("2 bad good" "1 thrown aborted optional served")
 declare -A needs=([served]="etcd pgbouncer postgresql")
 is_installed() { [ "$1" = postgresql ]; }
 as_root() { "$@"; }
 fail() { echo "the reason"; false; }
 stage_bad() { step fail; step echo "later step"; }
+throw() { echo "Error: the reason"; printf '    at frame%s\\n' {1..20}; false; }
+stage_thrown() { step throw; }
 stage_good() { step true; }
 stage_aborted() { exit 0; }
 stage_optional() { did_not_run "no input"; }
@@ -57,6 +59,12 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.match(readFileSync(join(artifacts, folder, "bad.log"), "utf8"), /^later step$/m);
   });
 
+  test("the excerpt after the summary has an error's message, however long its stack trace is", async (t) => {
+    const { stdout } = await runCi(t, ["thrown"]);
+
+    assert.match(stdout, /\ntotal .*\nError: the reason\n {4}at frame1\nFAILED in thrown: throw\n/s);
+  });
+
   test("a CI stage that ends early fails the run", async (t) => {
     const { code, stdout } = await runCi(t, ["aborted"]);
 
@@ -73,7 +81,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
   });
 
   test(".ci/run runs every stage if it has no arguments, and exits with code 2 for an unknown stage", async (t) => {
-    assert.match((await runCi(t, [])).stdout, /^bad .*\ngood .*\noptional .*\nserved .*\ntotal /m);
+    assert.match((await runCi(t, [])).stdout, /^bad .*\ngood .*\nthrown .*\noptional .*\nserved .*\ntotal /m);
     assert.equal((await runCi(t, ["god"])).code, 2);
   });
 
