@@ -13,7 +13,7 @@ test("a ratio is the median of the rounds' ratios, not the ratio of the medians"
 
   const line = tableLine(budgetOf("put-64"), rounds);
 
-  assert.equal(line, "| put-64 | 3 | 5,000 / 3,000 | 2.10 (1.67 to 2.20) | 0.40 | 0.50 | holds |");
+  assert.equal(line, "| put-64 | 3 | 5,000 / 3,000 | 2.10 (1.66 to 2.20) | 0.40 | 0.50 | holds |");
 });
 
 test("the verdict names each limit of the load that is missed, and no other", () => {
@@ -22,4 +22,10 @@ test("the verdict names each limit of the load that is missed, and no other", ()
   assert.match(tableLine(budgetOf("put-64"), rounds), /\| missed: throughput ≥ 2, CPU ≤ 0.5 \|$/);
   assert.match(tableLine(budgetOf("get-256"), rounds), /\| missed: throughput ≥ 2, p99 ≤ 1 \|$/);
   assert.match(tableLine(budgetOf("get-8"), rounds), /\| holds \|$/);
+});
+
+test("a ratio that just misses its limit is not rounded to that limit", () => {
+  const line = tableLine(budgetOf("put-64"), [roundOf(1_998, 1_000, { cpuUs: 50.2, p99Ms: 10.02 })]);
+
+  assert.match(line, /\| 1\.99 \(1\.99 to 1\.99\) \| 0\.51 \| 1\.01 \| missed: /);
 });

@@ -50,7 +50,8 @@ export const tableHead = [
 
 /**
  * Returns the table line for at least one round. Each ratio is the median of the rounds' ratios, so that a change of
- * the machine's speed between rounds cancels out.
+ * the machine's speed between rounds cancels out. The ratios are rounded in etcd's favour, so that one that misses its
+ * limit is never shown as equal to it.
  */
 export function tableLine(budget: Budget, rounds: readonly Round[]): string {
   const ratiosOf = (figure: keyof RoundFigures) => rounds.map(({ ours, etcd }) => ours[figure] / etcd[figure]);
@@ -65,15 +66,20 @@ export function tableLine(budget: Budget, rounds: readonly Round[]): string {
   if (budget.cpuMax !== undefined && cpu > budget.cpuMax) missed.push(`CPU ≤ ${budget.cpuMax}`);
   if (budget.p99Max !== undefined && p99 > budget.p99Max) missed.push(`p99 ≤ ${budget.p99Max}`);
 
-  const range = `${Math.min(...throughputs).toFixed(2)} to ${Math.max(...throughputs).toFixed(2)}`;
+  const extremes = [Math.min(...throughputs), Math.max(...throughputs)];
+  const range = extremes.map((ratio) => hundredths(ratio, Math.floor)).join(" to ");
   const cells = [
     budget.name,
     budget.members,
     `${rateOf("ours")} / ${rateOf("etcd")}`,
-    `${throughput.toFixed(2)} (${range})`,
-    cpu.toFixed(2),
-    p99.toFixed(2),
+    `${hundredths(throughput, Math.floor)} (${range})`,
+    hundredths(cpu, Math.ceil),
+    hundredths(p99, Math.ceil),
     missed.length === 0 ? "holds" : `missed: ${missed.join(", ")}`,
   ];
   return `| ${cells.join(" | ")} |`;
+}
+
+function hundredths(ratio: number, round: (value: number) => number): string {
+  return (round(100 * ratio) / 100).toFixed(2);
 }
