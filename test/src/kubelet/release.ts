@@ -156,7 +156,7 @@ export class Release {
 
     const report: WriterReport = JSON.parse(writer.stdout.trim().split("\n").at(-1)!);
     assert.deepEqual(report.lost, []);
-    if (isPlanned) assert.equal(report.failedCount, 0, "writes have failed");
+    if (isPlanned) assert.equal(report.failedCount, 0, `writes have failed:\n${writer.stderr}`);
     return (
       `${report.acknowledgedCount} writes, none lost, ${report.failedCount} failed, ` +
       `longest pause ${report.longestPauseMs} ms`

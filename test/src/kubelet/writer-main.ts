@@ -36,7 +36,10 @@ for (let number = 0, hasFailed = false; !input.readableEnded || hasFailed; numbe
   const key = `${prefix}${number}`;
   hasFailed = await client.call("KV.Put", { key: Buffer.from(key) }, callTimeoutMs).then(
     () => false,
-    () => true,
+    (error) => {
+      console.error(`${new Date().toISOString()} ${error}`);
+      return true;
+    },
   );
   if (hasFailed) failedCount++;
   else {

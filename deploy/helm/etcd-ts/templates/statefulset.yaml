@@ -167,6 +167,10 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 5
+          # The Service sends new connections to a terminating pod until kube-proxy has seen the change, so keep serving.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "3"] }
           resources: {{- toYaml .Values.resources | nindent 12 }}
           {{- $containerDefault := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
           securityContext: {{- .Values.securityContext | default $containerDefault | toYaml | nindent 12 }}
