@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
-import { releaseMemoryByLoad } from "./memory-release.ts";
+import { type MemoryReleaseParts, releaseMemoryByLoad } from "./memory-release.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -10,7 +10,7 @@ const mebibyte = 1024 * 1024;
  * Returns a function that simulates one second with the given memory use and CPU load (as a fraction of a core). That
  * function resolves to the number of garbage collections so far.
  */
-function watchedProcess(limitYoung: (bytesMax: number) => void = () => {}) {
+function watchedProcess(spies: Pick<MemoryReleaseParts["memory"], "limitYoung" | "trim"> = {}) {
   const clock = new FakeClock();
   let anonymousBytes = 60 * mebibyte;
   let workedMs = 0;
@@ -21,7 +21,7 @@ function watchedProcess(limitYoung: (bytesMax: number) => void = () => {}) {
     cpuMs: () => workedMs,
     memory: {
       measure: () => ({ anonymousBytes, mappedBytes: 0, bufferBytes: 0, heapShare: 0 }),
-      limitYoung,
+      ...spies,
       collectIncrementally: () => Promise.resolve(void collections++),
     },
   });
@@ -47,10 +47,27 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
 
 test("the young generation is limited every second in which the process is not busy", async () => {
   const limits: number[] = [];
-  const collectionsAfter = watchedProcess((bytesMax) => limits.push(bytesMax));
+  const collectionsAfter = watchedProcess({ limitYoung: (bytesMax) => limits.push(bytesMax) });
 
   for (const load of [0, 0.15, 0.3]) await collectionsAfter({ mebibytes: 60, load });
   assert.deepEqual(limits, [2 * mebibyte, 2 * mebibyte]);
+});
+
+test("the C heap is trimmed once each time memory use has grown by 1/64, but not while the process is busy", async (t) => {
+  const trim = t.mock.fn();
+  const collectionsAfter = watchedProcess({ trim });
+  const trimsAfter = async (second: { mebibytes: number; load: number }): Promise<number> => {
+    assert.equal(await collectionsAfter(second), 0);
+    return trim.mock.callCount();
+  };
+
+  assert.equal(await trimsAfter({ mebibytes: 60.5, load: 0.1 }), 0);
+  assert.equal(await trimsAfter({ mebibytes: 61, load: 0.3 }), 0);
+  assert.equal(await trimsAfter({ mebibytes: 61, load: 0.1 }), 1);
+  assert.equal(await trimsAfter({ mebibytes: 61.5, load: 0.1 }), 1);
+
+  assert.equal(await trimsAfter({ mebibytes: 50, load: 0.1 }), 1);
+  assert.equal(await trimsAfter({ mebibytes: 51, load: 0.1 }), 2);
 });
 
 test("limitYoung() collects the young generation only if it holds more than the limit", () => {

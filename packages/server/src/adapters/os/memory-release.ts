@@ -4,7 +4,8 @@
  * as large as a saturated one, and never shrink.
  *
  * A full collection delays requests, so it must be rare. Most growth is garbage in the young generation, which V8
- * leaves there until that is full. Collecting it early takes a millisecond, and also lets V8 shrink it.
+ * leaves there until that is full. Collecting it early takes a millisecond, and also lets V8 shrink it. Other
+ * growth is memory that is already free, such as the compiler's working memory. Trimming the C heap returns that.
  */
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../../ports/index.ts";
@@ -14,6 +15,11 @@ const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
 /** Minimum growth of memory use, in bytes, since memory was last released, before another full collection runs. */
 const growthBytesMin = 8 * mebibyte;
+/**
+ * Minimum growth of memory use, since the C heap was last trimmed, before it is trimmed again. It is a share of the
+ * memory use, because trimming a larger heap takes longer.
+ */
+const trimGrowthShareMin = 1 / 64;
 /** The content of the young generation, in bytes, from which it is collected early. */
 const youngBytesMax = 2 * mebibyte;
 /**
@@ -36,7 +42,8 @@ const pauseMsPerMebibyte = 50;
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */
 export interface MemoryReleaseParts {
   readonly clock: Clock;
-  readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally"> & Partial<Pick<NodeMemory, "limitYoung">>;
+  readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally"> &
+    Partial<Pick<NodeMemory, "limitYoung" | "trim">>;
   /**
    * Returns the total time for which the event loop has been active. By default, this process's event loop is measured.
    */
@@ -53,11 +60,18 @@ export function releaseMemoryByLoad({
   cpuMs = ownCpuMs,
 }: MemoryReleaseParts): void {
   let lowBytes = memory.measure().anonymousBytes;
+  let trimmedBytes = lowBytes;
   let pauseEndMs = 0;
+
+  const trim = (): void => {
+    memory.trim?.();
+    trimmedBytes = memory.measure().anonymousBytes;
+  };
 
   const release = async (): Promise<void> => {
     await memory.collectIncrementally();
     lowBytes = memory.measure().anonymousBytes;
+    trimmedBytes = lowBytes;
     pauseEndMs = clock.nowMs() + (pauseMsPerMebibyte * lowBytes) / mebibyte;
     checkLater();
   };
@@ -76,9 +90,11 @@ export function releaseMemoryByLoad({
 
       const { anonymousBytes } = memory.measure();
       lowBytes = Math.min(lowBytes, anonymousBytes);
-      if (anonymousBytes - lowBytes < growthBytesMin) return checkLater();
+      if (anonymousBytes - lowBytes >= growthBytesMin) return void release();
 
-      void release();
+      trimmedBytes = Math.min(trimmedBytes, anonymousBytes);
+      if (anonymousBytes - trimmedBytes >= trimGrowthShareMin * trimmedBytes) trim();
+      checkLater();
     });
   };
 

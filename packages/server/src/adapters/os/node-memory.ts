@@ -107,12 +107,12 @@ export class NodeMemory implements ProcessMemory {
 
   collect(): void {
     collectGarbage();
-    this.#trim();
+    this.trim();
   }
 
   collectYoung(): void {
     collectGarbage("young");
-    this.#trim();
+    this.trim();
   }
 
   /** Collects the young generation if it holds more than `bytesMax`. Does not trim the C heap. */
@@ -131,7 +131,7 @@ export class NodeMemory implements ProcessMemory {
     // operator.
     await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
     await sleep(sweepMs, undefined, { ref: false });
-    this.#trim();
+    this.trim();
   }
 
   /**
@@ -152,7 +152,8 @@ export class NodeMemory implements ProcessMemory {
       madvise?.(BigInt(`0x${start}`), BigInt(`0x${end}`) - BigInt(`0x${start}`), madviseDontNeed);
   }
 
-  #trim(): void {
+  /** Returns the free pages of the C heap to the operating system, without a garbage collection. */
+  trim(): void {
     this.#native("int malloc_trim(size_t pad)")?.(0);
   }
 
