@@ -6,4 +6,4 @@ install();
 run(process.execPath, [join(root, "scripts/version.mjs"), "--check"]);
 run(process.execPath, [join(root, "node_modules/@biomejs/biome/bin/biome"), "check", "--error-on-warnings", "."]);
 build();
-run(process.execPath, [join(root, "node_modules/eslint/bin/eslint.js"), "--max-warnings=0", "."]);
+run(process.execPath, [join(root, "node_modules/oxlint/bin/oxlint"), "--type-aware", "--deny-warnings", "."]);

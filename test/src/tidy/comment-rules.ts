@@ -60,7 +60,7 @@ export const deadCodeRule: Rule = (source) => {
 
 /** The maximum width of a line. It equals the `lineWidth` to which Biome formats the code. */
 export const columnsMax = 120;
-const directive = /^\/[/*]\s*(biome-ignore|eslint-|@ts-)/;
+const directive = /^\/[/*]\s*(biome-ignore|oxlint-|@ts-)/;
 
 /**
  * Rejects a comment that extends beyond `columnsMax`, because Biome does not wrap comments. A lint directive, a table
