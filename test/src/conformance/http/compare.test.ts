@@ -36,6 +36,14 @@ test("a response matches its recording even if the v2 index starts elsewhere and
   assert.deepEqual(differencesOf(responseAt(100, { ttl: { $ttl: 8 } }), true), []);
 });
 
+test("in a slow replay, a TTL may be lower by the time that has passed, but no lower and no higher", () => {
+  const matches = ($ttl: number) =>
+    compareResponse(recording, responseAt(100, { ttl: { $ttl } }), { base: 100, isStrict: true, lagSeconds: 4 })
+      .length === 0;
+
+  assert.deepEqual([4, 5, 7, 12, 13].filter(matches), [5, 7, 12]);
+});
+
 test("a missing or extra body field is reported, and so is a value that the recording does not allow", () => {
   const changes: JsonObject[] = [
     { key: "/<q>/101" },

@@ -18,14 +18,19 @@ interface Comparison {
   readonly base: number;
   /** Whether to also compare the order of fields and the trailing newline. */
   readonly isStrict: boolean;
+  /** How long the replay has taken so far, without the scenario's sleeps. TTLs have run down meanwhile. Default: 0. */
+  readonly lagSeconds?: number;
 }
 
 type Place = Comparison & { readonly path: string };
 
 const toleranceSeconds = { $ttl: 2, $exp: 3 };
+const roundingSeconds = 1;
 
 /** Returns every difference between a recording and a response. */
-export function compareResponse(want: Expected, got: Observed, { base, isStrict }: Comparison): string[] {
+export function compareResponse(want: Expected, got: Observed, comparison: Comparison): string[] {
+  const { base, isStrict } = comparison;
+
   // Where etcd dropped the connection, any response is acceptable.
   if (want.status === "error") return [];
   if (got.status === "error") return ["status: the connection was dropped"];
@@ -36,7 +41,8 @@ export function compareResponse(want: Expected, got: Observed, { base, isStrict 
   const differences: string[] = [];
   const check = (path: "status" | "headers" | "isComplete" | "body" | "endsInNewline"): void => {
     if (want[path] === undefined) return;
-    differences.push(...compareValue(want[path], got[path], { base, path, isStrict: isStrict && path === "body" }));
+    const place = { ...comparison, path, isStrict: isStrict && path === "body" };
+    differences.push(...compareValue(want[path], got[path], place));
   };
 
   if (want.status !== 0) check("status");
@@ -78,7 +84,11 @@ function compareValue(pattern: Json, got: Json, place: Place): string[] {
     if (!isObject(got)) return verdict(false);
 
     for (const [name, tolerance] of Object.entries(toleranceSeconds)) {
-      if (name in want) return verdict(Math.abs(Number(want[name]) - Number(got[name])) <= tolerance);
+      if (!(name in want)) continue;
+
+      const shortfall = Number(want[name]) - Number(got[name]);
+      const shortfallMax = Math.max(tolerance, (place.lagSeconds ?? 0) + roundingSeconds);
+      return verdict(shortfall >= -tolerance && shortfall <= shortfallMax);
     }
     return compareFields(want, got, place);
   }

@@ -15,6 +15,8 @@ interface Run {
   readonly base: number;
   /** The responses, keyed by the position of their step in the scenario. */
   readonly responses: ReadonlyMap<number, Observed>;
+  /** For each response, the time since the start of the scenario, without the scenario's sleeps. */
+  readonly lagsSeconds: ReadonlyMap<number, number>;
 }
 
 interface Session extends Context {
@@ -39,11 +41,12 @@ export async function replayHttp(
   return responses.map((want) => {
     const got = run.responses.get(want.step);
     const { do: request, await: awaited, form } = scenario.steps[want.step - 1] ?? {};
+    const comparison = { base: run.base, isStrict, lagSeconds: run.lagsSeconds.get(want.step) ?? 0 };
     return {
       scenario: scenario.name,
       step: want.step,
       request: printed({ do: request, await: awaited, form }),
-      differences: got === undefined ? ["step: did not run"] : compareResponse(want, got, { base: run.base, isStrict }),
+      differences: got === undefined ? ["step: did not run"] : compareResponse(want, got, comparison),
     };
   });
 }
@@ -80,6 +83,10 @@ async function play(scenario: HttpScenario, target: Target, recorded: readonly E
 
   const session: Session = { ...target, base, saved: new Map(), background: new Map() };
   const responses = new Map<number, Observed>();
+  const lagsSeconds = new Map<number, number>();
+  const startedMs = performance.now();
+  let sleptMs = 0;
+
   try {
     for (const [index, step] of scenario.steps.entries()) {
       if (!appliesTo(step, target.dialect)) continue;
@@ -90,13 +97,16 @@ async function play(scenario: HttpScenario, target: Target, recorded: readonly E
 
       const response = await perform(step, session);
       if (response !== undefined) responses.set(index + 1, response);
+
+      sleptMs += step.sleep ?? 0;
+      lagsSeconds.set(index + 1, (performance.now() - startedMs - sleptMs) / 1000);
     }
   } finally {
     for (const { exchange } of session.background.values()) exchange.cancel();
   }
 
   if (!scenario.isolated) await deleteKeys(target, scenario.cleanup ?? []);
-  return { base, responses };
+  return { base, responses, lagsSeconds };
 }
 
 /**
