@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { Readable } from "node:stream";
 import { afterEach, test } from "node:test";
 import { type HttpHandler, type HttpRequest, silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
@@ -457,3 +458,17 @@ for (const [name, [first = "", rest = ""]] of Object.entries(halfClosedRequests)
     assert.deepEqual((await closed).match(/\[.*?\]/g), wanted);
   });
 }
+
+test("a streamed response that waits for the client many times leaks no listeners", async (t) => {
+  const emitWarning = t.mock.method(process, "emitWarning", () => {});
+  const piece = new Uint8Array(256 * 1024);
+  const server = await start(() => ({ status: 200, headers: text, body: Readable.from(Array(32).fill(piece)) }));
+
+  // Without keep-alive, Node's parser serves the request instead of the fast path.
+  for (const agent of [server.agent, new Agent({ keepAlive: false })]) {
+    const { body } = await send({ port: server.port, agent }, { method: "POST", body: "{}" });
+    assert.equal(body.length, 32 * piece.length);
+  }
+
+  assert.equal(emitWarning.mock.callCount(), 0);
+});

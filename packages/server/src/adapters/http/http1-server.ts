@@ -266,9 +266,12 @@ export class Http1Server {
   async #accepted(response: ServerResponse, event: "drain" | "finish"): Promise<void> {
     const deadline = this.#clock.setTimer(this.#limits.writeTimeoutMs, () => response.destroy());
     await new Promise<void>((resolve) => {
-      response.once(event, resolve);
-      response.once("close", resolve);
-      if (response.destroyed || response.writableFinished) resolve();
+      const settle = (): void => {
+        response.off(event, settle).off("close", settle);
+        resolve();
+      };
+      response.on(event, settle).on("close", settle);
+      if (response.destroyed || response.writableFinished) settle();
     });
     deadline.cancel();
   }
