@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { silentObserver, type WireObserver } from "@etcd-ts/wire";
 import { FakeHost } from "../../features/testing/index.ts";
@@ -12,7 +13,11 @@ async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
   const member = await host.start();
   const calls = registerV3({ unary() {}, stream() {} }, { member, log: silentLogger });
   const ended: string[] = [];
-  const onCallHandled: WireObserver["onCallHandled"] = (path, code) => void ended.push(`${path} ${code}`);
+  const responseSizes: number[] = [];
+  const onCallHandled: WireObserver["onCallHandled"] = (path, code, { answerBytes }) => {
+    ended.push(`${path} ${code}`);
+    responseSizes.push(answerBytes);
+  };
   const observed = { observer: { ...silentObserver, onCallHandled }, clock: host.clock };
   const gateway = createGateway({ calls, log: silentLogger, observed, ...parts });
   const post = async (target: string, body: string, signal = new AbortController().signal): Promise<HttpResponse> => {
@@ -43,7 +48,7 @@ async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
     const text = typeof response.body === "string" ? response.body : new TextDecoder().decode(response.body);
     return { status: response.status, body: JSON.parse(text) };
   };
-  return { host, calls, gateway, post, json, ended };
+  return { host, calls, gateway, post, json, ended, responseSizes };
 }
 
 test("keys are written and read as base64, and with encoding=utf8 as text", async () => {
@@ -61,6 +66,18 @@ test("gateway calls are reported to the metrics observer with their gRPC method 
   await json("/v3/kv/put", { key: "YQ==", value: "w7w=" });
   await json("/v3/kv/put", { key: "YQ==", lease: "777" });
   assert.deepEqual(ended, ["/etcdserverpb.KV/Put 0", "/etcdserverpb.KV/Put 5"]);
+});
+
+test("the observer gets the size of a range response that is streamed", async () => {
+  const { host, json, post, responseSizes } = await fixture();
+  const value = "x".repeat(1_000_000);
+  for (const key of ["a", "b", "c", "d"]) await json("/v3/kv/put?encoding=utf8", { key, value });
+
+  const { body } = await post("/v3/kv/range?encoding=utf8", JSON.stringify({ key: "a", range_end: "z" }));
+  assert.ok(typeof body !== "string" && !(body instanceof Uint8Array));
+  await Promise.all([buffer(body), host.until(() => responseSizes.length === 5)]);
+
+  assert.equal(Math.floor(responseSizes[4]! / value.length), 4);
 });
 
 test("a gateway error response has the gRPC message and code in its body, and the matching HTTP status", async () => {

@@ -54,8 +54,9 @@ export class LocalCalls {
       const done = (outcome: Uint8Array | GrpcStatus) => {
         const isResponse = outcome instanceof Uint8Array;
         if (isResponse) caller.observed?.observer.onMessageSent(path);
-        const { observedAs } = call;
-        ended(isResponse ? 0 : outcome.code, { message, answerBytes: isResponse ? outcome.length : 0, observedAs });
+        const { observedAs, streamedBytes } = call;
+        const answerBytes = isResponse ? (streamedBytes ?? outcome.length) : 0;
+        ended(isResponse ? 0 : outcome.code, { message, answerBytes, observedAs });
         if (isResponse) resolve(outcome);
         else reject(errorOfStatus(outcome));
       };

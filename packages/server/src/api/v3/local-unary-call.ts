@@ -12,6 +12,8 @@ export class LocalUnaryCall implements UnaryCall {
   readonly message: Uint8Array;
   readonly deadlineMs = undefined;
   observedAs: string | undefined = undefined;
+  /** The size of a response that is sent in pieces. If the caller receives those, the outcome is an empty array. */
+  streamedBytes: number | undefined = undefined;
   readonly #caller: Caller;
   #done: LocalOutcome | undefined;
   #onCancel: (() => void) | undefined;
@@ -54,6 +56,7 @@ export class LocalUnaryCall implements UnaryCall {
   }
 
   replyInPieces(sizeBytes: number): ReplyPieces {
+    this.streamedBytes = sizeBytes;
     const receiver = this.#done === undefined ? undefined : this.#caller.receivePieces?.(sizeBytes);
     const message = new Uint8Array(this.#done === undefined || receiver !== undefined ? 0 : sizeBytes);
     let written = 0;
