@@ -4,13 +4,16 @@
 # Phases run one after the other. Each is the number of stages that may run at once, and then its stages, longest first.
 phases=(
   "1 test"
-  # These need CPU time and have no real-time deadline. No other stage shares the machine with them.
-  "2 simulation lint faults traces"
   # These have only generous timeouts.
-  "2 deploy installed site"
-  # These have real-time deadlines, so each has the machine to itself.
-  "1 integration node-lts conformance upgrade clients journal backup dashboard chaos witness kubelet self-management crash abuse"
+  "2 installed deploy faults lint site traces"
+  # These have real-time deadlines and keep the cores busy, so each has the machine to itself.
+  "1 integration node-lts upgrade journal dashboard crash abuse"
+  # These have real-time deadlines, but mostly wait. The simulation has no deadline, and gets the CPU time that they leave.
+  "1 simulation clients conformance backup self-management witness chaos kubelet"
 )
+
+# The stage that runs beside the others of its phase. Each of its steps must use `when_idle`.
+background_stage=simulation
 
 # The tools of each stage, as .ci/tools.sh names them.
 declare -A needs=(
@@ -33,8 +36,13 @@ declare -A needs=(
   [witness]="etcd ip kube-apiserver minio openssl rclone"
 )
 
-suite() { npm run --silent suite -- "$@"; }
-tests() { node scripts/test.mjs "$@"; }
+# Node 20 parses NODE_EXTRA_CA_CERTS at every start, which can take longer than the command itself. The tests start
+# thousands of processes, so only the suites that download packages keep that variable.
+downloading_suite() { npm run --silent suite -- "$@"; }
+suite() { env -u NODE_EXTRA_CA_CERTS npm run --silent suite -- "$@"; }
+tests() { env -u NODE_EXTRA_CA_CERTS node scripts/test.mjs "$@"; }
+export -f suite tests
+
 on_lts() { PATH="${ETCD_TS_NODE_LTS%/*}:$PATH" "$@"; }
 with_threads() { ETCD_IO_THREADS=2 on_lts "$@"; }
 
@@ -43,12 +51,12 @@ stage_test() {
 }
 
 stage_simulation() {
-  step tests --kind simulation
-  step suite sim --seed 1 --seeds 12
-  step suite sim --operator --seeds 40
-  step suite sim --joining --seeds 60
-  step suite sim --operations --seeds 100
-  step suite sim --witness-model --quick
+  step when_idle tests --kind simulation
+  step when_idle suite sim --seed 1 --seeds 12
+  step when_idle suite sim --operator --seeds 40
+  step when_idle suite sim --joining --seeds 60
+  step when_idle suite sim --operations --seeds 100
+  step when_idle suite sim --witness-model --quick
 }
 
 stage_lint() {
@@ -82,7 +90,7 @@ stage_node_lts() {
 }
 
 stage_upgrade() {
-  step suite upgrade --build-only
+  step downloading_suite upgrade --build-only
   step suite upgrade --sample
 }
 
@@ -96,13 +104,13 @@ stage_journal() {
 }
 
 stage_deploy() {
-  step suite deploy --sample
+  step downloading_suite deploy --sample
 }
 
 stage_kubelet() {
   local obstacle
   if obstacle=$(bash test/src/kubelet/probe.sh 2>&1); then
-    step suite kubelet --sample
+    step downloading_suite kubelet --sample
   else
     did_not_run "this machine cannot run a kubelet: $obstacle"
   fi
@@ -122,11 +130,11 @@ stage_dashboard() {
 }
 
 stage_site() {
-  step suite site
+  step downloading_suite site
 }
 
 stage_installed() {
-  step suite installed
+  step downloading_suite installed
 }
 
 # Uses network namespaces, which root and most kernels allow. Without them, the suite says that it simulates the network.

@@ -58,6 +58,18 @@ function selectFiles(kinds, names) {
   return candidates.filter((file) => names.some((name) => matches(file, name)));
 }
 
+/** Returns the options of Node that shorten a run of `files`. */
+function tuningFor(files) {
+  const areAll = (kind) => files.every((file) => kindOf(file) === kind);
+
+  // Node's default concurrency leaves one core unused. Integration tests often wait for servers, so they get one more.
+  const concurrency = availableParallelism() + (areAll("integration") ? 1 : 0);
+  // A simulation test ends before inlining has paid off, and takes a fifth less CPU time without it.
+  const compilerOptions = areAll("simulation") ? ["--no-turbo-inlining"] : [];
+
+  return [`--test-concurrency=${concurrency}`, ...compilerOptions];
+}
+
 function runFiles(files, { verbose }) {
   const unitTests = files.filter((file) => kindOf(file) === "unit");
   const otherTests = files.filter((file) => !unitTests.includes(file));
@@ -70,8 +82,7 @@ function runFiles(files, { verbose }) {
     new URL("test-watchdog.mjs", import.meta.url).href,
     "--test",
     `--test-timeout=${testTimeoutMs}`,
-    // Node's default concurrency leaves one core unused, so on a two-core machine the files would run one by one.
-    `--test-concurrency=${availableParallelism()}`,
+    ...tuningFor(files),
     ...reporters.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),
     ...groupUnitTests(unitTests),
     ...otherTests,

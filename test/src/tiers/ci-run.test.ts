@@ -13,7 +13,8 @@ import { freshDirectory } from "../process/index.ts";
 const ciFolder = fileURLToPath(new URL("../../../.ci", import.meta.url));
 
 const stages = `
-phases=("2 bad good" "1 thrown aborted optional served")
+phases=("2 bad good" "1 thrown aborted optional served" "1 idle first second")
+background_stage=idle
 declare -A needs=([served]="etcd pgbouncer postgresql")
 is_installed() { [ "$1" = postgresql ]; }
 as_root() { "$@"; }
@@ -25,6 +26,10 @@ stage_good() { step true; }
 stage_aborted() { exit 0; }
 stage_optional() { did_not_run "no input"; }
 stage_served() { step true; }
+await_stage() { timeout 30 sh -c "until [ -e $results/$1.outcome ]; do sleep 0.05; done"; }
+stage_idle() { step await_stage second; step when_idle sh -c 'chrt -p $$; exit 3'; }
+stage_first() { step true; }
+stage_second() { step test -e "$results/first.outcome"; }
 `;
 
 const standIns = {
@@ -65,6 +70,14 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.match(stdout, /\ntotal .*\nError: the reason\n {4}at frame1\nFAILED in thrown: throw\n/s);
   });
 
+  test("the background stage runs beside the rest of its phase at idle priority, and can fail the run", async (t) => {
+    const { code, stdout } = await runCi(t, ["idle", "first", "second"]);
+
+    assert.equal(code, 1);
+    assert.match(stdout, /^idle: .*SCHED_IDLE$/m);
+    assert.deepEqual(stdout.match(/^\w+: FAILED in \w+: \w+/gm), ["idle: FAILED in idle: when_idle"]);
+  });
+
   test("a CI stage that ends early fails the run", async (t) => {
     const { code, stdout } = await runCi(t, ["aborted"]);
 
@@ -81,7 +94,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
   });
 
   test(".ci/run runs every stage if it has no arguments, and exits with code 2 for an unknown stage", async (t) => {
-    assert.match((await runCi(t, [])).stdout, /^bad .*\ngood .*\nthrown .*\noptional .*\nserved .*\ntotal /m);
+    assert.match((await runCi(t, [])).stdout, /^bad .*\ngood .*\nthrown .*\noptional .*\nserved .*\nidle /m);
     assert.equal((await runCi(t, ["god"])).code, 2);
   });
 
