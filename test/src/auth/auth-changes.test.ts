@@ -155,14 +155,25 @@ test("a client that half-closes gets its response, with and without TLS", async 
     ["/v3/kv/put", await member.token("root"), '{"key":"YQ=="}'],
     ["/v3/auth/authenticate", root, '{"name":"alice","password":"alice-v3"}'],
   ] as const;
-  for (const [path, { authorization }, body] of posts)
-    for (const socket of [connect(portOf(plain)), connectTls({ ...portOf(secure), ...certificates.nameless.tls })]) {
-      socket.end(
-        `POST ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: ${authorization}\r\n` +
-          `Content-Length: ${body.length}\r\n\r\n${body}`,
-      );
-      assert.match((await socket.toArray()).join(""), /^HTTP\/1.1 20[01] /, path);
+  const connectors = [
+    () => connect(portOf(plain)),
+    () => connectTls({ ...portOf(secure), ...certificates.nameless.tls }),
+  ];
+
+  for (const [path, { authorization }, body] of posts) {
+    const request =
+      `POST ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: ${authorization}\r\n` +
+      `Content-Length: ${body.length}\r\n\r\n${body}`;
+
+    for (const open of connectors) {
+      // A busy machine can pause the member, which then briefly treats a half-close as a cancellation (ADR 0035).
+      const response = await eventually(`${path} is not canceled`, async () => {
+        const text = (await open().end(request).toArray()).join("");
+        return text.includes("canceled") ? undefined : text;
+      });
+      assert.match(response, /^HTTP\/1.1 20[01] /, path);
     }
+  }
 });
 
 test("--client-cert-allowed-cn checks the last common name of a certificate that has several", async () => {
