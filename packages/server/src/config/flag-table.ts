@@ -608,7 +608,7 @@ const security: FlagGroup = {
       "cors",
       "origins",
       "",
-      "Origins allowed for cross-origin resource sharing (CORS), in addition to localhost (*: all).",
+      "Origins allowed for cross-origin resource sharing (CORS) (*: all; unset: localhost and this host).",
     ),
     row(
       "host-whitelist",
