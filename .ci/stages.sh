@@ -3,9 +3,10 @@
 
 # Phases run one after the other. Each is the number of stages that may run at once, and then its stages, longest first.
 phases=(
-  "1 test"
+  # Lint reads the whole tree, so it must not meet the temporary files of another stage.
+  "1 test lint"
   # These have only generous timeouts.
-  "2 installed deploy faults lint site traces"
+  "2 installed deploy site faults traces"
   # These have real-time deadlines and keep the cores busy, so each has the machine to itself.
   "1 integration node-lts upgrade journal dashboard crash abuse"
   # These have real-time deadlines, but mostly wait. The simulation has no deadline, and gets the CPU time that they leave.
