@@ -1,7 +1,7 @@
 /**
  * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it.
- * Both Go etcd and etcd-ts must be able to bootstrap a cluster with every key from the backup. Most of the keys are
- * only in the snapshot file, not in the log.
+ * Both Go etcd and etcd-ts must be able to bootstrap a cluster with every key from the backup. If the member has
+ * a snapshot file, most keys are only in that file. If it has none yet, the backup names no voter.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -12,18 +12,24 @@ import { runProgram, ServerProcess } from "../harness/index.ts";
 const listing = ["get /many/0", "get /many/64", "ls --recursive --sort", "get /kept/1", "get /kept/dir/2", "get /gone"];
 
 const snapshotCount = 20;
-const writing = ["--enable-v2", "--snapshot-count", String(snapshotCount)];
 /** Number of keys to write: enough to trigger several snapshots and leave some keys after the last snapshot. */
 const keys = 3 * snapshotCount + 5;
 
 /**
- * Backs up a fresh member with the etcdctl binary `program`, and restores the backup with Go etcd and with etcd-ts.
- * Returns the violations, which are none if both have all the data.
+ * Backs up a member with a snapshot file and one without, using the etcdctl binary `program`, and restores each backup
+ * with Go etcd and with etcd-ts. Returns the violations, which are none if both have all the data.
  */
 export async function checkBackup(binary: string, program = "etcdctl"): Promise<string[]> {
+  const complaints: string[] = [];
+  for (const hasSnapshot of [true, false]) complaints.push(...(await backUpAndRestore(binary, program, hasSnapshot)));
+  return complaints;
+}
+
+async function backUpAndRestore(binary: string, program: string, hasSnapshot: boolean): Promise<string[]> {
+  const flags = ["--enable-v2", ...(hasSnapshot ? [`--snapshot-count=${snapshotCount}`] : [])];
   const folder = mkdtempSync(join(tmpdir(), "etcd-backup-"));
   const backup = join(folder, "backup");
-  const server = await ServerProcess.start({ binary, dataDir: join(folder, "data"), flags: writing });
+  const server = await ServerProcess.start({ binary, dataDir: join(folder, "data"), flags });
   for (let at = 0; at < keys; at++) await putKey(server, at);
   const commands = ["set /kept/1 one", "set /kept/dir/2 two", "mkdir /empty", "set /gone x", "rm /gone"];
   for (const command of commands) assert.match(await etcdctl(server, command), /exit 0$/);
@@ -32,7 +38,7 @@ export async function checkBackup(binary: string, program = "etcdctl"): Promise<
   const made = await etcdctl(server, `backup --data-dir ${server.dataDir} --backup-dir ${backup}`, program);
   try {
     const snapshots = readdirSync(join(backup, "member", "snap")).filter((name) => name.endsWith(".snap"));
-    if (snapshots.length !== 1) return [`the backup has ${snapshots.length} snapshot files\n${made}`];
+    if (snapshots.length !== Number(hasSnapshot)) return [`the backup has ${snapshots.length} snapshot files\n${made}`];
     const complaints: string[] = [];
     for (const restoring of ["etcd", binary]) {
       const dataDir = join(folder, `restored-${complaints.length}-${restoring === binary}`);

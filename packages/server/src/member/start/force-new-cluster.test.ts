@@ -205,6 +205,16 @@ test("if the local member is not in the log, as after a v2 backup, forceNewClust
   assert.match(new TextDecoder().decode(changes[2]!.context), /"peerURLs":\["http:\/\/a:1"\]/);
 });
 
+test("if the log has no voter, as in a v2 backup without a snapshot, forceNewCluster() adds this member before any other change", async () => {
+  const log = found([write, write], { commit: 2 });
+  await forceNewCluster({ ...log.start, hasWitness: true });
+
+  const [first, second, third] = log.written[0]!.entries.map(decodeCommittedChange);
+  assert.deepEqual(first!.raft.changes, [{ type: ConfChangeType.addNode, nodeId: 1n }]);
+  assert.equal(second!.generation?.index, 2);
+  assert.equal(third!.witness?.change.type, "remove");
+});
+
 test("forceNewCluster() refuses a member that was removed, and writes nothing", async () => {
   const log = found([...bootstrap, change(ConfChangeType.removeNode, 1n)], { commit: 4 });
   await assert.rejects(forceNewCluster(log.start), {

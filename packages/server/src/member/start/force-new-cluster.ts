@@ -5,7 +5,7 @@
  * member is a backup to which `etcdctl` gave a new identity. The member is then added first, without peer URLs, because
  * another member may still have those URLs.
  *
- * The first change begins a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so
+ * The changes begin a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so
  * entries beyond that index are kept wherever commits may have depended on this member: with at most two voters, or
  * with a witness. Otherwise they are discarded, as in etcd, unless `RecoveryTerms.keepsWholeLog` is set.
  *
@@ -67,10 +67,7 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
     });
   }
 
-  const changes = [...witnessRemoval(known), ...changesTo(start, known)];
-  const hasEffect = changes.length > 0 || start.terms.oldWitness !== undefined;
-  if (hasEffect && !known.hasBegun) changes.unshift(newGeneration(start, known));
-
+  const changes = forcedChanges(start, known);
   const { term, vote } = raftLog.initialState().hardState;
   const entries = changes.map((change, i): Entry => {
     return { term, index: known.commit + 1 + i, type: EntryType.confChange, data: encodeConfChange(change) };
@@ -134,6 +131,18 @@ function committedGroup(start: ForcedStart): CommittedGroup {
 
   assert(group.commit >= Math.min(known, raftLog.lastIndex()), "a forced start keeps every committed entry");
   return group;
+}
+
+/** Returns all changes of a forced start, in log order. */
+function forcedChanges(start: ForcedStart, known: CommittedGroup): ConfChange[] {
+  const ofMembers = changesTo(start, known);
+  const hasEffect = ofMembers.length > 0 || known.hasWitness || start.terms.oldWitness !== undefined;
+  const generation = hasEffect && !known.hasBegun ? [newGeneration(start, known)] : [];
+
+  // Raft rejects every change that leaves no voter, even one that changes nothing. A v2 backup without a snapshot has
+  // no voter, so there the change that adds this member must come first.
+  const hasVoter = [...known.standings.values()].includes("voter");
+  return ofMembers.toSpliced(hasVoter ? 0 : 1, 0, ...generation, ...witnessRemoval(known));
 }
 
 function newGeneration(start: ForcedStart, { commit: index }: CommittedGroup): ConfChange {
