@@ -71,7 +71,7 @@ async function threeMembers(options: SectionOptions): Promise<Section> {
   return {
     blocks: [
       "Clients that behave like Go's send puts of 256 bytes or linearizable gets, without TLS. " +
-        "The number in a load's name is that of its clients. RSS is that of all members.",
+        "A load's name ends in its number of clients. RSS is the sum of all members.",
       ...tableOf(rows),
     ],
     method: `Medians of ${options.rounds} rounds of ${effortOf(options).seconds} s`,
