@@ -71,7 +71,7 @@ async function threeMembers(options: SectionOptions): Promise<Section> {
   return {
     blocks: [
       "Clients that behave like Go's send puts of 256 bytes or linearizable gets, without TLS. " +
-        "A load's name ends in its number of clients. RSS is the sum of all members.",
+        "For example, `go-put-8` is eight clients that send puts. RSS is the sum of all members.",
       ...tableOf(rows),
     ],
     method: `Medians of ${options.rounds} rounds of ${effortOf(options).seconds} s`,

@@ -110,8 +110,9 @@ export class EtcdClient extends KeyClient {
   /**
    * Cancels calls in flight, ends watch loops without an error, removes registrations, and stops renewing leases. Held
    * locks and leaderships are not released, because their work may still be running: their `signal` aborts, and they
-   * last until they are released or expire. Resolves when the connections are closed and `withLock` calls have ended,
-   * after 2 s at most, and never rejects. Awaiting it is needed only before `process.exit()`.
+   * last until they are released or expire. Resolves when the connections are closed and `withLock` calls have ended.
+   * After 2 s, it resolves even if a `withLock` function is still running. It never rejects. Awaiting it is needed only
+   * before `process.exit()`.
    */
   close(): ClientClosing {
     this.#closing ??= Promise.all([this.#caller.close(), this.#parts.leases.sessions.released()]).then(() => {});
