@@ -1,7 +1,7 @@
 /**
  * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it.
  * Both Go etcd and etcd-ts must be able to bootstrap a cluster with every key from the backup. If the member has
- * a snapshot file, most keys are only in that file. If it has none yet, the backup names no voter.
+ * a snapshot file, most keys are only in that file. If it has none yet, even Go's backup names no voter.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -33,12 +33,16 @@ async function backUpAndRestore(binary: string, program: string, hasSnapshot: bo
   for (let at = 0; at < keys; at++) await putKey(server, at);
   const commands = ["set /kept/1 one", "set /kept/dir/2 two", "mkdir /empty", "set /gone x", "rm /gone"];
   for (const command of commands) assert.match(await etcdctl(server, command), /exit 0$/);
+  // A backup by Go's etcdctl can lose a write that compares the v2 index.
+  if (program !== "etcdctl") await swapByIndex(server, "kept/1");
   const wanted = await Promise.all(listing.map((command) => etcdctl(server, command)));
   await server.stop();
   const made = await etcdctl(server, `backup --data-dir ${server.dataDir} --backup-dir ${backup}`, program);
   try {
-    const snapshots = readdirSync(join(backup, "member", "snap")).filter((name) => name.endsWith(".snap"));
-    if (snapshots.length !== Number(hasSnapshot)) return [`the backup has ${snapshots.length} snapshot files\n${made}`];
+    const snapshots = readdirSync(join(server.dataDir, "member", "snap")).filter((name) => name.endsWith(".snap"));
+    assert.equal(snapshots.length > 0, hasSnapshot);
+    assert.match(made, /exit 0$/);
+
     const complaints: string[] = [];
     for (const restoring of ["etcd", binary]) {
       const dataDir = join(folder, `restored-${complaints.length}-${restoring === binary}`);
@@ -80,6 +84,13 @@ async function putKey({ endpoint }: ServerProcess, at: number): Promise<void> {
   const body = new URLSearchParams({ value: `value ${at}` });
   const { status } = await fetch(`http://${endpoint}/v2/keys/many/${at}`, { method: "PUT", body });
   if (status !== 201) throw new Error(`a key was not written: ${status}`);
+}
+
+async function swapByIndex({ endpoint }: ServerProcess, key: string): Promise<void> {
+  const url = `http://${endpoint}/v2/keys/${key}`;
+  const { node } = (await (await fetch(url)).json()) as { node: { modifiedIndex: number } };
+  const { status } = await fetch(`${url}?value=swapped&prevIndex=${node.modifiedIndex}`, { method: "PUT" });
+  assert.equal(status, 200);
 }
 
 async function etcdctl({ endpoint }: ServerProcess, command: string, program = "etcdctl"): Promise<string> {

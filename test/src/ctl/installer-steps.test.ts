@@ -20,6 +20,7 @@ async function backUp(dataDir: string, backupDir: string): Promise<void> {
   const args = ["backup", "--data-dir", dataDir, "--backup-dir", backupDir];
   const { code, stderr } = await runProgram(bin("etcdctl"), args, { env: { ...process.env, ETCDCTL_API: "2" } });
   assert.equal(code, 0, stderr);
+  assert.match(stderr, /after a restore, v3 authentication is disabled/);
 }
 
 test("a v2 backup taken during writes contains all keys written before it, and leaves the member's temporary files alone", async (t) => {

@@ -268,11 +268,12 @@ export const backupCommand: Command<UtlSession> = {
   flags: ["data-dir", "wal-dir", "backup-dir", "backup-wal-dir"].map((name) => {
     return { name, kind: "string", preset: "", usage: "", isRequired: !name.includes("wal") };
   }),
-  async run({ flags, files }) {
+  async run({ flags, files, shell }) {
     const place = (data: string, wal: string) => ({ dataDir: flags.text(data), walDir: flags.text(wal) || undefined });
     await files.backUp(place("data-dir", "wal-dir"), place("backup-dir", "backup-wal-dir")).catch((error) => {
       throw failed(error);
     });
+    shell.err("A v2 backup has no v3 keys, users or roles: after a restore, v3 authentication is disabled.\n");
   },
 };
 

@@ -22,6 +22,9 @@ export const extensions: readonly Extension[] = Object.values(byName);
 /** The kinds of extension log entry that this release can apply. */
 export const extensionKinds: readonly string[] = kindsOf(extensions);
 
+/** The kinds of extension log entry that never change the v2 tree. A replica's entries carry the primary's writes. */
+export const kindsWithoutV2: readonly string[] = kindsOf(extensions.filter((one) => one !== replicaExtension));
+
 /** The key prefixes of those extension records that are included in snapshot files. */
 export const snapshotPrefixes: readonly string[] = snapshotPrefixesOf(extensions);
 

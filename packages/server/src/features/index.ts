@@ -1,2 +1,2 @@
-export { extensionKinds, extensions, snapshotPrefixes } from "./extensions.ts";
+export { extensionKinds, extensions, kindsWithoutV2, snapshotPrefixes } from "./extensions.ts";
 export { type FullMember, type FullMemberPorts, startJournalMember, startMember } from "./full-member.ts";

@@ -1,8 +1,8 @@
 /** Offline operations on local data directories: snapshot restore, v2 backup and defragmentation. */
 
 import type { BoltFile } from "@etcd-ts/bbolt";
-import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, rewriteBoltFile } from "../../adapters/index.ts";
-import { snapshotPrefixes } from "../../features/index.ts";
+import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, RamBackend, rewriteBoltFile } from "../../adapters/index.ts";
+import { kindsWithoutV2, snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { backUpV2, memberPaths, type RestoreOptions, refuseIncomplete, restoreMember } from "../../member/index.ts";
 import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
@@ -46,7 +46,8 @@ export interface DirectoryPaths {
 export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
   const disk = new NodeDisk();
   const ports = { clock: new NodeClock(), disk, random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics };
-  await backUpV2(ports, { from, to });
+  const scratch = new RamBackend();
+  await backUpV2(ports, { from, to, scratch, ignoredKinds: kindsWithoutV2 }).finally(() => scratch.close());
 }
 
 /** Retry interval for the lock of a data directory that is in use. */

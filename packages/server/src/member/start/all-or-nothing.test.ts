@@ -17,6 +17,7 @@ import {
   SeededRandom,
 } from "../../ports/testing/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readDatabase } from "../../storage/bolt/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -224,7 +225,7 @@ for (const by of ["a partial power cut"] as const) {
   test(`a v2 backup that is interrupted by ${by} never leaves a copy that starts with keys missing, and can be run again`, async () => {
     const source = await stoppedMember();
     const [from, to] = [dataDir, "copy"].map((dir) => ({ dataDir: dir, walDir: undefined }));
-    const run = (host: BareHost) => backUpV2(portsOf(host), { from: from!, to: to! });
+    const run = (host: BareHost) => backUpV2(portsOf(host), { from: from!, to: to!, scratch: new MemoryBackend() });
     const forced = { dataDir: "copy", forceNewCluster: true };
     for await (const { disk, end } of interrupted(source.disk, { by, run })) {
       const isUntouched = (await filesIn(copyOf(disk), "copy")).length === 0;

@@ -1,35 +1,53 @@
 /**
- * Backs up the v2 data of a member, as `etcdctl backup` does: the newest snapshot file and the committed v2 requests
- * after it. The copy gets new member and cluster IDs and must be started with `--force-new-cluster`, which makes it a
- * single-member cluster.
+ * Backs up the v2 data of a member for `etcdctl backup`. The copy is one snapshot file with the v2 tree as of the last
+ * committed entry. It has no members, and new member and cluster IDs. It must be started with `--force-new-cluster`,
+ * which makes it a single-member cluster.
+ *
+ * Go's `etcdctl` copies the v2 entries instead. Their replay then runs at other v2 indexes, and can lose writes.
  */
 import { encodeFile } from "@etcd-ts/bbolt";
-import { etcdserverpb } from "@etcd-ts/proto";
-import { type Entry, EntryType } from "@etcd-ts/raft";
+import { etcdserverpb, Request } from "@etcd-ts/proto";
+import { emptyConfState, noNode, type Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
-import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, type Random } from "../../ports/index.ts";
-import { isV2Change } from "../../state/apply/index.ts";
+import {
+  type Backend,
+  type DirectoryLock,
+  type Disk,
+  DiskError,
+  diskErrorCodes,
+  type Random,
+} from "../../ports/index.ts";
+import { unsupportedExtensionIn } from "../../state/apply/index.ts";
+import { namespaces, snapshotHistoryBytesMax, storedSnapshotPieces, v2Methods } from "../../state/v2/index.ts";
 import { SnapshotFiles, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import { memberPaths } from "../member-paths.ts";
+import { treeBytesMax } from "../snapshot/snapshotter.ts";
 import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "./new-directory.ts";
 import type { StoragePorts } from "./open-storage.ts";
+import { replayV2Tree } from "./replay-v2-tree.ts";
 
 interface Backup {
   readonly from: DirectoryPaths;
   readonly to: DirectoryPaths;
+  /** An empty backend, in which the v2 tree is built. The caller closes it. */
+  readonly scratch: Backend;
+  /** The kinds of extension entry that never change the v2 tree. A log with any other kind is refused. */
+  readonly ignoredKinds?: readonly string[];
 }
 
 type BackupPorts = StoragePorts & { readonly random: Random };
 type SourceLog = Awaited<ReturnType<typeof readLog>>;
 
 const liveReadsMax = 10;
+const remedy = "try again after the member's next Raft snapshot, or use a continuous backup (--backup-url)";
 
 /**
  * Writes the backup atomically and returns its last index. Rejects if the target already contains a member. The source
  * may be running.
  */
-export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promise<number> {
+export async function backUpV2(ports: BackupPorts, backup: Backup): Promise<number> {
   const { disk } = ports;
+  const { from, to } = backup;
   const source = memberPaths(from);
   await refuseIncomplete(disk, from.dataDir);
   if (!(await Wal.exists(disk, source.wal))) throw new Error(`no WAL found in ${source.wal}`);
@@ -37,10 +55,12 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
   const lock = await lockIfStopped(disk, from.dataDir);
   try {
     const log = await (lock === undefined ? readLiveLog(ports, from) : readLog(ports, { from, isStopped: true }));
+    await buildTree(log, backup);
 
-    let lastIndex = 0;
+    const lastIndex = Math.max(log.hardState.commit, 1);
+    const term = Math.max(log.hardState.term, 1);
     await buildDirectory(disk, { ...to, allowsOtherFiles: true }, async () => {
-      lastIndex = await writeLog(ports, { log, to });
+      await writeLog(ports, backup, { index: lastIndex, term, confState: emptyConfState() });
       await writeIndex(disk, { path: `${memberPaths(to).snapshots}/db`, lastIndex });
     });
     return lastIndex;
@@ -87,36 +107,66 @@ async function readLog(ports: BackupPorts, { from, isStopped }: { from: Director
   const snapshot = newest && { metadata: newest.metadata, data: await files.readData(newest) };
 
   const start = { index: newest?.metadata.index ?? 0, term: newest?.metadata.term ?? 0 };
-  if (!isStopped) return { snapshot, start, ...(await Wal.read(ports, { dir, snapshot: start })) };
+  if (!isStopped) return { snapshot, ...(await Wal.read(ports, { dir, snapshot: start })) };
 
   // Use `Wal.open` for a stopped member because, unlike `Wal.read`, it also detects a truncated WAL.
   const { wal, hardState, entries } = await Wal.open(ports, { dir, snapshot: start });
   await wal.close();
-  return { snapshot, start, hardState, entries };
+  return { snapshot, hardState, entries };
 }
 
-async function writeLog(ports: BackupPorts, { log, to }: { log: SourceLog; to: DirectoryPaths }): Promise<number> {
-  const { random } = ports;
-  const { snapshot, start, hardState, entries } = log;
-  const copy = memberPaths(to);
-  const kept = entries
-    .filter(({ index }) => index <= hardState.commit)
-    .filter(({ type, data }) => type === EntryType.normal && data.length > 0 && isV2Change(data))
-    .map((entry, at): Entry => ({ ...entry, index: start.index + 1 + at }));
+/** Commits the source's v2 tree to `scratch`, without its members. Throws if the log cannot reproduce that tree. */
+async function buildTree({ snapshot, hardState, entries }: SourceLog, backup: Backup): Promise<void> {
+  const { scratch, ignoredKinds = [] } = backup;
+  if (snapshot?.data.length === 0) {
+    throw new Error(
+      "the newest snapshot file omits the v2 keys, because they exceed 512 MiB or the member's store was recently " +
+        `replaced or repaired: ${remedy}`,
+    );
+  }
 
-  if (snapshot !== undefined) await new SnapshotFiles(ports, { dir: copy.snapshots }).save(snapshot);
+  const committed = entries.filter(({ index }) => index <= hardState.commit);
+  const kind = unsupportedExtensionIn(committed, ignoredKinds);
+  if (kind !== undefined) throw new Error(`the WAL has "${kind}" entries, which a v2 backup cannot replay: ${remedy}`);
+
+  // Without the old members, the restored member can have any peer URL, and cannot contact the old cluster.
+  const v2 = replayV2Tree(scratch, { tree: snapshot?.data, entries: committed });
+  for (const { key: path } of v2.peek(`${namespaces.members}/members`)?.nodes ?? []) {
+    v2.apply(Request.create({ method: v2Methods.delete, path, recursive: true }));
+  }
+  await scratch.commit();
+}
+
+/** Writes the tree in `scratch` as a snapshot file, and a WAL that starts at that snapshot. */
+async function writeLog(ports: BackupPorts, { to, scratch }: Backup, snapshot: Snapshot["metadata"]): Promise<void> {
+  const { random } = ports;
+  const copy = memberPaths(to);
+  await new SnapshotFiles(ports, { dir: copy.snapshots }).saveStream(snapshot, treePieces(scratch));
 
   const metadata = etcdserverpb.Metadata.encode({ nodeId: random.uint64(), clusterId: random.uint64() });
-  const target = await Wal.create(ports, { dir: copy.wal, metadata });
-  const commit = start.index + kept.length;
+  const wal = await Wal.create(ports, { dir: copy.wal, metadata });
   try {
-    const batch = { hardState: { ...hardState, commit }, entries: kept, mustSync: true };
-    await ended((done) => target.append(batch, done));
-    if (snapshot !== undefined) await target.saveSnapshot({ ...snapshot.metadata });
+    const hardState = { term: snapshot.term, vote: noNode, commit: snapshot.index };
+    await wal.saveSnapshot(snapshot);
+    await ended((done) => wal.append({ hardState, entries: [], mustSync: true }, done));
   } finally {
-    await target.close();
+    await wal.close();
   }
-  return commit;
+}
+
+/** Yields the committed v2 tree in etcd's format. Throws if it is too large to be restored. */
+async function* treePieces(backend: Backend): AsyncGenerator<Uint8Array> {
+  const view = backend.view();
+  let sizeBytes = 0;
+  try {
+    for (const piece of storedSnapshotPieces(view, { historyBytesMax: snapshotHistoryBytesMax })) {
+      sizeBytes += piece.length;
+      if (sizeBytes > treeBytesMax) throw new Error("the v2 keys exceed 512 MiB: use a continuous backup instead");
+      yield piece;
+    }
+  } finally {
+    view.close();
+  }
 }
 
 /** Writes a database that holds only the backup's last index, which Go etcd requires. */

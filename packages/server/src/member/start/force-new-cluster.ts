@@ -139,8 +139,8 @@ function forcedChanges(start: ForcedStart, known: CommittedGroup): ConfChange[] 
   const hasEffect = ofMembers.length > 0 || known.hasWitness || start.terms.oldWitness !== undefined;
   const generation = hasEffect && !known.hasBegun ? [newGeneration(start, known)] : [];
 
-  // Raft rejects every change that leaves no voter, even one that changes nothing. A v2 backup without a snapshot has
-  // no voter, so there the change that adds this member must come first.
+  // Raft rejects every change that leaves no voter, even one that changes nothing. A v2 backup may have no
+  // voter, so there the change that adds this member must come first.
   const hasVoter = [...known.standings.values()].includes("voter");
   return ofMembers.toSpliced(hasVoter ? 0 : 1, 0, ...generation, ...witnessRemoval(known));
 }

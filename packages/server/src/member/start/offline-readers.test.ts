@@ -6,6 +6,7 @@ import { noBytes } from "@etcd-ts/raft";
 import { DiskError } from "../../ports/index.ts";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import type { Extension } from "../../state/apply/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { inspectWal, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import { BareHost, baseOptions, put } from "../testing/index.ts";
 import { backUpV2 } from "./back-up-v2.ts";
@@ -13,7 +14,7 @@ import { exportStore } from "./export-store.ts";
 import { openDatabase } from "./import-database.ts";
 import { versionsIn } from "./plan-start.ts";
 
-const paths = { from: baseOptions, to: { dataDir: "copy", walDir: undefined } };
+const backup = () => ({ from: baseOptions, to: { dataDir: "copy", walDir: undefined }, scratch: new MemoryBackend() });
 const portsOf = ({ clock, disk, log, random }: BareHost) => ({
   clock,
   disk,
@@ -57,17 +58,13 @@ test("writes that are only in the WAL prevent an export if an extension may reje
   assert.equal((await exported(host, {})).path, "m1.etcd/member/snap/db");
 });
 
-test("a v2 backup of a running member has only the v2 writes, under a new identity and with new indexes", async () => {
+test("a v2 backup of a running member has a new identity, and no entries to replay", async () => {
   const { host } = await running();
   host.disk.place("copy/unrelated", noBytes);
-  const lastIndex = await backUpV2(portsOf(host), paths);
+  const lastIndex = await backUpV2(portsOf(host), backup());
 
   const { entries, hardState, metadata } = await inspectWal(host.disk, "copy/member/wal");
-  assert.deepEqual(
-    [entries.map(({ index }) => index), hardState.commit],
-    [Array.from({ length: lastIndex }, (_, i) => i + 1), lastIndex],
-  );
-  assert.ok(entries.some(({ data }) => Request.decode(data).path === "/1/b"));
+  assert.deepEqual([entries, hardState.commit], [[], lastIndex]);
   assert.notDeepEqual(metadata, (await inspectWal(host.disk, "m1.etcd/member/wal")).metadata);
 });
 
@@ -81,19 +78,19 @@ test("a v2 backup reads a running member's log up to ten times, but only after e
     [diskError("EIO"), 1],
   ] as const) {
     const read = t.mock.method(Wal, "read", () => Promise.reject(error));
-    await assert.rejects(backUpV2(portsOf(host), paths), error);
+    await assert.rejects(backUpV2(portsOf(host), backup()), error);
     assert.equal(read.mock.callCount(), reads);
     read.mock.restore();
   }
 });
 
 test("a v2 backup needs a WAL, and creates no lock file in a directory that has none", async () => {
-  await assert.rejects(backUpV2(portsOf(new BareHost()), paths), /no WAL found in m1.etcd\/member\/wal/);
+  await assert.rejects(backUpV2(portsOf(new BareHost()), backup()), /no WAL found in m1.etcd\/member\/wal/);
 
   const { host, member } = await running();
   await member.stop();
   await host.disk.remove("m1.etcd/LOCK").catch(() => {});
-  await backUpV2(portsOf(host), paths);
+  await backUpV2(portsOf(host), backup());
   assert.equal(await host.disk.stat("m1.etcd/LOCK"), undefined);
 });
 
@@ -150,7 +147,7 @@ test("a v2 backup of a stopped member has a database with its last index, and le
   const { host, member } = await running();
   await member.stop();
   const before = host.disk.trace().length;
-  const lastIndex = await backUpV2(portsOf(host), paths);
+  const lastIndex = await backUpV2(portsOf(host), backup());
 
   const trace = host.disk.trace().slice(before);
   assert.match(trace, /^lock m1.etcd\/LOCK$/m);

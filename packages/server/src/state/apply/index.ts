@@ -1,5 +1,6 @@
 export type { AppliedResponses, CompactionApplied, Outcome, RequestField } from "./applied-request.ts";
 export type { AuthResponses } from "./auth-machine.ts";
+export { publisherOf } from "./cluster-record.ts";
 export { ClusterReplay } from "./cluster-replay.ts";
 export { describeEntry, describeRequest } from "./describe-request.ts";
 export {
