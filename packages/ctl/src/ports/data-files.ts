@@ -137,8 +137,8 @@ export interface DataFiles {
   cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;
   /** Converts a member's directory for Go etcd. Rejects if the member is still running after `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
-  /** Copies the v2 data of a stopped member to another directory. */
-  backUp(from: Directory, to: Directory): Promise<void>;
+  /** Copies the v2 data of a member to another directory, and passes any warnings to `warn`. */
+  backUp(from: Directory, to: Directory, warn?: (message: string) => void): Promise<void>;
   /** Returns whether a directory contains an etcd-ts store. */
   hasStore(dataDir: string): Promise<boolean>;
 }

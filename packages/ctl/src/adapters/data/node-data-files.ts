@@ -73,7 +73,7 @@ export const nodeDataFiles: DataFiles = {
 
   exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),
 
-  backUp: (from, to) => backUpDirectory(from, to),
+  backUp: (from, to, warn) => backUpDirectory(from, to, warn),
 
   hasStore: (dataDir) =>
     stat(join(dataDir, "member", "store")).then(

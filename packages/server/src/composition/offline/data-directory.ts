@@ -41,13 +41,17 @@ export interface DirectoryPaths {
 
 /**
  * Copies the v2 data of a member into a directory for `--force-new-cluster`. Also writes a database file that
- * records the index of the copy, which the Go etcd requires.
+ * records the index of the copy, which Go etcd requires. `warn` receives warnings for the operator.
  */
-export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
+export async function backUpDirectory(
+  from: DirectoryPaths,
+  to: DirectoryPaths,
+  warn?: (message: string) => void,
+): Promise<void> {
   const disk = new NodeDisk();
   const ports = { clock: new NodeClock(), disk, random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics };
   const scratch = new RamBackend();
-  await backUpV2(ports, { from, to, scratch, ignoredKinds: kindsWithoutV2 }).finally(() => scratch.close());
+  await backUpV2(ports, { from, to, scratch, warn, ignoredKinds: kindsWithoutV2 }).finally(() => scratch.close());
 }
 
 /** Retry interval for the lock of a data directory that is in use. */

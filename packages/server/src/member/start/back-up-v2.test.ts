@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ExtensionRequest, membershippb, Request } from "@etcd-ts/proto";
-import { ConfChangeType, noBytes } from "@etcd-ts/raft";
+import { ConfChangeType, encodeConfChange, noBytes } from "@etcd-ts/raft";
 import { DiskError } from "../../ports/index.ts";
+import { RecordedLog } from "../../ports/testing/index.ts";
 import { encodeConfigChangeContext } from "../../state/membership/index.ts";
 import { recordAttributes, recordIndexMarker, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
@@ -15,13 +16,13 @@ import { hostWithLog, openFileCount, storageOf, toolPortsOf } from "../testing/s
 import { backUpV2 } from "./back-up-v2.ts";
 
 const to = { ...baseOptions, dataDir: "copy" };
-const backUp = (host: BareHost) =>
-  backUpV2(toolPortsOf(host), { from: baseOptions, to, scratch: new MemoryBackend(), ignoredKinds: ["quota"] });
+const backUp = (host: BareHost, warn?: (message: string) => void) =>
+  backUpV2(toolPortsOf(host), { from: baseOptions, to, scratch: new MemoryBackend(), ignoredKinds: ["quota"], warn });
 const write = (name: string) => v2Entry("PUT", `/1/${name}`);
 
 /** Backs up the host's member, cuts the power, and starts a member on the backup. */
-async function restored(source: BareHost): Promise<Member> {
-  await backUp(source);
+async function restored(source: BareHost, warn?: (message: string) => void): Promise<Member> {
+  await backUp(source, warn);
   const host = new BareHost();
   host.disk = source.disk.cutPower({ survival: "none" });
   return host.start({ dataDir: "copy", forceNewCluster: true });
@@ -88,14 +89,20 @@ test("a v2 backup counts a second learner in the v2 index only if the log shows 
   const additions = [1n, 2n, 3n].map((id) => addition(id, { isLearner: id > 1n }));
   const memberAttributes = { name: "m3", clientUrls: [] };
   const published = membershippb.ClusterMemberAttrSetRequest.encode({ memberId: 3n, memberAttributes });
+  const removal = { type: ConfChangeType.removeNode, nodeId: 3n, context: noBytes };
+  const forcedRemoval = changeEntry(removal);
 
   for (const [later, index] of [
     [emptyEntry, 3],
     [v3Entry("clusterMemberAttrSet", published), 4],
     [{ ...emptyEntry, data: Request.encode(recordAttributes({ id: 3n, ...memberAttributes })) }, 4],
-    [changeEntry({ type: ConfChangeType.removeNode, nodeId: 3n, context: noBytes }), 4],
+    [{ ...forcedRemoval, data: encodeConfChange({ ...removal, id: 7n }) }, 4],
+    [forcedRemoval, 3],
   ] as const) {
-    const { v2 } = await restored(await hostWithLog([...additions, write("a"), later]));
+    const warnings: string[] = [];
+    const { v2 } = await restored(await hostWithLog([...additions, write("a"), later]), (text) => warnings.push(text));
+
+    assert.equal(warnings.join().includes("refused the learner at http://m3:2380"), index === 3);
     assert.equal(v2.peek("/1/a")?.modifiedIndex, index);
   }
 });
@@ -107,6 +114,17 @@ test("a v2 backup replays the restart of a member that is not in the tree, as in
   const { v2 } = await restored(await hostWithLog([write("a"), published, write("b")], { snapshot }));
 
   assert.equal(v2.peek("/1/b")?.modifiedIndex, 2);
+});
+
+test("a member that starts on a v2 backup without --force-new-cluster names that flag", async (t) => {
+  const host = await hostWithLog([write("a")]);
+  await backUp(host);
+  host.log = new RecordedLog();
+  const warn = t.mock.method(host.log, "warn");
+
+  await host.begin({ dataDir: "copy" });
+
+  assert.match(warn.mock.calls.map((call) => call.arguments[0]).join(), /restart with --force-new-cluster/);
 });
 
 test("a v2 backup repeats the jump of the v2 index after a migration from etcd 3.6", async () => {

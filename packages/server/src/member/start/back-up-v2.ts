@@ -33,13 +33,15 @@ interface Backup {
   readonly scratch: Backend;
   /** The kinds of extension entry that never change the v2 tree. A log with any other kind is refused. */
   readonly ignoredKinds?: readonly string[];
+  /** Receives warnings for the operator. */
+  readonly warn?: ((message: string) => void) | undefined;
 }
 
 type BackupPorts = StoragePorts & { readonly random: Random };
 type SourceLog = Awaited<ReturnType<typeof readLog>>;
 
 const liveReadsMax = 10;
-const remedy = "try again after the member's next Raft snapshot, or use a continuous backup (--backup-url)";
+const remedy = "use a continuous backup (--backup-url) or, except on a replica, wait for the next Raft snapshot";
 
 /**
  * Writes the backup atomically and returns its last index. Rejects if the target already contains a member. The source
@@ -117,7 +119,7 @@ async function readLog(ports: BackupPorts, { from, isStopped }: { from: Director
 
 /** Commits the source's v2 tree to `scratch`, without its members. Throws if the log cannot reproduce that tree. */
 async function buildTree({ snapshot, hardState, entries }: SourceLog, backup: Backup): Promise<void> {
-  const { scratch, ignoredKinds = [] } = backup;
+  const { scratch, ignoredKinds = [], warn = () => {} } = backup;
   if (snapshot?.data.length === 0) {
     throw new Error(
       "the newest snapshot file omits the v2 keys, because they exceed 512 MiB or the member's store was recently " +
@@ -130,7 +132,7 @@ async function buildTree({ snapshot, hardState, entries }: SourceLog, backup: Ba
   if (kind !== undefined) throw new Error(`the WAL has "${kind}" entries, which a v2 backup cannot replay: ${remedy}`);
 
   // Without the old members, the restored member can have any peer URL, and cannot contact the old cluster.
-  const v2 = replayV2Tree(scratch, { tree: snapshot?.data, entries: committed });
+  const v2 = replayV2Tree(scratch, { tree: snapshot?.data, entries: committed, warn });
   for (const { key: path } of v2.peek(`${namespaces.members}/members`)?.nodes ?? []) {
     v2.apply(Request.create({ method: v2Methods.delete, path, recursive: true }));
   }

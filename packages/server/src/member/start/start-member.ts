@@ -210,9 +210,14 @@ async function compareData({
 }
 
 async function forceIfRequested(storage: MemberStorage, { ports, options, state }: Forcing): Promise<void> {
-  if (options.forceNewCluster !== true) return;
-
   const { log } = ports;
+  if (options.forceNewCluster !== true) {
+    if (storage.snapshot?.metadata.confState.voters.length === 0 && state.membership.members.length === 0) {
+      log.warn("the data directory lists no members: to restore a v2 backup, restart with --force-new-cluster");
+    }
+    return;
+  }
+
   // etcd ignores the flag silently here. Warn, because the operator may have meant another data directory.
   if (storage.fresh) return log.warn("--force-new-cluster is ignored: the data directory is empty");
 
