@@ -27,7 +27,7 @@ export interface EtcdClientOptions {
   readonly tls?: TlsOptions;
   /** A user name and password (the client re-authenticates when its token expires), or a fixed token. */
   readonly auth?: Identity;
-  /** A prefix that is added to every key in requests and removed in responses. */
+  /** A prefix that is added to keys in requests and removed in responses. `call`, `stream` and `access` ignore it. */
   readonly namespace?: string | Uint8Array;
   /** Timeout for connecting to a member. Default: 5 s; 0 disables it. */
   readonly connectTimeoutMs?: number;
@@ -46,8 +46,8 @@ export interface EtcdClientOptions {
    */
   readonly keepaliveWithoutCalls?: boolean;
   /**
-   * Whether writes carry request IDs where the cluster supports them. A write is then sent to another member if its own
-   * fails or is silent for 1.5 s, and is still applied at most once. Default: true.
+   * Whether writes of keys and leases carry request IDs where the cluster supports them. A write is then sent to
+   * another member if its own fails or is silent for 1.5 s, and is still applied at most once. Default: true.
    */
   readonly requestIds?: boolean;
   /**

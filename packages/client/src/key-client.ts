@@ -73,7 +73,7 @@ export class KeyClient extends KeyValues {
     return Registration.open(this.#queue, { key, value, options, encode: (item) => copyBytes(item, "value") });
   }
 
-  /** Grants a lease and keeps it alive until it is revoked or released. */
+  /** Grants a lease and keeps it alive until it is revoked, released or lost. */
   lease(ttlSeconds: number, options?: LeaseOptions): Promise<Lease> {
     return this.#parts.leases.grant(ttlSeconds, options);
   }
@@ -91,8 +91,8 @@ export class KeyClient extends KeyValues {
 
   /**
    * Runs `run` while holding a lock, and releases the lock afterwards. Once `run` has started, this method always
-   * settles with the result or error of `run`. If the release fails, the client calls `onWarning` and the lock expires
-   * with its TTL.
+   * settles with the result or error of `run`. If the release fails, the client calls `onWarning` and retries in the
+   * background.
    */
   async withLock<Result>(
     name: string,

@@ -10,7 +10,10 @@ import type { LocalClientOptions } from "./server-options.ts";
 export interface ClusterMember {
   /** The name in the member list: by default `m1`, `m2` and so on. */
   readonly name: string;
-  /** Client URLs for other processes, which stay the same after a restart. Empty unless the `listen` option is set. */
+  /**
+   * Client URLs for other processes, which stay the same after a restart. Empty unless `listen` or the flag
+   * `listen-client-urls` is set.
+   */
   readonly urls: readonly string[];
   /** Whether the member has started and not stopped. An isolated member keeps running. */
   readonly isRunning: boolean;

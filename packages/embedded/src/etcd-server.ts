@@ -37,7 +37,10 @@ export class EtcdServer implements AsyncDisposable {
     return new EtcdServer(await MemberGroup.start(embeddedCluster(size, checked).map(memberOptionsOf)));
   }
 
-  /** Client URLs for other processes, such as `http://127.0.0.1:41873`. Empty unless the `listen` option is set. */
+  /**
+   * Client URLs for other processes, such as `http://127.0.0.1:41873`. Empty unless `listen` or the flag
+   * `listen-client-urls` is set.
+   */
   get urls(): string[] {
     return this.#members.urls;
   }

@@ -12,8 +12,9 @@ export interface LogEntry {
 /** Options of an embedded server. By default it starts empty, stores its data in memory, and opens no port. */
 export interface EtcdServerOptions {
   /**
-   * URL of a PostgreSQL database that stores the data: `postgres://USER@HOST/DATABASE`. All servers with this database,
-   * in any process, form one cluster. `dataDir` is then only a cache. An undefined or empty value is an error.
+   * URL of a PostgreSQL database that stores the data: `postgres://USER@HOST/DATABASE`. All servers with this database
+   * and schema, in any process, form one cluster. `dataDir` is then only a cache. An undefined or empty value is an
+   * error.
    */
   readonly postgres?: string | undefined;
   /**
@@ -31,12 +32,13 @@ export interface EtcdServerOptions {
   /** Called with every log entry. Default: the log is discarded. */
   readonly log?: (entry: LogEntry) => void;
   /**
-   * Called on a fatal error, such as a full disk. The server serves no more requests afterwards. Default: a warning.
+   * Called on a fatal error, such as a full disk. The failed member serves no more requests afterwards. Default: a
+   * warning.
    */
   readonly onFailure?: (error: Error) => void;
   /**
-   * Called with each warning of the server and of the clients from `client()`, for example while `dataDir` is still in
-   * use.
+   * Called with warnings, such as an ignored option, also for the clients from `client()`. Log entries go only to
+   * `log`.
    */
   readonly onWarning?: (message: string) => void;
 }

@@ -38,7 +38,7 @@ export type JsonEvent<Value> = { readonly key: string; readonly revision: number
   | { readonly type: "invalid"; readonly error: InvalidValueError }
 );
 
-/** A watch of JSON values. Its methods are those of a `Watcher`. */
+/** A watch of JSON values. `started` and `cancel` work as in a `Watcher`. */
 export interface JsonWatcher<Value> extends AsyncIterableIterator<JsonEvent<Value>> {
   started(): Promise<number>;
   cancel(): void;

@@ -188,7 +188,10 @@ export class KeyValues {
     throw new EtcdError({ grpc: 4, text: "context deadline exceeded" }, { cause: error });
   }
 
-  /** Discards the key history before `revision`. Reads and watches at earlier revisions then fail with `compacted`. */
+  /**
+   * Discards the history before `revision`, in all namespaces. Reads and watches at earlier revisions then fail with
+   * `compacted`.
+   */
   async compact(revision: number, options: { readonly isPhysical?: boolean } & CallOptions = {}): Promise<void> {
     const { isPhysical = false } = checkCompactOptions(options);
     this.#caller.warnings.checkUnused(options, usages.compact);

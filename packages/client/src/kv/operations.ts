@@ -74,11 +74,11 @@ export interface DeleteOptions {
 /** The result of a range read, which a limit may have truncated. */
 export interface Page {
   readonly entries: readonly Entry[];
-  /** Total number of keys in the range, regardless of the limit. */
+  /** Number of keys in the range, ignoring the limit and filters. With `pages`, it excludes earlier pages. */
   readonly count: number;
   /** Whether the range has more entries than the limit allowed to be returned. */
   readonly hasMore: boolean;
-  /** Revision of the store when it was read. */
+  /** The store's latest revision, even if the entries were read at an earlier one. */
   readonly revision: number;
 }
 

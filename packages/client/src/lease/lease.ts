@@ -35,8 +35,8 @@ export class Lease {
   }
 
   /**
-   * Aborts when the lease is revoked or expired, or may have expired because no renewal succeeded in time. The reason
-   * is an EtcdError.
+   * Aborts when the lease is revoked or expired, no renewal succeeded in time, or the client is closed. The reason is
+   * an EtcdError.
    */
   get signal(): AbortSignal {
     this.#keeping.observe(this);

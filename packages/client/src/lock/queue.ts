@@ -54,7 +54,7 @@ export interface QueueParts {
 
 /** Options for acquiring a lock or campaigning. `timeoutMs` and `signal` cancel the wait. */
 export interface TurnOptions extends CallOptions {
-  /** TTL of the lease, which bounds how long a crashed holder blocks others. Default: 10 s. */
+  /** TTL of the lease: about how long a crashed holder blocks others. Default: 10 s. */
   readonly ttlSeconds?: number;
 }
 

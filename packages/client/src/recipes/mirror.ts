@@ -98,9 +98,9 @@ interface Slot<Item> {
 type Update<Item> = readonly [id: string, slot: Slot<Item> | undefined];
 
 /**
- * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an
- * outage it keeps its last contents, and `isStale` is true. After an error that it cannot recover from, such as
- * `permissionDenied`, reads throw that error.
+ * The entries of a range, in memory and kept up to date. Its contents are those of one revision, unless
+ * `keepsLastValid` is set. During an outage it keeps its last contents, and `isStale` is true once the client notices.
+ * After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
  */
 export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> {
   readonly #parts: RecipeParts;

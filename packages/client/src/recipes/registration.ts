@@ -16,7 +16,7 @@ const checkOptions = optionsCheck(
 
 /** Options of a registration: TTL, cancellation, timeout and error reporting. */
 export interface RegistrationOptions {
-  /** TTL of the lease, which bounds how long the key outlives a crashed process. Default: 10 s. */
+  /** TTL of the lease: about how long the key outlives a crashed process. Default: 10 s. */
   readonly ttlSeconds?: number | undefined;
   /** A signal that ends the registration when it aborts. */
   readonly signal?: AbortSignal | undefined;
@@ -102,8 +102,8 @@ export class Registration<Value = Bytes> extends Inspectable {
   }
 
   /**
-   * Stores a new value, which is also used whenever the key is put again. If this call rejects, the earlier value stays
-   * in use.
+   * Stores a new value, which is also used whenever the key is put again. If this call rejects, the key may have either
+   * value, and later puts use the earlier one.
    */
   async update(value: Value): Promise<void> {
     const encoded = Promise.resolve(this.#encode(value, this.#key));

@@ -13,7 +13,7 @@ import {
   type Usage,
 } from "../arguments/index.ts";
 
-/** Options that every call accepts: cancellation, timeout, routing and metadata. */
+/** Options that most calls accept: cancellation, timeout, routing and metadata. */
 export interface CallOptions {
   /** Cancels the call when aborted. The call fails with `canceled`, and the signal's reason is the error's `cause`. */
   readonly signal?: AbortSignal | undefined;

@@ -141,8 +141,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   }
 
   /**
-   * Waits for an event, and resolves to all buffered events, or to an empty array if the watch has ended. The events of
-   * one transaction are never split over two batches.
+   * Waits for an event, and resolves to all buffered events, or to an empty array if the watch has ended without an
+   * error. The events of one transaction are never split over two batches.
    */
   async nextBatch(): Promise<WatchEvent[]> {
     const first = await this.next();
