@@ -64,9 +64,12 @@ export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): I
 export function pruneProblem(file: KeyFile, prefix: Uint8Array): string | undefined {
   if (file.partialReason !== undefined) return file.partialReason;
 
-  const exported = file.header?.prefix;
+  const exported = file.header?.prefix ?? file.exportedPrefix;
   if (exported === undefined || hasPrefix(prefix, exported)) return undefined;
-  return "the file is an export of a narrower or different prefix";
+
+  // An edit may have moved the keys to another prefix. It does not make the file an export of a wider prefix.
+  const isMoved = file.header?.prefix === undefined && !hasPrefix(exported, prefix);
+  return isMoved ? undefined : "the file is an export of a narrower or different prefix";
 }
 
 function writeWithLease(pair: KeyChange, lease: bigint): ImportStep {

@@ -19,6 +19,8 @@ export type KeyFileFormat = (typeof keyFileFormats)[number];
 
 /** A key file whose entire content has been validated. */
 export interface KeyFile extends FileFacts {
+  /** The prefix that was exported, even if an edit has added or renamed keys so that `header` no longer has it. */
+  readonly exportedPrefix?: Uint8Array | undefined;
   readonly keyCount: number;
   /** The combined size of all keys and values. */
   readonly totalBytes: number;
@@ -168,6 +170,14 @@ class Survey {
     const hasStrayKeys = prefix && [this.#first, this.#last].some((entry) => entry && !hasPrefix(entry.key, prefix));
     const header = hasStrayKeys ? { prefix: undefined, revision: 0 } : facts.header;
 
-    return { ...facts, header, keyCount: this.#keyCount, totalBytes: this.totalBytes, largest: this.#largest, records };
+    return {
+      ...facts,
+      header,
+      exportedPrefix: prefix,
+      keyCount: this.#keyCount,
+      totalBytes: this.totalBytes,
+      largest: this.#largest,
+      records,
+    };
   }
 }
