@@ -138,3 +138,10 @@ test("the writes that a Lock or Unlock call makes do not inherit its request ID"
   await api.ask(Lock.Unlock, { key: lock.key }, named(1));
   assert.equal(api.member.store.currentRevision, 3);
 });
+
+test("request IDs are unsupported above the highest revision that a position can hold", async (t) => {
+  const { api } = await fixture();
+  t.mock.getter(api.member.local.named, "position", () => ({ index: 5, revision: 2 ** 48 }));
+
+  await assert.rejects(api.ask(Requests.Position), /does not support request IDs/);
+});

@@ -35,7 +35,10 @@ export function requestsHandlers(member: V3Member): Handlers<"Requests"> {
     Position: unary((_request, reply) => {
       if (!member.requests.supportsRequestIds) return reply(etcdError("requestIdUnsupported"));
 
+      // A restore can bump the revision beyond what a position holds. Clients then write without IDs.
       const { index, revision } = member.local.named.position;
+      if (revision > positionMax) return reply(etcdError("requestIdUnsupported"));
+
       reply(undefined, { position: `${member.clusterId.toString(16)}-${index}-${revision}` });
     }),
   };
