@@ -102,3 +102,14 @@ test("observe() with wantsVacancies yields undefined whenever the election has n
   await leadership.resign();
   assert.deepEqual(await observer.next(), vacancy);
 });
+
+test("an entry whose value is not UTF-8 holds as a condition until its key changes", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  await client.put("a", Uint8Array.of(0xff));
+  const unchanged = client.if((await client.get("a"))!);
+
+  assert.equal((await unchanged.commit()).succeeded, true);
+  await client.put("a", Uint8Array.of(0xfe));
+  assert.equal((await unchanged.commit()).succeeded, false);
+});

@@ -84,7 +84,9 @@ export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
   }
 
   for (const [name, target, check] of operands) {
-    for (const [result, operand] of split(given[name], name)) {
+    // The text of an entry's value is lossy if the value is not UTF-8.
+    const comparison = name === "value" && condition instanceof Entry ? condition.valueBytes : given[name];
+    for (const [result, operand] of split(comparison, name)) {
       compares.push(Compare.create({ ...interval, target, result, [name]: check(operand, name) }));
     }
   }
