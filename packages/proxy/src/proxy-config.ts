@@ -46,7 +46,11 @@ const table = {
     "0s",
     "Interval for updating endpoints from the member list (0: disabled).",
   ],
-  "dial-keepalive-time": ["duration", "0s", "Idle time before a keepalive ping to a member (0: disabled)."],
+  "dial-keepalive-time": [
+    "duration",
+    "0s",
+    "Idle time before a keepalive ping to a member (0: 10s, with a 5s timeout).",
+  ],
   "dial-keepalive-timeout": ["duration", "20s", "Timeout for a member's response to a keepalive ping."],
   debug: ["switch", "false", "Enable debug logging."],
   "permit-without-stream": ["switch", "false", "Send keepalive pings to members when no stream is open."],

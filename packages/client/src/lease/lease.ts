@@ -71,7 +71,7 @@ export class Lease {
     return this.#keeping.end(this);
   }
 
-  /** Marks the lease as lost and aborts `signal`. Sends no request. */
+  /** Marks the lease as lost and aborts `signal`. Neither revokes the lease nor stops its renewals. */
   lose(reason: EtcdError): void {
     this.#lost.abort(reason);
   }

@@ -79,6 +79,6 @@ function disconnectAdvice(holder: Holder, isReplaced: boolean): string {
   const isDeletable = holder.kind === "user" && !holder.isBrowser && holder.name !== "root" && !isReplaced;
   const restart = "To close them, restart the members one at a time.";
   return isDeletable
-    ? `${restart}\nTo deny their further requests at once: etcdctl user delete ${holder.name}`
+    ? `${restart}\nTo deny their reads and writes at once: etcdctl user delete ${holder.name}`
     : restart;
 }
