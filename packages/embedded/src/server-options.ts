@@ -37,8 +37,8 @@ export interface EtcdServerOptions {
    */
   readonly onFailure?: (error: Error) => void;
   /**
-   * Called with warnings, such as an ignored option, also for the clients from `client()`. Log entries go only to
-   * `log`.
+   * Called with warnings from the server and from the clients that `client()` returns, for example about an ignored
+   * option. Log entries go only to `log`.
    */
   readonly onWarning?: (message: string) => void;
 }

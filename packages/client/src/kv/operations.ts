@@ -74,7 +74,10 @@ export interface DeleteOptions {
 /** The result of a range read, which a limit may have truncated. */
 export interface Page {
   readonly entries: readonly Entry[];
-  /** Number of keys in the range, ignoring the limit and filters. With `pages`, it excludes earlier pages. */
+  /**
+   * Number of keys in the range, ignoring the limit and filters. In a page from `pages()`, the count excludes the keys
+   * of earlier pages.
+   */
   readonly count: number;
   /** Whether the range has more entries than the limit allowed to be returned. */
   readonly hasMore: boolean;

@@ -102,8 +102,8 @@ export class Registration<Value = Bytes> extends Inspectable {
   }
 
   /**
-   * Stores a new value, which is also used whenever the key is put again. If this call rejects, the key may have either
-   * value, and later puts use the earlier one.
+   * Stores a new value, which is also used whenever the key is put again. If this call rejects, the key may have the
+   * old or the new value, and the registration goes on using the old value.
    */
   async update(value: Value): Promise<void> {
     const encoded = Promise.resolve(this.#encode(value, this.#key));
