@@ -21,10 +21,10 @@ import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readDatabase } from "../../storage/bolt/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
+import { backUpV2 } from "../offline/back-up-v2.ts";
+import { exportStore } from "../offline/export-store.ts";
+import { restoreMember } from "../offline/restore-member.ts";
 import { BareHost, baseOptions, put, StoreVersions } from "../testing/index.ts";
-import { backUpV2 } from "./back-up-v2.ts";
-import { exportStore } from "./export-store.ts";
-import { restoreMember } from "./restore-member.ts";
 
 const versions = new StoreVersions();
 const { dataDir } = baseOptions;

@@ -10,7 +10,7 @@ import type { Backend } from "../../ports/index.ts";
 import { ClusterReplay, decodeCommittedChange, publisherOf } from "../../state/apply/index.ts";
 import { Membership, type ReadonlyMember } from "../../state/membership/index.ts";
 import { firstReleaseWithoutTree, V2Store } from "../../state/v2/index.ts";
-import { takeMembers } from "./members-in-tree.ts";
+import { takeMembers } from "../start/members-in-tree.ts";
 
 interface TreeSource {
   /** The data of the snapshot file; undefined if the member has taken no snapshot. */

@@ -8,11 +8,11 @@ import { RecordedMetrics } from "../../ports/testing/index.ts";
 import type { Extension } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { inspectWal, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
+import { openDatabase } from "../start/import-database.ts";
+import { versionsIn } from "../start/plan-start.ts";
 import { BareHost, baseOptions, put } from "../testing/index.ts";
 import { backUpV2 } from "./back-up-v2.ts";
 import { exportStore } from "./export-store.ts";
-import { openDatabase } from "./import-database.ts";
-import { versionsIn } from "./plan-start.ts";
 
 const backup = () => ({ from: baseOptions, to: { dataDir: "copy", walDir: undefined }, scratch: new MemoryBackend() });
 const portsOf = ({ clock, disk, log, random }: BareHost) => ({

@@ -39,9 +39,9 @@ import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
-import { bootstrapPeers } from "./bootstrap-peers.ts";
-import { buildDirectory } from "./new-directory.ts";
-import type { Identity, StoragePorts } from "./open-storage.ts";
+import { bootstrapPeers } from "../start/bootstrap-peers.ts";
+import { buildDirectory } from "../start/new-directory.ts";
+import type { Identity, StoragePorts } from "../start/open-storage.ts";
 
 /** The ports needed to restore a member from a snapshot. */
 export type RestorePorts = StoragePorts & Pick<MemberPorts, "openBackend">;

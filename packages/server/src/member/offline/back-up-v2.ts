@@ -22,8 +22,8 @@ import { namespaces, snapshotHistoryBytesMax, storedSnapshotPieces, v2Methods } 
 import { SnapshotFiles, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import { memberPaths } from "../member-paths.ts";
 import { treeBytesMax } from "../snapshot/snapshotter.ts";
-import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "./new-directory.ts";
-import type { StoragePorts } from "./open-storage.ts";
+import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "../start/new-directory.ts";
+import type { StoragePorts } from "../start/open-storage.ts";
 import { replayV2Tree } from "./replay-v2-tree.ts";
 
 interface Backup {

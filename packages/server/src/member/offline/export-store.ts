@@ -25,8 +25,8 @@ import { SnapshotFiles, Wal, type WalBatch } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
-import { missingLog } from "./missing-log.ts";
-import type { StoragePorts } from "./open-storage.ts";
+import { missingLog } from "../start/missing-log.ts";
+import type { StoragePorts } from "../start/open-storage.ts";
 
 /** The directories to export, and whether v2 keys may be dropped if the target release does not support them. */
 export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir"> {

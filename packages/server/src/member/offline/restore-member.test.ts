@@ -8,10 +8,10 @@ import { Membership } from "../../state/membership/index.ts";
 import { encodeRevisionKey } from "../../state/mvcc/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
+import type { Identity } from "../start/open-storage.ts";
 import { BareCluster } from "../testing/bare-cluster.ts";
 import { BareHost, countOf, put, text } from "../testing/index.ts";
 import { openFileCount, storageOf, toolPortsOf } from "../testing/stored-files.ts";
-import type { Identity } from "./open-storage.ts";
 import { type RestoreOptions, restoreMember } from "./restore-member.ts";
 
 const options: RestoreOptions = {

@@ -16,8 +16,8 @@ import { ShortWalError, SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
-import { openState, type StatePorts } from "./member-state.ts";
-import { isJournalDirectory, missingLog } from "./missing-log.ts";
+import { openState, type StatePorts } from "../start/member-state.ts";
+import { isJournalDirectory, missingLog } from "../start/missing-log.ts";
 
 type SnapshotPorts = StatePorts & Pick<MemberPorts, "disk" | "openBackend"> & { readonly openDigest: OpenDigest };
 

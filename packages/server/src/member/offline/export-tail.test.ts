@@ -13,13 +13,13 @@ import { snapshotRecords, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { inspectWal, ShortWalError, Wal } from "../../storage/wal/index.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
+import { openDatabase } from "../start/import-database.ts";
 import { type BareHost, baseOptions, text } from "../testing/index.ts";
 import { changeEntry, emptyEntry, v2Entry, v3Entry } from "../testing/log-entries.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { hostWithLog, type LogFacts, openFileCount, storageOf, toolPortsOf } from "../testing/stored-files.ts";
 import { exportSnapshot } from "./export-snapshot.ts";
 import { exportStore } from "./export-store.ts";
-import { openDatabase } from "./import-database.ts";
 
 const snap = "m1.etcd/member/snap";
 const put = v3Entry("put", PutRequest.encode(PutRequest.create({ key: text("a") })));
