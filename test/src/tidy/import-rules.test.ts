@@ -108,6 +108,12 @@ testSamples("importRule() refuses", importRule, [
     expected: ["1 @etcd-ts/wire/node outside adapters/"],
   },
   {
+    name: "a port that loads a /node entry point, instead of importing only its types",
+    path: "packages/ctl/src/ports/archives.ts",
+    text: 'import type { A } from "@etcd-ts/server/node";\nimport { type B } from "@etcd-ts/server/node";',
+    expected: ["2 @etcd-ts/server/node outside adapters/"],
+  },
+  {
     name: "an import of node:timers in a testing/ folder",
     path: `${server}/storage/wal/testing/disk.ts`,
     text: 'import { setTimeout } from "node:timers/promises";',

@@ -103,20 +103,23 @@ export const importRule: Rule = (source) => {
   const place = placeOf(source.path);
   if (place === undefined) return [];
   const findings: Finding[] = [];
-  for (const { specifier, offset } of importsOf(source)) {
-    const message = judge(source, place, specifier);
+  for (const { specifier, offset, isErased } of importsOf(source)) {
+    // A port may take its types from a `/node` entry point, because that loads no code.
+    const isPortType = isErased && place.folders[0] === "ports";
+    const message = judge(source, place, isPortType ? specifier.replace(/\/node$/, "") : specifier);
     if (message !== undefined) findings.push(findingAt(source, offset, { rule: "imports", message }));
   }
   return findings;
 };
 
 /** Returns every module specifier in a file with its offset, including those of type-only imports. */
-export function importsOf(source: Source): { specifier: string; offset: number }[] {
-  const found: { specifier: string; offset: number }[] = [];
+export function importsOf(source: Source): { specifier: string; offset: number; isErased: boolean }[] {
+  const found: { specifier: string; offset: number; isErased: boolean }[] = [];
   walkTree(source.tree, (node) => {
     const literal = specifierOf(node);
     if (literal !== undefined && ts.isStringLiteral(literal)) {
-      found.push({ specifier: literal.text, offset: literal.getStart(source.tree) });
+      const isErased = /^(import|export) type\b/.test(node.getText(source.tree));
+      found.push({ specifier: literal.text, offset: literal.getStart(source.tree), isErased });
     }
   });
   return found;

@@ -9,7 +9,7 @@ import type { Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
 import { SocketTransport } from "@etcd-ts/wire/node";
 import type {
-  ArchiveReading,
+  ArchiveSource,
   Ending,
   ExitError,
   FileWriter,
@@ -92,7 +92,7 @@ export class NodeShell implements Shell {
     };
   }
 
-  async readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result> {
+  async readArchive<Result>(reading: ArchiveSource, use: UseArchive<Result>): Promise<Result> {
     const { readArchive } = await import("./archive/index.ts");
     return readArchive(reading, use);
   }

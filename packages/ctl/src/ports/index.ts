@@ -1,6 +1,7 @@
-export type { ArchiveReading, ReadPage, UseArchive } from "./archive-reading.ts";
-export type { ArchivePoint, ArchiveSource, Archives, ListedTimeline, RestoredPoint } from "./archives.ts";
-export type { DataFile, DataFiles, Directory, Exported, Exporting, InputFile, Restoring } from "./data-files.ts";
+export type { ArchivePoint, ArchiveSource, ListedTimeline, RestoreOptions } from "@etcd-ts/server/node";
+export type { ReadPage, UseArchive } from "./archive-reading.ts";
+export type { Archives } from "./archives.ts";
+export type { DataFile, DataFiles, InputFile } from "./data-files.ts";
 export type {
   CaRequest,
   CertificateRequest,

@@ -4,7 +4,8 @@
  */
 import type { ClientPorts, Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
-import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
+import type { ArchiveSource } from "@etcd-ts/server/node";
+import type { UseArchive } from "./archive-reading.ts";
 import type { InputFile } from "./data-files.ts";
 
 /** A chunk of output: bytes, or a string. A string from `textOf` may contain escaped bytes that are not valid UTF-8. */
@@ -100,7 +101,7 @@ export interface Shell {
   /** Looks up the endpoints in a domain's SRV records; rejects with Go's error messages. */
   discover(domain: string, serviceName: string): Promise<string[]>;
   /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
-  readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result>;
+  readArchive<Result>(reading: ArchiveSource, use: UseArchive<Result>): Promise<Result>;
   /** Fetches a page over HTTP. Rejects with Go's error text if there is no response. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**

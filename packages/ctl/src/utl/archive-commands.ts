@@ -3,7 +3,7 @@
  * continuous backup.
  */
 import type { Command } from "../cli/index.ts";
-import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type Restoring } from "../ports/index.ts";
+import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type RestoreOptions } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { defaultRevisionBump } from "../v3/index.ts";
 import {
@@ -176,7 +176,10 @@ export function refuseArchiveFlags({ flags }: UtlSession): void {
 }
 
 /** Runs `etcdutl snapshot restore URL`. */
-export async function restoreFromArchive(session: UtlSession, member: Omit<Restoring, "revisionBump">): Promise<void> {
+export async function restoreFromArchive(
+  session: UtlSession,
+  member: Omit<RestoreOptions, "revisionBump">,
+): Promise<void> {
   const { flags, shell, archives } = session;
   const revisionBump = flags.isSet("bump-revision") ? Number(flags.integer("bump-revision")) : defaultRevisionBump;
   if (flags.isSet("mark-compacted") && flags.isOn("mark-compacted") !== revisionBump > 0) {

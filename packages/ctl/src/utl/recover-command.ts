@@ -49,7 +49,6 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
 
     try {
       if (flags.isOn("cancel")) return print([await cancelRecovery(session)]);
-      if (files.chooseHistory === undefined) throw new Error("this program does not support recover");
 
       await files.chooseHistory(flags.text("data-dir"), {
         keep,

@@ -101,8 +101,6 @@ async function request({ flags, files, shell }: UtlSession): Promise<string> {
 
 /** Withdraws a choice that the member has not acted on, and returns the line for the operator. */
 export async function cancelRecovery({ flags, files }: UtlSession): Promise<string> {
-  if (files.cancelRecovery === undefined) throw new Error("this program does not support --cancel");
-
   const wasRequested = await files.cancelRecovery(flags.text("data-dir"), flags.durationMs("timeout"));
   return wasRequested ? "Canceled the recovery." : "Nothing to do: no recovery is requested.";
 }

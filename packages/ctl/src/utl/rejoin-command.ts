@@ -20,8 +20,6 @@ export const rejoinCommand: Command<UtlSession> = {
     },
   ],
   async run({ flags, files, shell }) {
-    if (files.rejoin === undefined) throw new ExitError(exitCodes.error, "this program does not support rejoin");
-
     const keepsData = flags.isOn("keep-data");
     const { reason, loses } = await files.rejoin(flags.text("data-dir"), { keepsData }).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);

@@ -3,7 +3,7 @@
  * revisions.
  */
 import type { KeyFile, KeyRecord } from "@etcd-ts/data";
-import { type DataFile, ExitError, exitCodes, type Restoring } from "../ports/index.ts";
+import { type DataFile, ExitError, exitCodes, type RestoreOptions } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { ProgressLine, readKeyFile } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
@@ -14,7 +14,7 @@ import type { UtlSession } from "./utl-session.ts";
  */
 export async function restoreIfExport(
   { files, shell, flags }: UtlSession,
-  { path, restoring }: { path: string; restoring: Restoring },
+  { path, restoring }: { path: string; restoring: RestoreOptions },
 ): Promise<boolean> {
   const input = await files.open(path).catch(() => undefined);
   if (input === undefined) return false;

@@ -18,14 +18,16 @@ export {
   type ServiceState,
   tryLockDescriptor,
 } from "../adapters/index.ts";
-export { isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
+export { type ArchivePoint, isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
+export type { RestoreOptions } from "../member/index.ts";
 export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
 export { createProxyMonitoring } from "./client/proxy-monitoring.ts";
 export {
   type ArchiveSource,
   exportArchive,
+  type ListedTimeline,
   listArchive,
   restoreArchive,
   verifyArchive,
@@ -38,6 +40,7 @@ export {
   chooseInDirectory,
   defragmentDirectory,
   exportDirectory,
+  type JournalRestore,
   type RestoredMember,
   rebuildDirectory,
   recoverDirectory,

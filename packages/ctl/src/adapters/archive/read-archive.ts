@@ -4,10 +4,10 @@
  */
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import { withArchivePoint } from "@etcd-ts/server/node";
-import type { ArchiveReading, ReadPage, UseArchive } from "../../ports/index.ts";
+import type { ArchiveSource, ReadPage, UseArchive } from "../../ports/index.ts";
 
 /** Restores a revision into a temporary store, and lets `use` read it. The store is removed when `use` has finished. */
-export function readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result> {
+export function readArchive<Result>(reading: ArchiveSource, use: UseArchive<Result>): Promise<Result> {
   return withArchivePoint(reading, ({ store, lessor }, { revision }) => {
     const readPage: ReadPage = async (request) => {
       const page = store.range(RangeRequest.create(request));

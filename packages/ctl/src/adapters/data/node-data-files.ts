@@ -52,28 +52,17 @@ export const nodeDataFiles: DataFiles = {
 
   sha256: (file, sizeBytes) => hashFile(descriptors.get(file)!, sizeBytes),
 
-  async restore(file, restoring) {
-    await restoreDirectory(file, restoring);
-  },
-
+  restore: restoreDirectory,
   restoreKeys,
-
   restoreToJournal: ({ scratchDir = tmpdir(), ...rest }) => restoreToJournal({ scratchDir, ...rest }),
-
-  async defragment(dataDir, timeoutMs) {
-    await defragmentDirectory(dataDir, timeoutMs);
-  },
-
+  defragment: defragmentDirectory,
   rebuild: rebuildDirectory,
-
   recoverQuorum: recoverDirectory,
   cancelRecovery: cancelDirectoryRecovery,
   rejoin: rejoinDirectory,
   chooseHistory: chooseInDirectory,
-
-  exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),
-
-  backUp: (from, to, warn) => backUpDirectory(from, to, warn),
+  exportStore: exportDirectory,
+  backUp: backUpDirectory,
 
   hasStore: (dataDir) =>
     stat(join(dataDir, "member", "store")).then(

@@ -1,7 +1,7 @@
 /** Opens a source of keys (a cluster, a backup or a file) by its name. */
 import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
 import type { FlagValues } from "../../cli/index.ts";
-import { type ArchiveReading, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
+import { type ArchiveSource, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
 import { fileErrorText, terminalText } from "../../text/index.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
@@ -15,7 +15,7 @@ import { parseSourceName, type SourceName, sourceFlags } from "./source-name.ts"
 /** A parsed source argument, and the options that apply to only one kind of source. */
 export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableKey" | "followsLatest"> {
   /** If set, the cluster whose history a backup archive must contain. Other kinds of source ignore it. */
-  readonly cluster?: ArchiveReading["cluster"];
+  readonly cluster?: ArchiveSource["cluster"];
 }
 
 type Use<Result> = (source: Source) => Promise<Result>;
@@ -64,7 +64,7 @@ export function warnIfNotExported({ shell }: Session, { source, key }: { source:
 
 function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use: Use<Result>): Promise<Result> {
   const progress = new ProgressLine(shell, { title: "Reading the backup" });
-  const reading: ArchiveReading = {
+  const reading: ArchiveSource = {
     url: choice.location,
     keyFile: flags.text("backup-key-file") || undefined,
     timeline: flags.text("timeline") || undefined,

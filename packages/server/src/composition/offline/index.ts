@@ -4,4 +4,4 @@ export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirec
 export { exportDirectory } from "./export-directory.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
 export { cancelDirectoryRecovery, chooseInDirectory, recoverDirectory, rejoinDirectory } from "./recover-directory.ts";
-export { restoreToJournal } from "./restore-to-journal.ts";
+export { type JournalRestore, restoreToJournal } from "./restore-to-journal.ts";
