@@ -42,6 +42,11 @@ export class BoltFile {
     return this.#meta.pageCount;
   }
 
+  /** Whether bbolt has committed a transaction to this file or to its original. False for a file of `BulkWriter`. */
+  get isModified(): boolean {
+    return this.#meta.transaction > 1;
+  }
+
   /** Returns the top-level bucket with this name, or undefined if there is none. */
   bucket(name: string): Promise<BoltBucket | undefined> {
     return this.root.bucket(new TextEncoder().encode(name));

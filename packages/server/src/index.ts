@@ -116,3 +116,4 @@ export const Member = MemberClass;
 export { describeHistory } from "./features/joining/index.ts";
 export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";
+export { readV2Summary, type V2Summary } from "./storage/bolt/index.ts";

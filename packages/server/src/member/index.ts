@@ -77,6 +77,7 @@ export { forgetRefused } from "./requests/refused-changes.ts";
 export type { ProposeOptions } from "./requests/request-path.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 export type { Service } from "./services.ts";
+export { readSnapshotFile, snapshotFileContent } from "./snapshot/snapshot-file.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";
 export { SpaceManager } from "./space/space-manager.ts";
 export type { MemberState, StatePorts, StateSource } from "./start/member-state.ts";

@@ -4,7 +4,7 @@
  */
 import { Request } from "@etcd-ts/proto";
 import type { Passwords } from "../../ports/index.ts";
-import { nameOf, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
+import { authEnabledPath, nameOf, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
 import { type AuthProblem, authProblem, changedRole, changedUser, isAuthProblem, sameTexts } from "./auth-changes.ts";
 import {
   formatRole,
@@ -36,7 +36,6 @@ interface Changed<T extends object> {
 /** Maximum number of attempts for a change that conflicts with concurrent ones. */
 const attemptsMax = 8;
 const root = namespaces.auth;
-const enabledPath = `${root}/enabled`;
 
 /**
  * Stores the v2 users, roles and auth-enabled flag. Reads use the local tree, and changes go through the replicated
@@ -53,7 +52,7 @@ export class V2AuthStore {
 
   /** Whether v2 authentication is enabled. */
   get isEnabled(): boolean {
-    return this.#member.peek(enabledPath)?.value === "true";
+    return this.#member.peek(authEnabledPath)?.value === "true";
   }
 
   userNames(): string[] {
@@ -141,13 +140,13 @@ export class V2AuthStore {
       const guest = await this.createRole(guestRole);
       if (!("done" in guest)) return guest;
     }
-    const failure = await this.#write(enabledPath, "true", true);
+    const failure = await this.#write(authEnabledPath, "true", true);
     return failure === undefined ? { done: {} } : { failure };
   }
 
   async disable(): Promise<AuthOutcome<object>> {
     if (!this.isEnabled) return authProblem(409, "already disabled");
-    const failure = await this.#write(enabledPath, "false", true);
+    const failure = await this.#write(authEnabledPath, "false", true);
     return failure === undefined ? { done: {} } : { failure };
   }
 
@@ -190,7 +189,7 @@ export class V2AuthStore {
       { path: root, dir: true },
       { path: `${root}/users`, dir: true },
       { path: `${root}/roles`, dir: true },
-      { path: enabledPath, dir: false, val: "false" },
+      { path: authEnabledPath, dir: false, val: "false" },
     ];
     for (const one of wanted) {
       if (this.#member.peek(one.path) !== undefined) continue;

@@ -72,7 +72,7 @@ function fixture(clusterVersion: string, log: Logger = silentLogger) {
   const handlers: ((call: StreamCall) => void)[] = [];
   const gate = { stream: (_: string, handler: (call: StreamCall) => void) => void handlers.push(handler) };
   const member = { stateReader: { view }, membership: { clusterVersion }, snapshotPrefixes: [] };
-  const router = { gate, log } as unknown as V3Router;
+  const router = { gate, log, callers: { isEnabled: false } } as unknown as V3Router;
   snapshotHandler(router, { member: member as never, reads, openSha256 })(router, services.Maintenance.Snapshot);
   const begin = () => {
     const client = new SlowClient();

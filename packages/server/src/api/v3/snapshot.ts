@@ -10,8 +10,10 @@
  */
 import { SnapshotResponse } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
+import { snapshotFileContent } from "../../member/index.ts";
 import type { Logger, OpenDigest } from "../../ports/index.ts";
-import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
+import { writeDatabase } from "../../storage/bolt/index.ts";
+import { refusalIn } from "./callers.ts";
 import { statusOf } from "./fail-call.ts";
 import type { LongRead, LongReads, Writable } from "./long-reads.ts";
 import { streaming } from "./stream.ts";
@@ -29,6 +31,8 @@ export interface SnapshotParts {
 interface SentSnapshotParts extends SnapshotParts {
   readonly call: StreamCall;
   readonly log: Logger;
+  /** Whether the caller has not proven the role `root`, which it need not while v3 authentication is disabled. */
+  readonly isAnonymous: boolean;
   /** Bytes that remain to be sent; undefined until the size is known. */
   readonly progress: { remainingBytes: number | undefined };
 }
@@ -39,6 +43,9 @@ export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handler
     let stop: (() => void) | undefined;
     const progress = { remainingBytes: undefined as number | undefined };
 
+    const { callers } = router;
+    const isAnonymous = !callers.isEnabled || refusalIn(() => callers.mustBeRoot(call)) !== undefined;
+
     const fail = (error: unknown) => {
       router.log.warn("failed to send a database snapshot", { error: String(error) });
       call.end(statusOf(error));
@@ -47,7 +54,7 @@ export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handler
     return {
       // Ignore every request after the first, as Go's gRPC server does.
       onRequest() {
-        stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, progress }), fail, call);
+        stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, isAnonymous, progress }), fail, call);
       },
       // `onCancel` also runs when a stalled client is disconnected. The client may not see the reason, so log a
       // warning.
@@ -62,7 +69,7 @@ export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handler
 }
 
 /** Sends the snapshot in slices, and pauses on backpressure. */
-function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentSnapshotParts): LongRead {
+function* sentSnapshot({ member, reads, openSha256, call, log, isAnonymous, progress }: SentSnapshotParts): LongRead {
   // The read view prevents the reuse of store pages, so disconnect a client that stops reading.
   call.limitStalls();
   yield reads.snapshots;
@@ -70,9 +77,13 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
   const opening = member.stateReader.view();
   try {
     const view = yield* resolved(opening);
-    const storageVersion = storageVersionOf(member.membership.clusterVersion);
-    const version = storageVersion ?? "";
-    const content = { view, storageVersion, extensionPrefixes: member.snapshotPrefixes };
+    const { clusterVersion } = member.membership;
+    const extensionPrefixes = member.snapshotPrefixes;
+    const content = yield* snapshotFileContent({ view, clusterVersion, extensionPrefixes, isAnonymous });
+    if (content.v2?.summary.state === "withheld")
+      log.warn("the snapshot omits the v2 data, which v2 authentication protects: enable v3 authentication too");
+
+    const version = content.storageVersion ?? "";
     const layout = yield* writeDatabase(content);
     log.info("sending database snapshot to client", { "total-bytes": layout.sizeBytes, "storage-version": version });
 

@@ -35,9 +35,10 @@ import {
   verifyTimeline,
 } from "../../features/backup/index.ts";
 import { extensions, snapshotPrefixes } from "../../features/index.ts";
-import { type RestoreOptions, restoreMember } from "../../member/index.ts";
+import { atOnce } from "../../lib/slices.ts";
+import { type RestoreOptions, restoreMember, snapshotFileContent } from "../../member/index.ts";
 import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
-import { databasePieces, storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
+import { databasePieces, writeDatabase } from "../../storage/bolt/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
 /**
@@ -168,17 +169,12 @@ export function exportArchive(
   return withArchivePoint(source, async ({ backend, membership }, point) => {
     const view = backend.view();
     try {
-      const content = {
-        view,
-        storageVersion: storageVersionOf(membership.clusterVersion),
-        extensionPrefixes: snapshotPrefixes,
-      };
-      const measuring = writeDatabase(content);
-      let measured = measuring.next();
-      while (measured.done !== true) measured = measuring.next();
+      const { clusterVersion } = membership;
+      const content = atOnce(snapshotFileContent({ view, clusterVersion, extensionPrefixes: snapshotPrefixes }));
+      const layout = atOnce(writeDatabase(content));
 
       const digest = openSha256();
-      for (const piece of databasePieces(content, measured.value)) {
+      for (const piece of databasePieces(content, layout)) {
         digest.update(piece);
         await write(piece);
       }

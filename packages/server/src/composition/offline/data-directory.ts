@@ -4,9 +4,15 @@ import type { BoltFile } from "@etcd-ts/bbolt";
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, RamBackend, rewriteBoltFile } from "../../adapters/index.ts";
 import { kindsWithoutV2, snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
-import { backUpV2, memberPaths, type RestoreOptions, refuseIncomplete, restoreMember } from "../../member/index.ts";
+import {
+  backUpV2,
+  memberPaths,
+  type RestoreOptions,
+  readSnapshotFile,
+  refuseIncomplete,
+  restoreMember,
+} from "../../member/index.ts";
 import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
-import { readDatabase } from "../../storage/bolt/index.ts";
 
 const unread = { inc() {}, dec() {}, set() {}, observe() {} };
 /** No-op metrics for short-lived command line tools. */
@@ -25,12 +31,13 @@ export type RestoredMember = Awaited<ReturnType<typeof restoreMember>>;
 /** Creates the data directory for a member of a new cluster, from the content of a database file. */
 export function restoreDirectory(
   file: BoltFile,
-  options: RestoreOptions,
+  options: RestoreOptions & { readonly dropsV2?: boolean },
   log: Logger = silentLogger,
 ): Promise<RestoredMember> {
   const ports = { clock: new NodeClock(), disk: new NodeDisk(), log, metrics: unreadMetrics };
   const openBackend = (path: string) => LmdbBackend.open(path);
-  return restoreMember({ ...ports, openBackend }, options, readDatabase(file, snapshotPrefixes));
+  const content = readSnapshotFile(file, { extensionPrefixes: snapshotPrefixes, dropsV2: options.dropsV2 });
+  return restoreMember({ ...ports, openBackend }, options, content);
 }
 
 /** A data directory, and the WAL directory if it is separate. */

@@ -7,14 +7,16 @@
  */
 
 import { type Entry, EntryType } from "@etcd-ts/raft";
+import { atOnce } from "../../lib/slices.ts";
 import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
 import { decodeCommittedChange, snapshotPrefixesOf } from "../../state/apply/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
-import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
+import { writeDatabase } from "../../storage/bolt/index.ts";
 import { ShortWalError, SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
+import { snapshotFileContent } from "../snapshot/snapshot-file.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
 import { openState, type StatePorts } from "../start/member-state.ts";
 import { isJournalDirectory, missingLog } from "../start/missing-log.ts";
@@ -133,11 +135,8 @@ async function writeSnapshot(
   const view = backend.view();
 
   try {
-    const content = {
-      view,
-      storageVersion: storageVersionOf(clusterVersion),
-      extensionPrefixes: snapshotPrefixesOf(extensions),
-    };
+    const extensionPrefixes = snapshotPrefixesOf(extensions);
+    const content = atOnce(snapshotFileContent({ view, clusterVersion, extensionPrefixes }));
 
     for (const _ of writeDatabase(content, { write: (bytes, position) => file.writeNow([bytes], position) }));
     await appendChecksum(file, openDigest);

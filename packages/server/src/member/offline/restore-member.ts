@@ -22,6 +22,7 @@ import { ClusterReplay } from "../../state/apply/index.ts";
 import {
   bootstrapCluster,
   checkBootstrap,
+  computeClusterId,
   Membership,
   parseInitialCluster,
   type ReadonlyMember,
@@ -33,12 +34,13 @@ import {
   writeApplied,
   writeScheduledCompaction,
 } from "../../state/mvcc/index.ts";
-import { V2Store } from "../../state/v2/index.ts";
+import { snapshotHistoryBytesMax, storedSnapshotPieces, V2Store } from "../../state/v2/index.ts";
 import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
+import { saveWithTree } from "../snapshot/snapshotter.ts";
 import { bootstrapPeers } from "../start/bootstrap-peers.ts";
 import { buildDirectory } from "../start/new-directory.ts";
 import type { Identity, StoragePorts } from "../start/open-storage.ts";
@@ -90,23 +92,48 @@ export async function restoreMember(
   const paths = memberPaths(options);
   await buildDirectory(ports.disk, options, async () => {
     const backend = ports.openBackend(paths.store);
-    const [verified, filled] = await Promise.allSettled([
-      verify?.(),
-      fillStore(backend, { content, members, revisionBump }),
-    ]);
+    try {
+      const [verified, filled] = await Promise.allSettled([
+        verify?.(),
+        fillStore(backend, { content, members, revisionBump }),
+      ]);
 
-    // Report a checksum mismatch first, because it explains any other failure.
-    if (verified.status === "rejected") throw verified.reason;
-    if (filled.status === "rejected") throw filled.reason;
+      // Report a checksum mismatch first, because it explains any other failure.
+      if (verified.status === "rejected") throw verified.reason;
+      if (filled.status === "rejected") throw filled.reason;
 
-    const snapshot = filled.value;
-    const { index: commit, term } = snapshot.metadata;
-    const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId });
-    const files = new SnapshotFiles(ports, { dir: paths.snapshots });
-    const wal = await Wal.create(ports, { dir: paths.wal, metadata });
-    await recordSnapshot({ wal, files }, snapshot, { term, vote: noNode, commit }).finally(() => wal.close());
+      // Go's tools and releases up to 1.3 restore the same file without its v2 data. Their members must not form one
+      // cluster with this one, in which the v2 keys and users would differ from member to member.
+      const { metadata, hasV2FromFile } = filled.value;
+      if (hasV2FromFile && members.length > 1) identity.clusterId = computeClusterId([clusterId]);
+
+      await createLog(ports, { options, identity, metadata, backend });
+    } finally {
+      await backend.close();
+    }
   });
   return identity;
+}
+
+interface LogStart {
+  readonly options: RestoreOptions;
+  readonly identity: Identity;
+  readonly metadata: Snapshot["metadata"];
+  readonly backend: Backend;
+}
+
+/** Creates a WAL that starts at a Raft snapshot of the committed store. */
+async function createLog(ports: RestorePorts, { options, identity, metadata, backend }: LogStart): Promise<void> {
+  const paths = memberPaths(options);
+  const files = new SnapshotFiles(ports, { dir: paths.snapshots });
+  const owner = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId: identity.clusterId });
+  const wal = await Wal.create(ports, { dir: paths.wal, metadata: owner });
+  const hardState = { term: metadata.term, vote: noNode, commit: metadata.index };
+  await recordSnapshot({ wal, files }, { metadata, data: new Uint8Array(0) }, hardState).finally(() => wal.close());
+
+  const view = backend.view();
+  const tree = storedSnapshotPieces(view, { historyBytesMax: snapshotHistoryBytesMax });
+  await saveWithTree({ files, log: ports.log }, metadata, tree).finally(() => view.close());
 }
 
 function checkBump(revision: number, revisionBump: number): void {
@@ -122,27 +149,24 @@ interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
   readonly members: readonly ReadonlyMember[];
 }
 
-/** Fills the store and closes it. Returns the Raft snapshot at the store's applied index. */
-async function fillStore(backend: Backend, { content, members, revisionBump }: StoreContent): Promise<Snapshot> {
-  try {
-    const newest = { revision: 0 };
-    if (typeof content === "function") newest.revision = await content(backend);
-    else await backend.replace(revisionBump === 0 ? content : noting(content, newest));
-    if (revisionBump > 0) bumpRevision(backend, { from: newest.revision, revisionBump });
+/** Fills and commits the store. Returns its log position, and whether the pairs of a file included v2 data. */
+async function fillStore(backend: Backend, { content, members, revisionBump }: StoreContent) {
+  const newest = { revision: 0 };
+  if (typeof content === "function") newest.revision = await content(backend);
+  else await backend.replace(revisionBump === 0 ? content : noting(content, newest));
+  if (revisionBump > 0) bumpRevision(backend, { from: newest.revision, revisionBump });
 
-    const snapshot = stageBootstrap(backend, members);
-    await backend.commit();
-    return snapshot;
-  } finally {
-    await backend.close();
-  }
+  const hasV2 = backend.slice(buckets.v2, { start: new Uint8Array(0), limit: 1 }).length > 0;
+  const metadata = stageBootstrap(backend, members);
+  await backend.commit();
+  return { metadata, hasV2FromFile: hasV2 && typeof content !== "function" };
 }
 
 /**
  * Stages the state that applying the bootstrap entries would produce, and returns the Raft snapshot that replaces those
  * entries.
  */
-function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot {
+function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot["metadata"] {
   const term = 1;
   const v2 = V2Store.open({ backend });
   const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
@@ -159,7 +183,7 @@ function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMem
   const metadata = { index: bootstrapMembers.length, term, confState };
   writeConfState(backend, confState);
   writeApplied(backend, metadata);
-  return { metadata, data: v2.encodeSnapshot() };
+  return metadata;
 }
 
 /**

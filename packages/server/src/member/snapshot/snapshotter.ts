@@ -232,17 +232,11 @@ export class Snapshotter {
 
   /** Writes the snapshot file and closes `reading`. */
   async #saveFile(reading: StateReading, metadata: Metadata): Promise<void> {
-    const { files, log } = this.#parts;
     const checkWanted = () => {
       if (this.#isGivenUp) throw new GivenUpError("the snapshot was canceled");
     };
     try {
-      await files.saveStream(metadata, bounded(reading.tree(checkWanted)));
-    } catch (error) {
-      if (!(error instanceof TooLargeError)) throw error;
-      const found = { "snapshot-index": metadata.index, "max-size-bytes": treeBytesMax };
-      log.warn("omitted the v2 store from a snapshot file because it is too large", found);
-      await files.saveStream(metadata, nothing());
+      await saveWithTree(this.#parts, metadata, reading.tree(checkWanted));
     } finally {
       this.#paidMs = Math.max(this.#paidMs, this.#parts.clock.nowMs()) + reading.workedMs * treeRest;
       reading.close();
@@ -250,7 +244,25 @@ export class Snapshotter {
   }
 }
 
-async function* bounded(tree: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+type TreePieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Writes a Raft snapshot file with a streamed v2 tree, or without it if the tree exceeds `treeBytesMax`. */
+export async function saveWithTree(
+  { files, log }: Pick<SnapshotterParts, "files" | "log">,
+  metadata: Metadata,
+  tree: TreePieces,
+): Promise<void> {
+  try {
+    await files.saveStream(metadata, bounded(tree));
+  } catch (error) {
+    if (!(error instanceof TooLargeError)) throw error;
+    const found = { "snapshot-index": metadata.index, "max-size-bytes": treeBytesMax };
+    log.warn("omitted the v2 store from a snapshot file because it is too large", found);
+    await files.saveStream(metadata, nothing());
+  }
+}
+
+async function* bounded(tree: TreePieces): AsyncGenerator<Uint8Array> {
   let size = 0;
   for await (const piece of tree) {
     size += piece.length;

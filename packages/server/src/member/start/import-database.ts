@@ -29,7 +29,7 @@ import { ClusterReplay, type Extension, snapshotPrefixesOf } from "../../state/a
 import { Membership, type ReadonlyMember } from "../../state/membership/index.ts";
 import { appliedPairs, readAppliedIndex } from "../../state/mvcc/index.ts";
 import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../state/v2/index.ts";
-import { readDatabase, UnsupportedDatabaseError } from "../../storage/bolt/index.ts";
+import { readDatabase, readV2Summary, UnsupportedDatabaseError } from "../../storage/bolt/index.ts";
 import type { LocalPorts, MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
@@ -82,6 +82,11 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
         `${path} is at applied index ${appliedIndex} but the WAL ends at ${lastIndex}: log segments are missing`,
       );
     }
+
+    if (term <= 1 && (await readV2Summary(database)) !== undefined)
+      ports.log.warn(
+        "Go's restore tool left out the snapshot's v2 data: to keep it, restore with the etcdutl of etcd-ts",
+      );
 
     // Discard the remains of an interrupted import. They are not valid without the applied index, which is written
     // last.

@@ -1,4 +1,5 @@
 export { v2Methods } from "./apply-request.ts";
+export { surveyV2, visitClientRecords } from "./client-records.ts";
 export { V2SnapshotError } from "./etcd-snapshot.ts";
 export type { Mismatch, V2Action, V2Event, V2Failure, V2Result } from "./event.ts";
 export { isCreated, v2Actions } from "./event.ts";
@@ -21,7 +22,7 @@ export {
   recordUpdatedMember,
 } from "./member-records.ts";
 export type { NodeView } from "./node.ts";
-export { cleanPath, nameOf, namespaces, parentPath } from "./paths.ts";
+export { authEnabledPath, cleanPath, nameOf, namespaces, parentPath } from "./paths.ts";
 export { isReadAlike } from "./read-alike.ts";
 export { recordsOfRequests, type SnapshotRecords, snapshotRecords } from "./snapshot-records.ts";
 export type { V2Stats } from "./stats.ts";

@@ -6,6 +6,9 @@
 /** The root directories for members, for client keys, and for users and roles. */
 export const namespaces = { members: "/0", keys: "/1", auth: "/2" } as const;
 
+/** The node whose value is "true" while v2 authentication is enabled. */
+export const authEnabledPath: string = `${namespaces.auth}/enabled`;
+
 /** Normalizes a path as Go's `path.Clean` does, and makes it start with a slash. */
 export function cleanPath(path: string): string {
   if (isPlainlyClean(path) || (path.startsWith("/") && !/\/\.{0,2}(?:\/|$)/.test(path))) return path;

@@ -59,7 +59,7 @@ export function* storedHistory(
  * Returns the v2 index of the newest event, or 0 if there is none. Records may be large, so it yields after reading
  * each one to let the caller pause.
  */
-function* newestIndex(view: TreeView): Generator<Uint8Array, number> {
+export function* newestIndex(view: TreeView): Generator<Uint8Array, number> {
   const ring = { start: Uint8Array.of(recordTags.event), end: Uint8Array.of(recordTags.event + 1), limit: 1 };
   const [any] = view.slice(buckets.v2, ring);
   if (any === undefined) return 0;

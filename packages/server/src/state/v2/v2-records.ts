@@ -59,6 +59,11 @@ export function nodeRecord(node: TreeNode): string {
   return `[${place},"${expires}",${children !== undefined},${quoteKnown(value, isPlain)}]`;
 }
 
+/** Returns the record of a permanent directory that, like a namespace, exists from index 0. */
+export function emptyDirectoryRecord(parentId: number, name: string): string {
+  return JSON.stringify([parentId, name, 0, 0, "", true, ""]);
+}
+
 /** Returns the id in the key of a node's record. */
 export function nodeIdOf(key: Uint8Array): number {
   return Number(new DataView(key.buffer, key.byteOffset).getBigUint64(1));

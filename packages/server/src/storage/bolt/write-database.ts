@@ -1,6 +1,6 @@
 /**
  * Writes the backend as etcd's database file, which is also the snapshot format: the same buckets, keys and values.
- * Data specific to this server is left out: the v2 tree, the witness's records and some keys in bucket "meta".
+ * Data specific to this server is left out, except for what `DatabaseContent` adds to bucket "meta".
  *
  * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 ignore the storage version.
  */
@@ -17,6 +17,7 @@ import {
   type VisitEntry,
 } from "../../ports/index.ts";
 import { readExtensionRecords } from "./extension-records.ts";
+import { type V2Section, writeV2Section } from "./v2-section.ts";
 
 /** The content to write to a bbolt database file, from a single point in time. */
 export interface DatabaseContent {
@@ -25,6 +26,7 @@ export interface DatabaseContent {
   readonly storageVersion: string | undefined;
   /** The key prefixes of the records of extensions to include. */
   readonly extensionPrefixes: readonly string[];
+  readonly v2?: V2Section;
   /** Whether to omit the checkpointed remaining TTL of leases, so that Go etcd renews each lease for its full TTL. */
   readonly dropsLeaseCheckpoints?: boolean;
 }
@@ -51,7 +53,7 @@ const encoder = new TextEncoder();
  * layout, and then with that layout and `write` to produce the bytes in order.
  */
 export function* writeDatabase(
-  { view, storageVersion, extensionPrefixes, dropsLeaseCheckpoints }: DatabaseContent,
+  { view, storageVersion, extensionPrefixes, v2, dropsLeaseCheckpoints }: DatabaseContent,
   options: { readonly layout?: FileLayout; readonly write?: WriteBytes } = {},
 ): Generator<undefined, FileLayout> {
   const writer = new BulkWriter(options);
@@ -68,6 +70,7 @@ export function* writeDatabase(
   writer.bucket(encoder.encode(meta));
   const notes = [...metaEntries(view, storageVersion), ...readExtensionRecords(view, extensionPrefixes)];
   for (const { key: name, value } of notes.sort((a, b) => compareBytes(a.key, b.key))) put(name, value);
+  if (v2 !== undefined) yield* writeV2Section(v2, { view, put });
   return writer.finish();
 }
 
