@@ -39,8 +39,8 @@ const table = {
   history:   [kept, kept, kept, kept, kept, kept, left, left, left],
   leases:    [kept, kept, kept, kept, kept, kept, left, kept, left],
   auth:      [kept, kept, kept, kept, kept, kept, left, left, left],
-  v2Keys:    [kept, kept, kept, left, kept, left, kept, left, left],
-  v2Auth:    [kept, kept, kept, left, kept, left, kept, left, left],
+  v2Keys:    [kept, kept, kept, kept, kept, left, kept, left, left],
+  v2Auth:    [kept, kept, kept, kept, kept, left, kept, left, left],
   quotas:    [kept, kept, kept, kept, left, left, left, left, left],
   alarms:    [kept, kept, left, kept, kept, kept, left, left, left],
   members:   [kept, left, left, left, kept, kept, left, left, left],
@@ -73,4 +73,35 @@ export const stateNames: Readonly<Record<StateKind, string>> = {
 export function leftOutBy(way: CopyWay): StateKind[] {
   const column = copyWays.indexOf(way);
   return (Object.keys(table) as StateKind[]).filter((kind) => table[kind][column] === left);
+}
+
+/** Whether commands warn when a copy leaves out a kind. They do not for what every cluster has, or takes from flags. */
+const isOptional = {
+  keys: false,
+  revisions: false,
+  history: false,
+  leases: true,
+  auth: true,
+  v2Keys: true,
+  v2Auth: true,
+  quotas: true,
+  alarms: true,
+  members: false,
+  witness: true,
+  autopilot: false,
+  promotion: false,
+} as const satisfies Record<StateKind, boolean>;
+
+/** A kind of state that only some clusters have. */
+export type OptionalKind = { [Kind in StateKind]: (typeof isOptional)[Kind] extends true ? Kind : never }[StateKind];
+
+/** The kinds of state that only some clusters have, in the table's order. */
+export const optionalKinds: readonly OptionalKind[] = (Object.keys(table) as StateKind[]).filter(
+  (kind): kind is OptionalKind => isOptional[kind],
+);
+
+/** Returns the names of those `held` kinds that a way of copying leaves out, or "" if it keeps them all. */
+export function describeLeftOut(way: CopyWay, held: readonly string[]): string {
+  const kinds = leftOutBy(way).filter((kind) => held.includes(kind));
+  return kinds.map((kind) => stateNames[kind]).join(", ");
 }

@@ -25,7 +25,16 @@ export {
   writeVarint,
   writeVarint32,
 } from "./codec/index.ts";
-export { type CopyWay, copyWays, leftOutBy, type StateKind, stateNames } from "./copy-table.ts";
+export {
+  type CopyWay,
+  copyWays,
+  describeLeftOut,
+  leftOutBy,
+  type OptionalKind,
+  optionalKinds,
+  type StateKind,
+  stateNames,
+} from "./copy-table.ts";
 export { formatGoDuration, type ParsedDuration, readGoDuration } from "./duration/index.ts";
 export {
   auditRefusalText,

@@ -185,6 +185,14 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     FindChanges: { permission: "root", kind: "admin", ...reads },
   },
   Inspect: {
+    Contents: {
+      permission: "root",
+      kind: "status",
+      ...reads,
+      retry: "never",
+      allowsLocalLogin: true,
+      allowsLearner: true,
+    },
     Watched: { permission: "root", kind: "admin", ...reads },
   },
   Quota: {

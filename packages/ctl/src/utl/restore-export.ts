@@ -5,7 +5,7 @@
 import type { KeyFile, KeyRecord } from "@etcd-ts/data";
 import { type DataFile, ExitError, exitCodes, type RestoreOptions } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
-import { ProgressLine, readKeyFile } from "../v3/index.ts";
+import { ProgressLine, readKeyFile, warnOfLeftOut } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /**
@@ -29,6 +29,7 @@ export async function restoreIfExport(
 
     progress.clear();
     shell.err(`restored ${file.keyCount} keys at revision ${revision} from export ${path} to ${restoring.dataDir}\n`);
+    warnOfLeftOut(shell, { name: "an export", way: "keyExport", held: undefined });
     shell.err("an export has no users or roles, so authentication is disabled\n");
     return true;
   } catch (error) {

@@ -3,6 +3,7 @@
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
+import { checkV2Data, warnOfLeftOut } from "../v3/index.ts";
 import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromArchive } from "./archive-commands.ts";
 import { hashKeys, isDamage, readingDatabase, statusOf } from "./database-file.ts";
 import { describeDropped } from "./describe-dropped.ts";
@@ -16,6 +17,8 @@ const failed = (error: unknown): ExitError => {
   return error instanceof ExitError ? error : new ExitError(exitCodes.error, (error as Error).message);
 };
 
+const sameToolAdvice = "Restore all members with this tool: one that omits v2 data assigns another cluster ID.";
+
 const statusCommand: Command<UtlSession> = {
   use: "status <filename>",
   short: "Gets backend snapshot status of a given file",
@@ -26,7 +29,12 @@ const statusCommand: Command<UtlSession> = {
 
     const status = await readingDatabase(session.files, path, async (database, file) => {
       await verifyChecksum(session, file);
-      return statusOf(database);
+      const found = await statusOf(database);
+
+      // Scripts parse the standard output, which therefore stays that of Go's etcdutl.
+      const v2Data = await checkV2Data(session.shell, database);
+      if (v2Data !== undefined && session.shell.isTerminal) session.shell.err(`the snapshot also holds: ${v2Data}\n`);
+      return found;
     });
     const { hash, revision, totalKey, totalSize, version } = status;
     const row = [hash.toString(16), String(revision), String(totalKey), formatBytes(totalSize), version];
@@ -102,6 +110,12 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
         "Mark the latest revision after restore as the point of scheduled compaction " +
         "(required if --bump-revision > 0, disallowed otherwise)",
     },
+    {
+      name: "drop-v2",
+      kind: "bool",
+      preset: "false",
+      usage: "Leave out the v2 keys, users and roles of a snapshot file, as Go's etcdutl does",
+    },
     ...archiveRestoreFlags,
   ],
   async run(session) {
@@ -119,6 +133,8 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
       initialClusterToken: flags.text("initial-cluster-token"),
       advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
     };
+    const dropsV2 = flags.isOn("drop-v2");
+    if (dropsV2 && session.archives.isUrl(path)) throw refuse("--drop-v2 requires a snapshot file");
     if (session.archives.isUrl(path)) return await restoreFromArchive(session, member);
 
     refuseArchiveFlags(session);
@@ -128,10 +144,19 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
     if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
 
     await readingDatabase(files, path, async (database, file) => {
-      const restoring = { ...member, revisionBump, verify: () => verifyForRestore(session, { database, file }) };
+      const restoring = {
+        ...member,
+        revisionBump,
+        dropsV2,
+        verify: () => verifyForRestore(session, { database, file }),
+      };
       await files.restore(database, restoring).catch((error) => {
         throw isDamage(error) ? error : failed(error);
       });
+
+      const v2Data = await checkV2Data(shell, database);
+      if (v2Data !== undefined)
+        shell.err(dropsV2 ? `dropped: ${v2Data}\n` : `restored: ${v2Data}. ${sameToolAdvice}\n`);
     });
     shell.err(`restored snapshot ${path} to ${dataDir}\n`);
   },
@@ -205,10 +230,10 @@ export const exportCommand: Command<UtlSession> = {
   long: `Writes the store of a stopped member as Go etcd's bbolt database, member/snap/db.
 
 Go etcd can then run as this member: start the release that matches the cluster version, with the same flags.
-Quotas and rate limits are dropped, and listed. To write keys and values as JSON Lines, use "etcdctl export" instead.
+State that Go etcd lacks is dropped, and listed. To write keys and values as JSON Lines, use "etcdctl export" instead.
 
 With --snapshot, it saves a snapshot for "etcdutl snapshot restore" instead. That includes the writes that a crash has left
-only in the WAL, which member/snap/db lacks, but no v2 keys.
+only in the WAL, which member/snap/db lacks.
 
 The data directory of a journal server (--journal-url) always gives a snapshot, by default member/snap/db. Use it to
 create a new journal when the database is lost.`,
@@ -244,10 +269,13 @@ create a new journal when the database is lost.`,
       dropped,
       warnings = [],
       walEntryCount,
+      way,
+      held,
     } = await files.exportStore({ ...exporting, ...snapshot }, flags.durationMs("timeout")).catch((error) => {
       throw failed(error);
     });
 
+    warnOfLeftOut(shell, { name: "the export", way, held });
     if (walEntryCount !== undefined) {
       const origin = walEntryCount === 0 ? "" : `, with ${walEntryCount} entries that were only in the WAL`;
       return shell.err(`saved a snapshot to ${path}${origin}; restore it with "etcdutl snapshot restore"\n`);

@@ -1,4 +1,5 @@
 export { runEtcdctl } from "./etcdctl.ts";
+export { checkV2Data, warnOfLeftOut } from "./left-out.ts";
 export { ProgressLine } from "./progress-line.ts";
 export { defaultRevisionBump } from "./replica.ts";
 export { readKeyFile } from "./sources/file-source.ts";

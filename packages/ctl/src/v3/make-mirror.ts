@@ -5,14 +5,16 @@ import { type EtcdClient, services } from "@etcd-ts/client";
 import { type KeyValue, type MethodInfo, RequestOp, type WatchResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
-import { bytesOf, joinBytes, prefixEnd } from "../text/index.ts";
+import { bytesOf, goQuote, joinBytes, prefixEnd } from "../text/index.ts";
 import { Backoff } from "./backoff.ts";
 import { fetchIdentity } from "./connect.ts";
 import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
+import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
 import { ResumedWatch } from "./resumed-watch.ts";
 import type { Session } from "./session.ts";
+import { prefixRange } from "./sources/source.ts";
 
 const pageKeys = 1_000;
 const reportMs = 30_000;
@@ -83,8 +85,9 @@ export const makeMirrorCommand: Command<Session> = {
       insecureSkipVerify: false,
       auth: await fetchIdentity(login, shell),
     });
+    const source = await session.client();
     const mirror = new Mirror(session, {
-      source: await session.client(),
+      source,
       target,
       from: bytesOf(prefix),
       to: bytesOf(isRoot ? "" : given || prefix),
@@ -93,7 +96,13 @@ export const makeMirrorCommand: Command<Session> = {
 
     try {
       const first = flags.number("rev");
-      await mirror.follow(first > 1 ? first : await mirror.copyAll());
+      const startRevision = first > 1 ? first : await mirror.copyAll();
+      if (prefix === "") {
+        const held = await fetchHeldKinds(source, session.timeoutMs);
+        warnOfLeftOut(shell, { name: "the mirror", way: "keyWrites", except: "leases", held });
+      }
+
+      await mirror.follow(startRevision);
     } catch (error) {
       throw session.failure(error);
     }
@@ -115,6 +124,7 @@ class Mirror {
   readonly #key: Uint8Array;
   readonly #rangeEnd: Uint8Array;
   #copied = 0;
+  #hasWarnedOfLease = false;
 
   constructor(session: Session, options: MirrorOptions) {
     this.#session = session;
@@ -127,6 +137,8 @@ class Mirror {
 
   /** Copies all keys at one revision, and returns the revision from which to watch. */
   async copyAll(): Promise<number> {
+    await this.#warnIfOccupied();
+
     const line = new ProgressLine(this.#session.shell, { title: "copying keys" });
     let key = this.#key;
     let revision = 0;
@@ -170,6 +182,30 @@ class Mirror {
     }
   }
 
+  /** Warns if the destination has keys, because the initial copy deletes none. */
+  async #warnIfOccupied(): Promise<void> {
+    const { target, to } = this.#options;
+    const { shell, timeoutMs } = this.#session;
+
+    // A mirror needs no read permission at the destination. Any other failure recurs at the first write.
+    const request = { ...prefixRange(to), countOnly: true };
+    const found = await target.call(services.KV.Range, request, { timeoutMs }).catch(() => undefined);
+    if (found === undefined || found.count === 0) return;
+
+    shell.err(
+      "Warning: the destination is not empty, and keeps any keys that the source has already deleted; " +
+        'find them with "etcdctl diff"\n',
+    );
+  }
+
+  #warnOfLease(key: Uint8Array): void {
+    this.#hasWarnedOfLease = true;
+    this.#session.shell.err(
+      `Warning: leased keys, such as ${goQuote(key)}, are mirrored without their leases; ` +
+        "if a lease ends while make-mirror is not running, its keys stay at the destination\n",
+    );
+  }
+
   *#batches(kvs: readonly KeyValue[]): Generator<RequestOp[]> {
     let batch: RequestOp[] = [];
     let bytes = 0;
@@ -204,7 +240,8 @@ class Mirror {
     return new Backoff(client, { shell: this.#session.shell }).retry(() => client.call(method, request));
   }
 
-  #put({ key, value }: KeyValue): RequestOp {
+  #put({ key, value, lease }: KeyValue): RequestOp {
+    if (lease !== 0n && !this.#hasWarnedOfLease) this.#warnOfLease(key);
     return RequestOp.create({ requestPut: services.KV.Put.request.create({ key: this.#renamed(key), value }) });
   }
 

@@ -1,4 +1,5 @@
 /** `etcdctl snapshot save`, and the `restore` and `status` subcommands that etcd 3.6 moved to `etcdutl`. */
+import { BoltFile } from "@etcd-ts/bbolt";
 import { type EtcdClient, services } from "@etcd-ts/client";
 import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
@@ -8,6 +9,7 @@ import { reasonOf } from "./contacts.ts";
 import { errorText } from "./error-text.ts";
 import { variableOf } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
+import { checkV2Data, fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
 import type { Session } from "./session.ts";
 
@@ -34,9 +36,11 @@ const saveCommand: Command<Session> = {
       throw new ExitError(exitCodes.badArgs, "snapshot save expects one argument <filename>");
     }
 
-    const version = await saveSnapshot(session, { path, client: await connectToSource(session) });
+    const client = await connectToSource(session);
+    const version = await saveSnapshot(session, { path, client });
     session.shell.out(`Snapshot saved at ${path}\n`);
     if (version !== "") session.shell.out(`Server version ${version}\n`);
+    await warnOfOmissions(session, { path, client });
   },
 };
 
@@ -106,6 +110,25 @@ async function saveSnapshot(session: Session, { path, client }: { path: string; 
   }
 }
 
+/** Warns of the cluster's state that the saved file lacks. */
+async function warnOfOmissions(
+  { shell, timeoutMs }: Session,
+  { path, client }: { path: string; client: EtcdClient },
+): Promise<void> {
+  warnOfLeftOut(shell, {
+    name: "the snapshot",
+    way: "snapshot",
+    held: (await fetchHeldKinds(client, timeoutMs)) ?? [],
+  });
+
+  const file = await shell.openInput?.(path);
+  try {
+    if (file !== undefined) await checkV2Data(shell, await BoltFile.open(file));
+  } finally {
+    await file?.close();
+  }
+}
+
 const restoreFlags: readonly Flag[] = [
   ...[
     "to-revision",
@@ -121,6 +144,7 @@ const restoreFlags: readonly Flag[] = [
   ].map((name): Flag => ({ name, kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" })),
   { name: "bump-revision", kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" },
   { name: "skip-hash-check", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
+  { name: "drop-v2", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
   { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
 ];
 

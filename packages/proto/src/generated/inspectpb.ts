@@ -360,3 +360,72 @@ export const WatchedKeysResponse: Codec<WatchedKeysResponse> = defineMessage<Wat
   { number: 1, protoName: "ranges", localName: "ranges", goName: "Ranges", type: "message", repeated: true, packed: false, presence: "implicit", message: () => WatchedKeys },
   { number: 2, protoName: "others", localName: "others", goName: "Others", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
 ], { create: createWatchedKeysResponse, size: sizeWatchedKeysResponse, write: writeWatchedKeysResponse, read: readWatchedKeysResponse });
+
+/** Message etcdts.ContentsRequest. */
+export interface ContentsRequest {
+}
+
+export function createContentsRequest(): ContentsRequest {
+  return {
+  };
+}
+
+export function sizeContentsRequest(_message: ContentsRequest): number {
+  return 0;
+}
+
+export function writeContentsRequest(_message: ContentsRequest, _bytes: Uint8Array, end: number): number {
+  return end;
+}
+
+export function readContentsRequest(r: Reader, end: number): ContentsRequest {
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    skipField(r, tag, { end, type: ContentsRequest });
+  }
+  return { };
+}
+
+/** Codec of etcdts.ContentsRequest. */
+export const ContentsRequest: Codec<ContentsRequest> = defineMessage<ContentsRequest>("etcdts.ContentsRequest", [
+], { create: createContentsRequest, size: sizeContentsRequest, write: writeContentsRequest, read: readContentsRequest });
+
+/** Message etcdts.ContentsResponse. */
+export interface ContentsResponse {
+  kinds: string[];
+}
+
+export function createContentsResponse(init: Partial<ContentsResponse> = {}): ContentsResponse {
+  return {
+    kinds: init.kinds ?? [],
+  };
+}
+
+export function sizeContentsResponse(message: ContentsResponse): number {
+  let size = 0;
+  for (const v of message.kinds) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; }
+  return size;
+}
+
+export function writeContentsResponse(message: ContentsResponse, bytes: Uint8Array, end: number): number {
+  let p = end;
+  for (let i = message.kinds.length - 1; i >= 0; i--) { const v = message.kinds[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; }
+  return p;
+}
+
+export function readContentsResponse(r: Reader, end: number): ContentsResponse {
+  const kinds: string[] = [];
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: kinds.push(readString(r, end)); break;
+      default: skipField(r, tag, { end, type: ContentsResponse });
+    }
+  }
+  return { kinds, };
+}
+
+/** Codec of etcdts.ContentsResponse. */
+export const ContentsResponse: Codec<ContentsResponse> = defineMessage<ContentsResponse>("etcdts.ContentsResponse", [
+  { number: 1, protoName: "kinds", localName: "kinds", goName: "Kinds", type: "string", repeated: true, packed: false, presence: "implicit" },
+], { create: createContentsResponse, size: sizeContentsResponse, write: writeContentsResponse, read: readContentsResponse });

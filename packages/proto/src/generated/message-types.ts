@@ -163,6 +163,8 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   inspectpb.WatchedKeysRequest,
   inspectpb.WatchedKeys,
   inspectpb.WatchedKeysResponse,
+  inspectpb.ContentsRequest,
+  inspectpb.ContentsResponse,
   leasepb.Lease,
   leasepb.LeaseInternalRequest,
   leasepb.LeaseInternalResponse,

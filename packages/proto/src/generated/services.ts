@@ -95,6 +95,7 @@ export const services = {
   /** etcdts.Inspect */
   Inspect: {
     Watched: { path: "/etcdts.Inspect/Watched", request: inspectpb.WatchedKeysRequest, response: inspectpb.WatchedKeysResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<inspectpb.WatchedKeysRequest, inspectpb.WatchedKeysResponse>,
+    Contents: { path: "/etcdts.Inspect/Contents", request: inspectpb.ContentsRequest, response: inspectpb.ContentsResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<inspectpb.ContentsRequest, inspectpb.ContentsResponse>,
   },
   /** quotapb.Quota */
   Quota: {

@@ -4,6 +4,7 @@ import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../../ports/index.ts";
 import { bytesOf, fileErrorText, goQuote } from "../../text/index.ts";
 import { numberFlag, switchFlag, textFlag } from "../flag.ts";
+import { warnOfKeysOnly } from "../left-out.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { readKeyFile } from "../sources/file-source.ts";
@@ -42,6 +43,7 @@ ${sourceHelp}`,
         await checkNotEmptying(session.shell, { source, prefix, path });
       }
       await exportSource(session.shell, { source, prefix, path });
+      if (prefix.length === 0) await warnOfKeysOnly(session.shell, source, { name: "the export", way: "keyExport" });
     });
   },
 });

@@ -6,6 +6,7 @@ import { type ImportPolicy, leasePolicies, pairKeys } from "@etcd-ts/data";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { switchFlag, textFlag } from "../flag.ts";
+import { warnOfKeysOnly } from "../left-out.ts";
 import type { Session } from "../session.ts";
 import { openCluster } from "../sources/cluster-source.ts";
 import { lookUpKeys } from "../sources/look-up-keys.ts";
@@ -64,6 +65,8 @@ ${sourceHelp}`,
 
       const run = new ImportRun(session, { client: await session.client(), policy, keyCount, largest });
       await run.apply(pairs);
+      if (move.from.length === 0)
+        await warnOfKeysOnly(session.shell, source, { name: "the import", way: "keyWrites", except: "leases" });
     });
   },
 });

@@ -12,6 +12,7 @@ import { bytesOf, goQuote } from "../../text/index.ts";
 import { GuardedWriter, type WriteOutcome } from "../data/guarded-writer.ts";
 import { numberFlag, switchFlag } from "../flag.ts";
 import { helpTitles } from "../help-titles.ts";
+import { warnOfLeftOut } from "../left-out.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { openCluster } from "../sources/cluster-source.ts";
@@ -60,6 +61,9 @@ ${sourceHelp}`,
     if (isDryRun) session.show(rollbackView(report));
     await requireRoom(session, plan);
     if (!isDryRun) await write(session, report);
+
+    // Only keys have a history, so the other state of that time is unknown.
+    if (prefix.length === 0) warnOfLeftOut(session.shell, { name: "the rollback", way: "keyWrites", held: undefined });
   },
 };
 

@@ -6,6 +6,7 @@ import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
+import { fetchHeldKinds } from "../left-out.ts";
 import type { Session } from "../session.ts";
 import { kineSource } from "./kine-source.ts";
 import { readKeys } from "./read-keys.ts";
@@ -54,7 +55,7 @@ export async function openCluster(session: Session, choice: ClusterChoice): Prom
 
   if (clusterId === 0n) {
     const { members } = await client.call(services.Cluster.MemberList, {}, options);
-    if (members[0]?.name === "kine") return { ...kineSource(readPage, revision), clusterId };
+    if (members[0]?.name === "kine") return { ...kineSource(readPage, revision), clusterId, heldKinds: async () => [] };
   }
 
   return {
@@ -62,6 +63,7 @@ export async function openCluster(session: Session, choice: ClusterChoice): Prom
     revision,
     read: (range, readOptions) => readKeys(readPage, { ...range, ...readOptions }),
     count: async (range) => (await readPage({ ...range, countOnly: true })).count,
+    heldKinds: () => fetchHeldKinds(client, session.timeoutMs),
     async ttlOf(id) {
       try {
         return (await client.call(services.Lease.LeaseTimeToLive, { id }, options)).grantedTtl;

@@ -41,6 +41,8 @@ export interface Source {
   read(range: KeyRange, options?: ReadOptions): AsyncIterable<KeyRecord>;
   /** Counts the keys of a range. Present only on a source with an index, which can start a read at any key cheaply. */
   count?(range: KeyRange): Promise<number>;
+  /** Returns the optional kinds of state that the source holds besides keys; undefined if that is unknown. */
+  heldKinds?(): Promise<readonly string[] | undefined>;
   /** Returns the granted TTL of a lease. A source that lacks this method sets `ttl` in its records instead. */
   ttlOf?(lease: bigint): Promise<number | undefined>;
 }

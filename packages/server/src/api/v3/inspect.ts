@@ -1,8 +1,9 @@
 /**
- * The Inspect service, an extension to etcd's API for `etcdctl top`: lists the watched key ranges of this member with
- * their watcher counts. It reveals key names, so it requires the role `root` when authentication is enabled.
+ * The Inspect service, an extension to etcd's API: lists this member's watched key ranges for `etcdctl top`, and its
+ * kinds of state for the commands that copy it. It requires the role `root` when authentication is enabled.
  */
 import { inspectpb } from "@etcd-ts/proto";
+import { heldKinds } from "../../features/index.ts";
 import { keyBytes } from "../../lib/key-string.ts";
 import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -11,10 +12,11 @@ import type { V3Member } from "./v3-member.ts";
 const rangesMax = 10_000;
 
 /** Returns the handlers of the Inspect service. */
-export function inspectHandlers({ watchHub }: V3Member): Handlers<"Inspect"> {
+export function inspectHandlers(member: V3Member): Handlers<"Inspect"> {
   return {
+    Contents: unary((_request, reply) => reply(undefined, { kinds: heldKinds(member.state) })),
     Watched: unary((_request, reply) => {
-      const { groups, others } = watchHub.watchedAtMost(rangesMax);
+      const { groups, others } = member.watchHub.watchedAtMost(rangesMax);
       const ranges = groups.map(({ start, end, count }) =>
         inspectpb.WatchedKeys.create({
           key: keyBytes(start),

@@ -1,5 +1,6 @@
 /** Offline operations on a backup archive: list, verify, restore, and export as a snapshot file. */
 
+import { type CopyWay, describeLeftOut } from "@etcd-ts/proto";
 import {
   type ArchiveAccess,
   LmdbBackend,
@@ -34,7 +35,7 @@ import {
   type Verified,
   verifyTimeline,
 } from "../../features/backup/index.ts";
-import { extensions, snapshotPrefixes } from "../../features/index.ts";
+import { extensions, heldKinds, snapshotPrefixes } from "../../features/index.ts";
 import { atOnce } from "../../lib/slices.ts";
 import { type RestoreOptions, restoreMember, snapshotFileContent } from "../../member/index.ts";
 import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
@@ -129,6 +130,7 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
     await restoreMember(ports, options, async (backend) => {
       const replay = await restorePoint({ ...parts, backend, historyMax }, plan, source);
       replay.close();
+      warnOfLeftOut(source, "backup", replay.state);
       detachFromCluster(replay, timeline);
       await replay.commit();
       point = replay.point;
@@ -166,7 +168,10 @@ export function exportArchive(
   source: ArchiveSource,
   write: (bytes: Uint8Array) => Promise<void>,
 ): Promise<RestoredPoint> {
-  return withArchivePoint(source, async ({ backend, membership }, point) => {
+  return withArchivePoint(source, async (state, point) => {
+    warnOfLeftOut(source, "snapshot", state);
+
+    const { backend, membership } = state;
     const view = backend.view();
     try {
       const { clusterVersion } = membership;
@@ -185,6 +190,11 @@ export function exportArchive(
       view.close();
     }
   });
+}
+
+function warnOfLeftOut(source: ArchiveSource, way: CopyWay, state: Replay["state"]): void {
+  const names = describeLeftOut(way, heldKinds(state));
+  if (names !== "") source.warn?.(`the restored data leaves out: ${names}`);
 }
 
 function restoredPoint(point: ArchivePoint, { timeline, chosen }: RestorePlan): RestoredPoint {

@@ -1,7 +1,10 @@
 /** Exports a local data directory: for migration back to the Go etcd, or as a snapshot. */
 
+import type { CopyWay, OptionalKind } from "@etcd-ts/proto";
 import { BcryptPasswords, LmdbBackend, NodeClock, NodeRandom, openSha256 } from "../../adapters/index.ts";
-import { extensions } from "../../features/index.ts";
+import { extensions, heldKinds } from "../../features/index.ts";
+import { compareMinor } from "../../lib/compare-minor.ts";
+import { atOnce } from "../../lib/slices.ts";
 import {
   type ExportedStore,
   type ExportOptions,
@@ -11,8 +14,10 @@ import {
   memberPaths,
 } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { Membership } from "../../state/membership/index.ts";
 import type { QuotaRules } from "../../state/quota/index.ts";
 import { readQuotaRules } from "../../state/quota/index.ts";
+import { firstReleaseWithoutTree, surveyV2 } from "../../state/v2/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
 /**
@@ -28,24 +33,36 @@ export interface DirectoryExport extends ExportOptions {
   readonly skipsWal?: boolean;
 }
 
+/** The file that an export wrote, and what is needed to report the state that it left out. */
+export interface ExportedDirectory extends ExportedStore {
+  readonly way: CopyWay;
+  readonly held: readonly OptionalKind[];
+  readonly dropped: QuotaRules;
+  /** The number of entries that came from the WAL. Set only for a snapshot. */
+  readonly walEntryCount?: number;
+}
+
 /**
  * Converts the data directory of a stopped member for the Go etcd release that matches the cluster version
  * (`exportStore`), or saves a snapshot of it (`exportSnapshot`). A journal server's directory always gives a snapshot,
  * by default `member/snap/db`. Rejects if the member is still running after `timeoutMs`; 0 waits forever.
  */
-export function exportDirectory(
-  options: DirectoryExport,
-  timeoutMs: number,
-): Promise<ExportedStore & { readonly dropped: QuotaRules; readonly walEntryCount?: number }> {
+export function exportDirectory(options: DirectoryExport, timeoutMs: number): Promise<ExportedDirectory> {
   return whileStopped(options.dataDir, timeoutMs, async (disk) => {
     const { store, snapshots } = memberPaths(options);
     const openBackend = (path: string) => LmdbBackend.open(path);
     const backend = openBackend(store);
     try {
       const ports = { clock: new NodeClock(), disk, log: silentLogger, metrics: unreadMetrics, extensions };
+      const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+      const held = heldKinds({ backend, membership, v2: atOnce(surveyV2(backend)) });
+
       if (options.snapshotPath === undefined) {
-        if (!(await isJournalDirectory(disk, options)))
-          return { ...(await exportStore(ports, { options, backend })), dropped: readQuotaRules(backend) };
+        if (!(await isJournalDirectory(disk, options))) {
+          const exported = await exportStore(ports, { options, backend });
+          const keepsV2 = compareMinor(exported.clusterVersion ?? "3.4.0", firstReleaseWithoutTree) < 0;
+          return { ...exported, way: keepsV2 ? "goExportWithV2" : "goExport", held, dropped: readQuotaRules(backend) };
+        }
         await disk.mkdir(snapshots);
       }
 
@@ -55,7 +72,8 @@ export function exportDirectory(
         { ...ports, passwords, openBackend, random: new NodeRandom(), openDigest: openSha256 },
         { options: { ...options, path, skipsWal }, backend },
       );
-      return { path, clusterVersion: undefined, warnings: [], dropped: { quotas: [], rateLimits: [] }, walEntryCount };
+      const dropped = { quotas: [], rateLimits: [] };
+      return { path, clusterVersion: undefined, warnings: [], way: "snapshot", held, dropped, walEntryCount };
     } finally {
       await backend.close();
     }

@@ -6,6 +6,7 @@ import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import { encodeRevisionKey } from "../../state/mvcc/index.ts";
+import { recordsOfRequests } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import type { Identity } from "../start/open-storage.ts";
@@ -87,6 +88,18 @@ test("a member that joins a restored cluster receives the restored data, not onl
   await cluster.finish(member.published());
   assert.deepEqual(KeyValue.decode(member.store.get(text("k"), 3)!).value, text("v2"));
   assert.equal(member.membership.members.length, 4);
+});
+
+test("members that are restored with and without a file's v2 data get different cluster IDs", async () => {
+  async function* withV2(): AsyncGenerator<BackendPair> {
+    yield* recordsOfRequests([]).pairs();
+  }
+  const pair = { initialCluster: `${options.initialCluster},m2=http://localhost:2381` };
+
+  const identity = await restore(new BareHost(), pair, withV2());
+  assert.deepEqual(await restore(new BareHost(), pair, withV2()), identity);
+  assert.notEqual((await restore(new BareHost(), pair))?.clusterId, identity?.clusterId);
+  assert.deepEqual(await restore(new BareHost(), {}, withV2()), await restore(new BareHost()));
 });
 
 test("the revisions that --bump-revision skips count as compacted, as with Go etcd's etcdutl", async () => {

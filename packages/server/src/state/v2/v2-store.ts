@@ -103,6 +103,12 @@ export class V2Store {
     return !isV2Failure(node) && (node.children?.size ?? 0) > 0;
   }
 
+  /** Whether the tree contains any users or roles. */
+  get hasAuth(): boolean {
+    const node = this.#tree.find(namespaces.auth);
+    return !isV2Failure(node) && [...(node.children?.values() ?? [])].some(({ children }) => (children?.size ?? 0) > 0);
+  }
+
   /** Whether any node has a TTL. The leader proposes `SYNC` requests only while this is true. */
   get hasTtlKeys(): boolean {
     return this.#tree.expiringCount > 0;

@@ -155,6 +155,7 @@ const operations = [
   row("-?xxx+", Maintenance.MoveLeader, { targetId: 5n }),
   row("-?xxx+", Maintenance.Downgrade),
   row("-?xxx+", Inspect.Watched),
+  row("-?xxx+", Inspect.Contents),
   row("-?++++", services.Replica.Status),
   row("-?xxx+", services.Replica.Promote),
   row("-?xxx+", services.Audit.FindChanges),
