@@ -82,13 +82,16 @@ export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): P
   const last = members.findLast((member) => member.backupStatus()?.timeline)!;
   const { timeline } = last.backupStatus()!;
   try {
-    await archive.verify(timeline);
+    const verified = await archive.verify(timeline).catch((error: unknown) => {
+      if (!(error instanceof ArchiveGapError)) throw error;
+    });
     const { state } = await archive.restore({ timeline });
     if (describe(state) !== describe(last))
       verdict.complaints.push(`the archive ends with ${describe(state)}, the cluster with ${describe(last)}`);
     const hasNoGap =
       !prunes(plan) &&
       plan.forcedStart === undefined &&
+      verified !== undefined &&
       archive.warnings.length === 0 &&
       (await archive.timelines()).length === 1;
     for (let count = 0; count < revisionsChecked; count++) {

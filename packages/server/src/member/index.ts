@@ -5,6 +5,7 @@ export {
   entriesAfter,
   generationsOf,
   hasWritesBeyond,
+  isClientWrite,
   judgeRemoval,
   type OwnHistory,
   type RemovalVerdict,

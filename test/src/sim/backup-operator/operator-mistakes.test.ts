@@ -123,6 +123,8 @@ test("if a clone boots before production, a restore warns and a promotion needs 
   };
   const diverged = /diverged.* from clone\d\/m1, .* from production\d\/m1, /;
   assert.match(await warnings(), diverged);
+  assert.match(statusOf(clone).error!, diverged);
+  await assert.rejects(world.archive.verify(), diverged);
   await assert.rejects(world.finish(replica.promote(nobody, { force: false, bumpRevision: 0 })), diverged);
 
   clone.hosts[0]!.keys = ["key1"];

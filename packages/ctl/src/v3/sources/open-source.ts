@@ -71,6 +71,7 @@ function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use
     toRevision: choice.revision,
     toTimeMs: choice.timeMs,
     cluster: choice.cluster,
+    mustBeExact: !flags.isOn("allow-inexact"),
     onProgress: (state) => progress.update(state),
     warn(message) {
       progress.clear();

@@ -24,8 +24,6 @@ import {
   type RestorePlan,
   restorableRanges,
   type TimelineOverview,
-  warningsAbout,
-  warningsAboutDefault,
 } from "../../features/backup/archive/index.ts";
 import {
   detachFromCluster,
@@ -106,14 +104,11 @@ async function rangesOf(overview: TimelineOverview): Promise<RestorableRange[]> 
 export function verifyArchive(source: ArchiveSource): Promise<Verified> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
-    const overview = chooseTimeline(all, source.timeline);
-    const warnings = [
-      ...(source.timeline === undefined ? warningsAboutDefault(overview, all) : []),
-      ...(await warningsAbout({ chosen: overview, all }, overview.checkpoints[0] ?? overview.end)),
-    ];
-    for (const warning of warnings) source.warn?.(warning);
-
-    return await verifyTimeline({ ...partsOf(source), withStore: (use) => withScratchStore(source, use) }, overview);
+    return await verifyTimeline(
+      { ...partsOf(source), withStore: (use) => withScratchStore(source, use) },
+      all,
+      source.timeline,
+    );
   });
 }
 

@@ -25,7 +25,7 @@ import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts
 import { BackupLag } from "./backup-lag.ts";
 import { MountGuard } from "./mount-guard.ts";
 import { SegmentWriter } from "./segment-writer.ts";
-import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
+import { readTimelineRecord, recordTimeline, swapTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
 
 /**
@@ -244,20 +244,27 @@ export class BackupMachine {
       if (!isUsable(found)) {
         const record = branch !== undefined && branch.from === found.timeline ? branch.to : this.#leave(undefined);
         const generationIndex = state.membership.generations.at(-1)?.index;
-        await proposeRecord(
-          member,
-          recordTimeline({ ...record, generationIndex, isEncrypted: this.#keys.ids.length > 0 }),
-        );
-        ports.log.info("started a new backup timeline", {
-          timeline: record.timeline,
-          parent: record.parent?.timeline,
-          reason: record.reason,
-        });
+        const isEncrypted = this.#keys.ids.length > 0;
+        await proposeRecord(member, swapTimeline(state.v2, { ...record, generationIndex, isEncrypted }));
       }
     }
 
+    await this.#confirmOwnRecord();
     const record = readTimelineRecord(state.v2);
     if (isUsable(record)) this.#enterStandby(this.#targetOf(record));
+  }
+
+  /** Completes the start of a timeline, if the record is the one that this member has proposed. */
+  async #confirmOwnRecord(): Promise<void> {
+    const { member, recent } = this.#context;
+    const record = readTimelineRecord(member.v2);
+    const { timeline, parent, reason } = record;
+    const proposed = this.#state.name === "choosing" ? this.#state.branch?.to : undefined;
+    if (proposed === undefined || proposed.timeline !== timeline) return;
+
+    // A Raft snapshot from Go etcd 3.6 or later lacks the record. Members that still have it have refused the new one.
+    if (parent === undefined && !recent.hasSeenAll) await proposeRecord(member, recordTimeline(record));
+    member.ports.log.info("started a new backup timeline", { timeline, parent: parent?.timeline, reason });
   }
 
   /**

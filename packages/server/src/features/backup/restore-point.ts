@@ -36,7 +36,7 @@ const attemptsMax = 10;
  * Loads the newest usable checkpoint before the target, and replays the entries up to the target. The caller closes the
  * result. If the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object
  * and the newest restorable point before that object. It also throws if the result may have the changes of the other
- * side of a split.
+ * side of a split, and with `mustBeExact` if the result may differ from the target in any other way.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -52,7 +52,8 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
 
       // Naming the timeline hides that it is an ancestor, so keep what the first plan knew about that.
       const next = await locateTarget(timeline.store, { ...target, timeline: timeline.path });
-      plan = { ...next, parting: first.parting, warnings: [...new Set([...first.warnings, ...next.warnings])] };
+      const { parting, isNamed } = first;
+      plan = { ...next, parting, isNamed, warnings: [...new Set([...first.warnings, ...next.warnings])] };
     }
   }
 }
@@ -72,10 +73,11 @@ interface Outcome {
 }
 
 async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarget): Promise<Replay> {
-  const loaded = await loadIntact(parts, plan);
+  const warnings = [...plan.warnings];
+  const loaded = await loadIntact({ ...parts, warn: (message) => void warnings.push(message) }, plan);
   const { replay, checkpoint, damage } = loaded;
   try {
-    const warnings = await warningsAbout(plan, checkpoint);
+    warnings.push(...(await warningsAbout(plan, checkpoint)));
 
     let error: Error | undefined;
     const shortfall = await advance(replay, plan, target).catch((thrown: unknown) => {
@@ -93,8 +95,17 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     const doubt = await assessPoint(plan.chosen, { base, throughIndex });
     if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
+    if (shortfall !== undefined) warnings.push(shortfall);
+    if (target.mustBeExact === true && warnings.length > 0) {
+      throw new ArchiveError(
+        `${warnings.join("\n")}\nThe state at ${describePoint(replay.point)} may be wrong or incomplete. ` +
+          "To use it anyway, pass --allow-inexact",
+      );
+    }
+
+    // An older snapshot leads to exactly the same state.
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
-    for (const warning of [...plan.warnings, ...warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
+    for (const warning of warnings) parts.warn(warning);
     await replay.commit();
     return replay;
   } catch (error) {

@@ -36,7 +36,17 @@ export function readTimelineRecord(v2: V2Store): TimelineRecord {
   return JSON.parse(v2.peek(timelineRecordPath)?.value ?? "{}") as TimelineRecord;
 }
 
-/** Returns the request that replaces the timeline record. */
+/**
+ * Returns the request that replaces the record which is in `v2` now, and has no effect if another member changes the
+ * record first. It compares values, because the v2 indexes of members can differ beside Go etcd.
+ */
+export function swapTimeline(v2: V2Store, record: TimelineRecord): Request {
+  const prevValue = v2.peek(timelineRecordPath)?.value;
+  const request = recordTimeline(record);
+  return prevValue === undefined ? { ...request, prevExist: false } : { ...request, prevValue };
+}
+
+/** Returns the request that replaces any timeline record. */
 export function recordTimeline(record: TimelineRecord): Request {
   return Request.create({ method: "PUT", path: timelineRecordPath, val: JSON.stringify(record) });
 }

@@ -11,6 +11,7 @@ import {
   alertTimelines,
   announceTimeline,
   currentTimelines,
+  divergedCopy,
   findTimelines,
   type Heartbeat,
   type HeartbeatWatcher,
@@ -27,7 +28,7 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { ChainCheck } from "./chain-check.ts";
 import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
-import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
+import { readTimelineRecord, swapTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { Upkeep } from "./upkeep.ts";
 
 /** The cluster's timeline as one member tracks it, both while uploading and on standby. */
@@ -54,6 +55,8 @@ interface Comparison {
   readonly problem: string | undefined;
   /** The timelines in the heartbeat's `outlived` list that are no longer in the archive. */
   readonly deleted?: readonly string[];
+  /** Whether this timeline had no writes, so that its next segment may change the default. */
+  readonly isBlank?: boolean | undefined;
   readonly pause: number;
   readonly dueMs: number;
 }
@@ -154,7 +157,7 @@ export class Uploader {
       return this.#missingKey();
 
     if (this.keyId !== "" && readTimelineRecord(state.v2).isEncrypted !== true && this.#target.isCurrent())
-      await proposeRecord(member, recordTimeline({ ...record, isEncrypted: true }));
+      await proposeRecord(member, swapTimeline(state.v2, { ...record, isEncrypted: true }));
     if (!this.#target.isCurrent()) return undefined;
 
     await this.#beat({ activity: "writing" }, previous === undefined ? this.#firstHeader(all) : {});
@@ -270,6 +273,7 @@ export class Uploader {
     if (!isCurrent()) return;
 
     await writer.upload();
+    if (this.#lineage.isBlank === true) this.#lineage = { ...this.#lineage, dueMs: 0 };
     this.#wroteMs = ports.clock.nowMs();
   }
 
@@ -320,7 +324,7 @@ export class Uploader {
     const own = all.find(({ timeline }) => timeline.path === progress.timeline.path);
     if (own?.heartbeat === undefined) return await this.#beat({});
 
-    const problem = whyNotDefault(own, all);
+    const problem = whyNotDefault(own, all) ?? divergedCopy({ chosen: own, all });
     if (problem !== undefined && problem !== this.#lineage.problem)
       ports.log.warn("the backup is not the archive's default", { problem });
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
@@ -331,14 +335,35 @@ export class Uploader {
       all.length === 1
         ? lineageIntervals
         : Math.min(2 * this.#lineage.pause, problem === undefined ? lineageIntervals : doubtIntervals);
-    this.#lineage = { problem, pause, dueMs: ports.clock.nowMs() + pause * options.intervalMs, deleted };
+    const dueMs = ports.clock.nowMs() + pause * options.intervalMs;
+    this.#lineage = { problem, pause, dueMs, deleted, isBlank: own.isBlank };
     await this.#repeatNotices(all);
-    if (standingOf(own, all) !== "undecided") return;
 
-    const rivals = currentTimelines(all).filter((one) => one !== own);
+    const standing = standingOf(own, all);
+    const redundant = all.filter(({ isRedundant }) => isRedundant);
+    if (standing === "default") await this.#supersede(redundant);
+    else if (standing !== "undecided") return;
+
+    const rivals = [...currentTimelines(all), ...redundant].filter((one) => one !== own);
     // If a superseded cluster resumes writing, its successor's timeline is no longer the default for restores. The
     // successor would not notice this by itself, so alert it.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
+  }
+
+  /**
+   * Records redundant timelines as superseded. Readers without the key and earlier releases cannot find that out, and
+   * retention deletes the entries that show it.
+   */
+  async #supersede(redundant: readonly TimelineOverview[]): Promise<void> {
+    const { supersedes } = this.#newestHeartbeat.header;
+    const added = redundant
+      .map(({ timeline, heartbeat, end }) => ({
+        timeline: timeline.path,
+        beat: heartbeat?.beat ?? 0,
+        index: end.index,
+      }))
+      .filter(({ timeline }) => !supersedes.some((one) => one.timeline === timeline));
+    if (added.length > 0) await this.#beat({}, { supersedes: [...supersedes, ...added] });
   }
 
   /**

@@ -16,11 +16,14 @@ import {
   type ArchivePoint,
   assessPoint,
   type CheckpointInfo,
+  chooseTimeline,
   describePoint,
   isArchiveDamage,
   isPruned,
   type PointSource,
   type TimelineOverview,
+  warningsAbout,
+  warningsAboutDefault,
 } from "./archive/index.ts";
 import { Replay } from "./replay.ts";
 import type { RestoreParts } from "./restore-point.ts";
@@ -71,21 +74,36 @@ const listingsMax = 10;
 /**
  * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an
  * `ArchiveError` that lists all faults and the newest restorable point. Objects of different histories are a fault,
- * even if a later checkpoint follows them.
+ * even if a later checkpoint follows them, and so is every reason why a restore may be inexact. If the only faults are
+ * gaps, the error is an `ArchiveGapError`. `wanted` names the timeline; without it, the default one is verified.
  */
-export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
+export async function verifyTimeline(
+  parts: VerifyParts,
+  all: readonly TimelineOverview[],
+  wanted: string | undefined,
+): Promise<Verified> {
+  const overview = chooseTimeline(all, wanted);
   const { timeline } = overview;
+  const isNamed = wanted !== undefined;
+  const faults = [
+    ...(isNamed ? [] : warningsAboutDefault(overview, all)),
+    ...(await warningsAbout({ chosen: overview, all, isNamed }, overview.checkpoints[0] ?? overview.end)),
+  ];
+
   let results = await checkAll(parts, overview);
   for (let listings = 1; results.length === 0 && listings < listingsMax; listings++)
     results = await checkAll(parts, { ...overview, checkpoints: await timeline.checkpoints() });
-  for (const { gap } of results) if (gap !== undefined) parts.warn(gap);
 
   const checkpoints = results.map(({ checkpoint }) => checkpoint);
-  const faults = results.flatMap((result) => result.faults);
+  const gaps = results.flatMap(({ gap }) => gap ?? []);
+  faults.push(...results.flatMap((result) => result.faults));
   const reached = results.findLast((result) => result.reached !== undefined)?.reached;
   if (checkpoints.length === 0) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
-  if (faults.length > 0 || reached === undefined)
-    throw await failure(parts, { overview: { ...overview, checkpoints }, faults, reached });
+  if (faults.length > 0 || gaps.length > 0 || reached === undefined) {
+    const outlook = await describeNewest(parts, { ...overview, checkpoints }, reached);
+    const message = [...gaps, ...faults, outlook].join("\n");
+    throw faults.length > 0 ? new ArchiveError(message) : new ArchiveGapError(message);
+  }
 
   const { hash, compactRevision } = reached.hashes;
   const counts = { snapshotCount: results.length, comparedCount: results.filter((one) => one.isCompared).length };
@@ -196,13 +214,12 @@ function differences({ name }: CheckpointInfo, { replayed, stored }: { replayed:
   );
 }
 
-interface Faulty {
-  readonly overview: TimelineOverview;
-  readonly faults: readonly string[];
-  readonly reached: Reached | undefined;
-}
-
-async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty): Promise<ArchiveError> {
+/** Describes the newest point that can be restored from a faulty timeline. */
+async function describeNewest(
+  parts: VerifyParts,
+  overview: TimelineOverview,
+  reached: Reached | undefined,
+): Promise<string> {
   const { checkpoints } = overview;
   // If the newest checkpoints are damaged, a restore starts from an older one and goes past them.
   const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
@@ -213,7 +230,5 @@ async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty
     if (past !== undefined && past.index > newest!.index) newest = past;
   }
 
-  const outlook =
-    newest === undefined ? "No point can be restored" : `The newest restorable point is ${describePoint(newest)}`;
-  return new ArchiveError(`${faults.join("\n")}\n${outlook}`);
+  return newest === undefined ? "No point can be restored" : `The newest restorable point is ${describePoint(newest)}`;
 }

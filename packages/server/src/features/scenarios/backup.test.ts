@@ -120,8 +120,7 @@ test("if the WAL was trimmed during an outage, the backup resumes with a new sna
   await settle();
   assert.equal((await archive.restore()).state.store.keyCount, 102);
   await assert.rejects(archive.restore({ toRevision: 10 }), /gap before object .*--to-revision 3$/);
-  await archive.verify();
-  assert.match(archive.warnings.join(), /nothing between revision 3 .* and revision 103 /);
+  await assert.rejects(archive.verify(), /nothing between revision 3 .* and revision 103 .*\n.* is revision 103 /);
 });
 
 test("a backup destination that never responds blocks neither writes nor the shutdown", async () => {
@@ -242,6 +241,8 @@ for (const history of ["another", "the same"]) {
 test("two clusters with the same ID write separate timelines, and a restore requires choosing one", async () => {
   const first = await fixture();
   const host = new FakeHost();
+  // Another time gives the second cluster its own request IDs.
+  host.clock.advance(60_000);
   host.random.uint64();
   const second = await fixture({}, { archive: first.archive, host });
   const timelines: string[] = [];

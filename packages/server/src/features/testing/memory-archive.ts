@@ -4,13 +4,7 @@ import { SeededRandom } from "@etcd-ts/raft/testing";
 import { type Backend, type Clock, silentLogger } from "../../ports/index.ts";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
-import {
-  type ArchiveTarget,
-  chooseTimeline,
-  listTimelines,
-  locateTarget,
-  type TimelineOverview,
-} from "../backup/archive/index.ts";
+import { type ArchiveTarget, listTimelines, locateTarget, type TimelineOverview } from "../backup/archive/index.ts";
 import type { Verified } from "../backup/index.ts";
 import { type Replay, restorePoint, verifyTimeline } from "../backup/index.ts";
 import { MemoryObjectStore } from "../backup/testing/index.ts";
@@ -79,8 +73,8 @@ export class MemoryArchive {
 
   /** Verifies a timeline, by default the current one. */
   async verify(timeline?: string): Promise<Verified> {
-    const overview = chooseTimeline(await this.timelines(), timeline);
-    return await verifyTimeline({ ...this.#parts(), withStore: (use) => use(new MemoryBackend()) }, overview);
+    const all = await this.timelines();
+    return await verifyTimeline({ ...this.#parts(), withStore: (use) => use(new MemoryBackend()) }, all, timeline);
   }
 
   #parts() {

@@ -117,7 +117,8 @@ export function hasWritesBeyond(
   return entriesAfter(raftLog, shared).some((entry) => entry.index <= last && isClientWrite(entry));
 }
 
-function isClientWrite({ type, data }: Entry): boolean {
+/** Returns whether an entry may change the data of clients. Throws a `DecodeError` if it is malformed. */
+export function isClientWrite({ type, data }: Entry): boolean {
   if (type !== EntryType.normal || data.length === 0) return false;
 
   const found = readLogRequest(data);

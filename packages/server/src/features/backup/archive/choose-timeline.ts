@@ -7,6 +7,7 @@ import { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts
 import { heartbeatPeriodMs, newestHeartbeat } from "./heartbeat.ts";
 import { currentTimelines, standingOf, type TimelineOverview } from "./lineage.ts";
 import { type CheckpointInfo, compactTime } from "./object-names.ts";
+import { markRedundant } from "./redundant-timelines.ts";
 import { Timeline } from "./timeline.ts";
 
 const clusterPattern = /^[0-9a-f]{1,16}$/;
@@ -38,7 +39,9 @@ export async function findTimelines(store: ObjectStore): Promise<TimelineOvervie
       if (overview !== undefined) found.push(overview);
     }
   }
-  return found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
+
+  found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
+  return await markRedundant(found);
 }
 
 /**
@@ -120,12 +123,14 @@ function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[
 export function warningsAboutDefault(chosen: TimelineOverview, all: readonly TimelineOverview[]): string[] {
   const { timeline, completeAtMs, parent } = chosen;
   const warnings: string[] = [];
-  for (const other of all) {
-    const periodMs = heartbeatPeriodMs(other.heartbeat?.intervalMs ?? 0);
-    if (other !== chosen && other.completeAtMs > completeAtMs + periodMs && other.end.index > 0)
+  for (const other of all.filter(({ isRedundant }) => !isRedundant)) {
+    // An idle cluster proves only with each heartbeat that it still runs, and a heartbeat can be a little late.
+    const intervalMs = Math.max(other.heartbeat?.intervalMs ?? 0, chosen.heartbeat?.intervalMs ?? 0);
+    const marginMs = 1.5 * heartbeatPeriodMs(intervalMs);
+    if (other !== chosen && other.completeAtMs > completeAtMs + marginMs && other.end.index > 0)
       warnings.push(
         `timeline ${other.timeline.path} was written later, ` +
-          `but is not the default (${describeStanding(other, all)}). To use it, pass --timeline`,
+          `but is not the default (${describeStanding(other, all)}). Choose one with --timeline`,
       );
     else if (other.timeline.path === parent?.timeline && other.heartbeat === undefined)
       warnings.push(

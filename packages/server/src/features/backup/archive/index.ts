@@ -56,7 +56,7 @@ export {
 } from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
-export { type TimelineChoice, warningsAbout } from "./point-warnings.ts";
+export { divergedCopy, type TimelineChoice, warningsAbout } from "./point-warnings.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export {

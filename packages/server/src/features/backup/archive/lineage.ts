@@ -5,6 +5,7 @@
  * 1. An operator has chosen one over the other.
  * 2. One was running when the other began. The newcomer is a side branch, such as a restore drill.
  * 3. One continues the other, which has written nothing since. The earlier one is superseded.
+ * 4. One has no writes of its own (`redundant-timelines.ts`), and is superseded.
  *
  * A timeline that loses against no other is called current. If exactly one is current, it is the default; otherwise
  * there is no default.
@@ -36,6 +37,10 @@ export interface TimelineOverview {
   readonly parent: TimelineParent | undefined;
   readonly heartbeat: Heartbeat | undefined;
   readonly isEncrypted: boolean;
+  /** Whether the timeline is known to have no writes. This is examined only where it can affect another timeline. */
+  readonly isBlank?: boolean;
+  /** Whether the timeline would be current, but has no writes that the remaining timelines lack. */
+  readonly isRedundant?: boolean;
 }
 
 /**
@@ -103,6 +108,8 @@ function startMsOf({ checkpoints, end }: TimelineOverview): number {
 }
 
 function lossOf(one: TimelineOverview, all: readonly TimelineOverview[]): "side branch" | "superseded" | undefined {
+  if (one.isRedundant === true) return "superseded";
+
   const losses = all.map((other) => (other === one ? undefined : standingAgainst(one, other)));
   return losses.includes("side branch") ? "side branch" : losses.find((loss) => loss !== undefined);
 }
@@ -190,10 +197,15 @@ function isEmptyBeside(
   one: TimelineOverview,
   { other, all }: { readonly other: TimelineOverview; readonly all: readonly TimelineOverview[] },
 ): boolean {
-  const beganEmpty = one.heartbeat?.header.reason === "bootstrap" && one.checkpoints[0]?.revision === 1;
+  const [first] = one.checkpoints;
+  if (one.heartbeat?.header.reason !== "bootstrap" || first?.revision !== 1) return false;
+  // Up to release 1.3, a new cluster could replace its first timeline, which then ends before this one begins.
+  if (other.end.revision === 1 && other.end.index <= first.index) return false;
+
   const older = all.slice(0, all.indexOf(one)).map(({ timeline }) => timeline.path);
   const ancestry = ancestryOf(other, all);
-  return beganEmpty && other.checkpoints.length > 0 && ancestry.some((path) => older.includes(path));
+  const hasData = other.checkpoints.length > 0 && other.isBlank !== true;
+  return hasData && ancestry.some((path) => older.includes(path));
 }
 
 /**

@@ -26,11 +26,14 @@ export interface ArchiveTarget {
   readonly toIndex?: number | undefined;
   /** If set, `toRevision` must be part of this cluster's history. */
   readonly cluster?: ClusterIdentity | undefined;
+  /** Whether a state that may be wrong or incomplete is an error instead of a warning. */
+  readonly mustBeExact?: boolean | undefined;
 }
 
 /** The timeline that holds a target, and the checkpoints from which it can be reached. */
 export interface RestorePlan extends TimelineChoice {
   readonly timeline: Timeline;
+  readonly isNamed: boolean;
   /** The checkpoints that precede the target, newest first. There is at least one. */
   readonly checkpoints: readonly CheckpointInfo[];
   /**
@@ -80,8 +83,8 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
         timeline,
         checkpoints: checkpoints.reverse(),
         chosen: overview,
-        // A running cluster knows which history is its own.
-        all: cluster === undefined ? all : [overview],
+        all,
+        isNamed: wanted !== undefined,
         throughIndex: byTime?.throughIndex,
         parting,
         warnings: [...warnings, ...(byTime?.warning === undefined ? [] : [byTime.warning])],

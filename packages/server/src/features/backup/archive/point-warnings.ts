@@ -1,6 +1,6 @@
 /**
- * Finds the reasons why a point that is not in doubt may still not be the one that the operator wants. A restore and
- * `verify` print them, and a promotion needs `--force`.
+ * Finds the reasons why a point that is not in doubt may still not be the one that the operator wants. `verify` then
+ * fails, a restore needs `--allow-inexact`, and a promotion `--force`.
  */
 import { describePoint } from "./archive-error.ts";
 import { assessPoint } from "./assess-point.ts";
@@ -14,6 +14,8 @@ const recentSplitMs = 3_600_000;
 export interface TimelineChoice {
   readonly chosen: TimelineOverview;
   readonly all: readonly TimelineOverview[];
+  /** Whether the operator or a running cluster has named the timeline, and so decided which copy is wanted. */
+  readonly isNamed?: boolean;
 }
 
 type Position = Pick<ArchivePoint, "index" | "timeMs">;
@@ -39,7 +41,9 @@ function missingEnd({ timeline, heartbeat, end }: TimelineOverview, point: Posit
  * only because it started second, which production does if its clone boots faster. An operator's choice ends the
  * warning.
  */
-function divergedCopy({ chosen, all }: TimelineChoice): string | undefined {
+export function divergedCopy({ chosen, all, isNamed }: TimelineChoice): string | undefined {
+  if (isNamed === true) return undefined;
+
   // A new key or a quorum recovery starts a timeline, but does not say which copy is production.
   const line = new Set([chosen]);
   for (const { parent, heartbeat } of line) {
