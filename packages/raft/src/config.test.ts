@@ -32,6 +32,7 @@ test("by default every optional feature is off, and only the number of inflight 
     forwardsTermWithReads: false,
     disableProposalForwarding: false,
     disableConfChangeValidation: false,
+    keepsLastVoter: false,
     stepDownOnRemoval: false,
     logger: undefined,
   });
@@ -55,6 +56,7 @@ test("every option that is set is kept", () => {
     forwardsTermWithReads: true,
     disableProposalForwarding: true,
     disableConfChangeValidation: true,
+    keepsLastVoter: true,
     stepDownOnRemoval: true,
     logger: console,
   } as const;

@@ -100,6 +100,8 @@ export interface RaftConfig {
    * application must check that itself.
    */
   disableConfChangeValidation?: boolean | undefined;
+  /** Whether a leader replaces the removal of the last voter with an empty entry. Default: false, as in etcd. */
+  keepsLastVoter?: boolean | undefined;
   /** If true, a leader steps down when it is removed or made a learner. */
   stepDownOnRemoval?: boolean | undefined;
   logger?: RaftLogger | undefined;
@@ -128,6 +130,7 @@ export interface CheckedConfig {
   readonly forwardsTermWithReads: boolean;
   readonly disableProposalForwarding: boolean;
   readonly disableConfChangeValidation: boolean;
+  readonly keepsLastVoter: boolean;
   readonly stepDownOnRemoval: boolean;
   readonly logger: RaftLogger | undefined;
 }
@@ -159,6 +162,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     forwardsTermWithReads: config.forwardsTermWithReads ?? config.tellsTermWithReads ?? false,
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
+    keepsLastVoter: config.keepsLastVoter ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
     logger: config.logger,
   };

@@ -12,6 +12,7 @@ export {
   encodeConfChange,
   encodeConfChangeV2,
   isWitnessChange,
+  removesLastVoter,
 } from "./conf-change/index.ts";
 export { type RaftConfig, type RaftLogger, type Random, ReadOnlyOption } from "./config.ts";
 export type { ProposeResult, WitnessRole } from "./core/index.ts";

@@ -298,9 +298,8 @@ export const backupCommand: Command<UtlSession> = {
   }),
   async run({ flags, files, shell }) {
     const place = (data: string, wal: string) => ({ dataDir: flags.text(data), walDir: flags.text(wal) || undefined });
-    const warn = (message: string) => shell.err(`Warning: ${message}\n`);
 
-    await files.backUp(place("data-dir", "wal-dir"), place("backup-dir", "backup-wal-dir"), warn).catch((error) => {
+    await files.backUp(place("data-dir", "wal-dir"), place("backup-dir", "backup-wal-dir")).catch((error) => {
       throw failed(error);
     });
     shell.err("A v2 backup has no v3 keys, users or roles: after a restore, v3 authentication is disabled.\n");

@@ -107,6 +107,7 @@ export const wireErrors = {
   replicaLoading: row(grpcCodes.unavailable, "etcdserver: the replica has no data yet; see `etcdctl replica status`"),
   replicaBehind: row(grpcCodes.failedPrecondition, "etcdserver: the replica may not have everything in the archive"),
   notReplica: row(grpcCodes.failedPrecondition, "etcdserver: the cluster is not a replica"),
+  lastVoter: row(grpcCodes.failedPrecondition, "etcdserver: cannot remove the last voting member"),
   invalidRevisionBump: row(grpcCodes.invalidArgument, "etcdserver: the revision bump is negative or too large"),
   witnessRefused: row(grpcCodes.failedPrecondition, "etcdserver: cannot change the witness"),
   writesPaused: row(grpcCodes.unavailable, "etcdserver: writes are paused"),

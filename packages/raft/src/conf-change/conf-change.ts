@@ -68,3 +68,12 @@ export function confChangeKind({ transition, changes }: ConfChangeV2): ConfChang
   if (changes.length === 0) return "leave-joint";
   return changes.length > 1 ? "enter-joint-and-leave" : "simple";
 }
+
+/** Returns whether a change does nothing but remove the only voter. Raft cannot apply such a change. */
+export function removesLastVoter(
+  { changes }: ConfChangeV2,
+  { voters }: { readonly voters: readonly bigint[] },
+): boolean {
+  if (voters.length !== 1 || changes.length !== 1) return false;
+  return changes[0]!.type === ConfChangeType.removeNode && changes[0]!.nodeId === voters[0];
+}

@@ -19,5 +19,6 @@ export {
   confChangeKind,
   isConfChangeV2,
   isWitnessChange,
+  removesLastVoter,
 } from "./conf-change.ts";
 export { decodeConfChange, decodeConfChangeV2, encodeConfChange, encodeConfChangeV2 } from "./conf-change-codec.ts";

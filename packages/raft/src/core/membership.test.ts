@@ -30,6 +30,15 @@ test("a leader accepts the next membership change only when the previous one is 
   assert.equal(outcomeOf(node, addFour), "appended");
 });
 
+test("a leader does not append the removal of the last voter, with keepsLastVoter", () => {
+  const node = ScriptedNode.leading({ config: { keepsLastVoter: true } });
+  node.act((raw) => raw.applyConfChange(changeOf("addLearnerNode", 2n)));
+  node.act((raw) => raw.applyConfChange(changeOf("removeNode", 3n)));
+
+  assert.equal(outcomeOf(node, changeOf("removeNode", 1n)), "it removes the last voter");
+  assert.equal(outcomeOf(node, changeOf("removeNode", 2n)), "appended");
+});
+
 test("a new leader assumes that its unapplied entries hold a membership change, unless validation is off", () => {
   const outcomeWith = (disableConfChangeValidation: boolean) => {
     const node = new ScriptedNode({ terms: [1], config: { disableConfChangeValidation } });

@@ -9,6 +9,7 @@ import {
   decodeConfChange,
   decodeConfChangeV2,
   isJoint,
+  removesLastVoter,
 } from "../conf-change/index.ts";
 import { type Entry, EntryType, noBytes, noNode } from "../types.ts";
 import { appendOwnEntries } from "./append-own-entries.ts";
@@ -62,6 +63,8 @@ function confChangeProblem(raft: Raft, entry: Entry): string | undefined {
   if (raft.config.disableConfChangeValidation) return undefined;
   const { applied } = raft.log.cursor;
   if (raft.pendingConfIndex > applied) return `one at ${raft.pendingConfIndex} may be unapplied, applied is ${applied}`;
+  if (raft.config.keepsLastVoter && removesLastVoter(asConfChangeV2(change), raft.tracker.confState))
+    return "it removes the last voter";
   const leaves = asConfChangeV2(change).changes.length === 0;
   if (isJoint(raft.tracker.confState)) return leaves ? undefined : "the joint config must be left first";
   return leaves ? "there is no joint config to leave" : undefined;

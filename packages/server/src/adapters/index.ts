@@ -14,7 +14,7 @@ export { NodeWebClient } from "./http/node-web-client.ts";
 export { PageServer } from "./http/page-server.ts";
 export { PeerListener, type PeerListenerOptions } from "./http/peer-listener.ts";
 export { type RpcEndpoint, type RpcEndpointOptions, rpcEndpoint } from "./http/rpc-endpoint.ts";
-export { declareCommitTimes, LmdbBackend } from "./lmdb/index.ts";
+export { declareCommitTimes, LmdbBackend, peekBuckets } from "./lmdb/index.ts";
 export { AuditFile } from "./log/audit-file.ts";
 export type { PinoLoggerOptions } from "./log/pino-logger.ts";
 export { PinoLogger } from "./log/pino-logger.ts";

@@ -18,7 +18,7 @@ import { QuotaUsage } from "./requests/quota-usage.ts";
 import { Services } from "./services.ts";
 import { StateReader } from "./snapshot/state-reader.ts";
 import type { MemberState } from "./start/member-state.ts";
-import type { Identity } from "./start/open-storage.ts";
+import type { Identity } from "./start/stored-log.ts";
 
 /** The ports, settings and opened state from which a member is created. */
 export interface MemberStart {

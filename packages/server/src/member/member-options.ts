@@ -180,6 +180,8 @@ export interface MemberOptions {
   readonly bootstrapsLegacy?: boolean;
   /** Whether requests that time out without a leader fail with gRPC code Unknown, as in etcd 3.4. */
   readonly unknownDeadlines?: boolean;
+  /** Whether the last voter may be removed, as in etcd 2.3. */
+  readonly allowsNoVoter?: boolean;
   /** The version that this member reports, such as `3.7.1`. */
   readonly version: string;
   /** The etcd-ts version of this program, if it is known. */

@@ -161,9 +161,9 @@ test("a v2 request with an unknown method is rejected, and the next one is serve
   assert.equal(read(member, "/a").event?.node.value, "x");
 });
 
-test("the last member can be removed, and after a restart it logs that it has been permanently removed", async () => {
+test("as in etcd 2.3, the last member can be removed, and after a restart it logs that it has been permanently removed", async () => {
   const host = new BareHost();
-  const member = await host.start({ strictReconfigCheck: false });
+  const member = await host.start({ strictReconfigCheck: false, allowsNoVoter: true });
   const removed = member.cluster.changes.remove(member.memberId);
   await host.done((done) => void removed.then((outcome) => done(outcome instanceof Error ? outcome : undefined)));
   assert.deepEqual(member.membership.members, []);

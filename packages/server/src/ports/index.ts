@@ -36,6 +36,7 @@ export type {
   MetricsReader,
   ReadableSeries,
 } from "./metrics.ts";
+export { unreadMetrics } from "./metrics.ts";
 export type { ListOptions, ObjectInfo, ObjectStore, ObjectStoreFailure } from "./object-store.ts";
 export { ObjectStoreError } from "./object-store.ts";
 export { type ObjectStoreCase, objectStoreContract } from "./object-store-contract.ts";

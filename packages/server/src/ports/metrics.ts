@@ -70,3 +70,14 @@ export interface MetricsReader {
   /** Returns the series of this name, in the order in which they were declared: later ones are added at the end. */
   seriesOf(name: string): readonly ReadableSeries[];
 }
+
+const unread = { inc() {}, dec() {}, set() {}, observe() {} };
+/** No-op metrics for short-lived command line tools. */
+export const unreadMetrics: Metrics = {
+  counter: () => unread,
+  gauge: () => unread,
+  gaugeOf() {},
+  counterOf() {},
+  declareLater() {},
+  histogram: () => unread,
+};

@@ -1,2 +1,3 @@
 export { declareCommitTimes } from "./commit.ts";
 export { LmdbBackend } from "./lmdb-backend.ts";
+export { peekBuckets } from "./peek-buckets.ts";

@@ -39,6 +39,11 @@ export function generationPath(path: string, generation: number): string {
   return join(path, `format${format}.${generation}`);
 }
 
+/** Returns the data file of the current generation. It is missing unless the directory has a store of format 2. */
+export function currentDataFile(path: string): string {
+  return dataFileOf(generationPath(path, highest(readdirSync(path), `format${format}`)));
+}
+
 /** Creates the empty directory in which a generation is written, and returns it. */
 export function beginGeneration(path: string, generation: number): string {
   const partial = join(path, `partial.${generation}`);

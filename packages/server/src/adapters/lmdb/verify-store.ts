@@ -30,11 +30,7 @@ export interface Verified {
 /** Verifies a file. Throws `StoreCorruptionError` when records are damaged or lost. */
 export function verifyStore(file: string, { largeFromBytes }: VerifyOptions): Verified {
   return DataFileReader.with(file, { overlappingSync: false }, (reader) => {
-    let manifest: Manifest | undefined;
-    reader.walk(manifestDatabase, (_, value) => {
-      manifest = decodeManifest(value);
-    });
-    if (manifest === undefined) throw reader.corrupt("checksum mismatch in the manifest");
+    const manifest = readManifest(reader);
     // Uncommitted records are deleted as soon as the store opens, so the check of their pages cannot be deferred.
     const defers = statSync(file).size >= largeFromBytes && manifest.uncommittedFrom === undefined;
     const pendingCheck = defers ? reader.overflowCheck() : undefined;
@@ -52,4 +48,14 @@ export function verifyStore(file: string, { largeFromBytes }: VerifyOptions): Ve
     }
     return { isWritable: reader.isWritable(), pendingCheck };
   });
+}
+
+/** Returns the manifest of a data file. Throws `StoreCorruptionError` if it is damaged. */
+export function readManifest(reader: DataFileReader): Manifest {
+  let manifest: Manifest | undefined;
+  reader.walk(manifestDatabase, (_, value) => {
+    manifest = decodeManifest(value);
+  });
+  if (manifest === undefined) throw reader.corrupt("checksum mismatch in the manifest");
+  return manifest;
 }

@@ -36,9 +36,8 @@ import {
 import { extensions, heldKinds, snapshotPrefixes } from "../../features/index.ts";
 import { atOnce } from "../../lib/slices.ts";
 import { type RestoreOptions, restoreMember, snapshotFileContent } from "../../member/index.ts";
-import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
+import { type Backend, type ObjectStore, silentLogger, unreadMetrics } from "../../ports/index.ts";
 import { databasePieces, writeDatabase } from "../../storage/bolt/index.ts";
-import { unreadMetrics } from "./data-directory.ts";
 
 /**
  * Maximum number of old revisions (about 8 MB of key index) that a restore keeps if `--bump-revision` will compact them

@@ -1,9 +1,18 @@
 /** Offline operations on local data directories: snapshot restore, v2 backup and defragmentation. */
 
 import type { BoltFile } from "@etcd-ts/bbolt";
-import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, RamBackend, rewriteBoltFile } from "../../adapters/index.ts";
+import {
+  LmdbBackend,
+  NodeClock,
+  NodeDisk,
+  NodeRandom,
+  peekBuckets,
+  RamBackend,
+  rewriteBoltFile,
+} from "../../adapters/index.ts";
 import { kindsWithoutV2, snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
+
 import {
   backUpV2,
   memberPaths,
@@ -12,18 +21,7 @@ import {
   refuseIncomplete,
   restoreMember,
 } from "../../member/index.ts";
-import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
-
-const unread = { inc() {}, dec() {}, set() {}, observe() {} };
-/** No-op metrics for short-lived command line tools. */
-export const unreadMetrics: Metrics = {
-  counter: () => unread,
-  gauge: () => unread,
-  gaugeOf() {},
-  counterOf() {},
-  declareLater() {},
-  histogram: () => unread,
-};
+import { type Bucket, DiskError, diskErrorCodes, type Logger, silentLogger, unreadMetrics } from "../../ports/index.ts";
 
 /** The IDs of a restored member and its cluster. */
 export type RestoredMember = Awaited<ReturnType<typeof restoreMember>>;
@@ -48,17 +46,14 @@ export interface DirectoryPaths {
 
 /**
  * Copies the v2 data of a member into a directory for `--force-new-cluster`. Also writes a database file that
- * records the index of the copy, which Go etcd requires. `warn` receives warnings for the operator.
+ * records the index of the copy, which Go etcd requires.
  */
-export async function backUpDirectory(
-  from: DirectoryPaths,
-  to: DirectoryPaths,
-  warn?: (message: string) => void,
-): Promise<void> {
+export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
   const disk = new NodeDisk();
   const ports = { clock: new NodeClock(), disk, random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics };
   const scratch = new RamBackend();
-  await backUpV2(ports, { from, to, scratch, warn, ignoredKinds: kindsWithoutV2 }).finally(() => scratch.close());
+  const peekStore = (wanted: readonly Bucket[]) => peekBuckets(memberPaths(from).store, wanted);
+  await backUpV2(ports, { from, to, scratch, peekStore, ignoredKinds: kindsWithoutV2 }).finally(() => scratch.close());
 }
 
 /** Retry interval for the lock of a data directory that is in use. */

@@ -13,12 +13,12 @@ import {
   isJournalDirectory,
   memberPaths,
 } from "../../member/index.ts";
-import { silentLogger } from "../../ports/index.ts";
+import { silentLogger, unreadMetrics } from "../../ports/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import type { QuotaRules } from "../../state/quota/index.ts";
 import { readQuotaRules } from "../../state/quota/index.ts";
 import { firstReleaseWithoutTree, surveyV2 } from "../../state/v2/index.ts";
-import { unreadMetrics, whileStopped } from "./data-directory.ts";
+import { whileStopped } from "./data-directory.ts";
 
 /**
  * The bcrypt cost for hashing the passwords that a member of etcd 3.4 wrote to the WAL in plain text. It is the default
@@ -54,7 +54,7 @@ export function exportDirectory(options: DirectoryExport, timeoutMs: number): Pr
     const backend = openBackend(store);
     try {
       const ports = { clock: new NodeClock(), disk, log: silentLogger, metrics: unreadMetrics, extensions };
-      const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+      const membership = new Membership({ backend });
       const held = heldKinds({ backend, membership, v2: atOnce(surveyV2(backend)) });
 
       if (options.snapshotPath === undefined) {

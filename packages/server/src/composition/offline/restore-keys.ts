@@ -4,10 +4,10 @@
 import { KeyValue } from "@etcd-ts/proto";
 import { LmdbBackend, NodeClock, NodeDisk } from "../../adapters/index.ts";
 import { type RestoreOptions, restoreMember } from "../../member/index.ts";
-import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
+import { type Backend, buckets, silentLogger, unreadMetrics } from "../../ports/index.ts";
 import { encodeLeaseRecord, leaseKey, leaseTtlMax } from "../../state/lease/index.ts";
 import { bumpedRevisionMax, encodeRevisionKey, writeScheduledCompaction } from "../../state/mvcc/index.ts";
-import { type RestoredMember, unreadMetrics } from "./data-directory.ts";
+import type { RestoredMember } from "./data-directory.ts";
 
 const commitBytes = 16 * 1024 * 1024;
 

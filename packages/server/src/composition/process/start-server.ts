@@ -217,6 +217,7 @@ function memberOptions(config: ServerConfig): JoiningOptions {
     absoluteDataDir: absolutePath(config.dataDir),
     absoluteWalDir: absolutePath(config.walDir),
     bootstrapsLegacy: isLegacy(compat),
+    allowsNoVoter: compat === "2.3",
     unknownDeadlines: compat === "3.4",
   };
 }

@@ -1,6 +1,7 @@
 export { Backup } from "./backup.ts";
 export type { BackupOptions } from "./backup-context.ts";
 export { type BackupStatus, backupStatusResponse } from "./backup-status.ts";
+export { provenEntriesAfter } from "./proven-entries.ts";
 export type { Replay, ReplayProgress } from "./replay.ts";
 export { detachFromCluster, type RestoreParts, restorePoint } from "./restore-point.ts";
 export { readTimelineRecord, recordBranch } from "./timeline-record.ts";

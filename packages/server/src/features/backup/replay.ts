@@ -1,10 +1,18 @@
 /** Loads a checkpoint into a store, and applies archived entries to it through the member's own state machine. */
-import { DecodeError } from "@etcd-ts/proto";
+
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { endOfTurn } from "../../lib/wait.ts";
-import { decodeContent, type MemberState, openState, type StatePorts, StoreContentError } from "../../member/index.ts";
+import {
+  closeState,
+  decodeContent,
+  LogReplay,
+  type MemberState,
+  openOfflineState,
+  type StatePorts,
+  StoreContentError,
+} from "../../member/index.ts";
 import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
-import { decodeCommittedChange, readLogRequest, UnknownRequestError } from "../../state/apply/index.ts";
+import { tryReadLogRequest, UnknownRequestError } from "../../state/apply/index.ts";
 import { BoundedIndexBuilder, type HistoryDropper } from "../../state/mvcc/index.ts";
 import {
   ArchiveError,
@@ -15,6 +23,7 @@ import {
   type Stamp,
   type Timeline,
 } from "./archive/index.ts";
+import { provenEntriesAfter } from "./proven-entries.ts";
 
 /** The progress of a restore: bytes of the snapshot first, then entries. */
 export interface ReplayProgress {
@@ -51,6 +60,7 @@ interface LoadedCheckpoint {
   readonly checkpoint: CheckpointInfo;
   readonly fingerprint: string | undefined;
   readonly state: MemberState;
+  readonly log: LogReplay;
   readonly dropper: HistoryDropper;
 }
 
@@ -61,20 +71,12 @@ const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteR
  * in V8's young generation.
  */
 const commitBytes = 8 * 1024 * 1024;
-const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
-/** Member options for an offline replay. They do not affect the stored state. */
-const offlineOptions = {
-  compactionSleepMs: 0,
-  compactionBatchLimit: 50_000,
-  maxRequestBytes: 0,
-  watchProgressNotifyIntervalMs: 600_000,
-  version: "3.7.0",
-};
 
 /** A member state that was restored to one point of a timeline, and can be advanced by replaying further entries. */
 export class Replay {
   readonly state: MemberState;
   readonly #parts: ReplayParts;
+  readonly #log: LogReplay;
   readonly #dropper: HistoryDropper;
   /** The last entry of the checkpoint, which the first segment must continue. */
   readonly #start: ReadPosition;
@@ -106,16 +108,14 @@ export class Replay {
         : error;
     });
 
-    const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
-    const state = openState(
-      { ...ports, clock: withoutPauses(ports.clock) },
-      { ...offlineOptions, ...settings },
-      { ...source, storeOptions: { ...storeOptions, restored: await index.finish(backend) } },
-    );
-    return new Replay(parts, { checkpoint, fingerprint, state, dropper: index.dropper });
+    const storeOptions = { cacheBytesMax: 0, restored: await index.finish(backend) };
+    const state = openOfflineState({ ...ports, clock: withoutPauses(ports.clock) }, backend, storeOptions);
+    const log = new LogReplay(state, { maxLearners: settings.maxLearners, onDoubt: parts.warn });
+    return new Replay(parts, { checkpoint, fingerprint, state, log, dropper: index.dropper });
   }
 
-  private constructor(parts: ReplayParts, { checkpoint, fingerprint, state, dropper }: LoadedCheckpoint) {
+  private constructor(parts: ReplayParts, { checkpoint, fingerprint, state, log, dropper }: LoadedCheckpoint) {
+    this.#log = log;
     this.#parts = parts;
     this.#dropper = dropper;
     this.#start = { index: checkpoint.index, fingerprint };
@@ -140,9 +140,8 @@ export class Replay {
     if (startIndex === limits.toIndex) return true;
 
     const position = startIndex === this.#start.index ? this.#start : { index: startIndex };
-    for await (const run of timeline.entriesAfter(position)) {
+    for await (const run of provenEntriesAfter(timeline, position)) {
       const isDone = this.#applyRun(run, limits);
-      this.state.machine.stage();
       onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });
       if (isDone) return true;
 
@@ -165,8 +164,7 @@ export class Replay {
 
   /** Stops the background work of the state. The store stays open. */
   close(): void {
-    this.state.watchHub.close();
-    this.state.store.close();
+    closeState(this.state);
   }
 
   /**
@@ -201,6 +199,12 @@ export class Replay {
       !this.#mayEndRevision(entry, stamp);
 
     let at = 0;
+    function* entriesOf(stamp: Stamp): Generator<Entry> {
+      const lastIndex = Math.min(stamp.index, toIndex ?? stamp.index);
+      while (at < entries.length && entries[at]!.index <= lastIndex && isWithinLimits(entries[at]!, stamp))
+        yield entries[at++]!;
+    }
+
     for (const stamp of stamps) {
       if (stamp.timeMs > toTimeMs && stamp.index > throughIndex) {
         if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
@@ -208,9 +212,13 @@ export class Replay {
       }
 
       const first = at;
-      const lastIndex = Math.min(stamp.index, toIndex ?? stamp.index);
-      while (at < entries.length && entries[at]!.index <= lastIndex && isWithinLimits(entries[at]!, stamp))
-        this.#apply(entries[at++]!, segment.name);
+      try {
+        this.#log.apply(entriesOf(stamp));
+      } catch (error) {
+        if (!(error instanceof UnknownRequestError)) throw error;
+        const entry = `entry ${entries[at - 1]!.index} in object ${segment.name}`;
+        throw new ArchiveError(`${entry} is ${error.message}: restore it with a newer release`);
+      }
       if (at === first) return true;
 
       const { index, term } = entries[at - 1]!;
@@ -247,23 +255,6 @@ export class Replay {
     return true;
   }
 
-  /**
-   * Applies one entry. Membership changes are applied too, because they advance the v2 index that later v2 requests
-   * compare with.
-   */
-  #apply(entry: Entry, objectName: string): void {
-    const { machine } = this.state;
-    try {
-      if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
-      else if (entry.data.length > 0) machine.apply(entry);
-    } catch (error) {
-      if (!(error instanceof UnknownRequestError)) throw error;
-      throw new ArchiveError(
-        `entry ${entry.index} in object ${objectName} is ${error.message}: restore it with a newer release`,
-      );
-    }
-  }
-
   #warnOfLateEntries(timeMs: number): void {
     const time = new Date(timeMs).toISOString();
     this.#parts.warn(
@@ -274,12 +265,7 @@ export class Replay {
 
 /** Returns the kind of an entry's request, if it has a known one. */
 function fieldOf({ type, data }: Entry): string | undefined {
-  try {
-    return type === EntryType.normal && data.length > 0 ? readLogRequest(data).field : undefined;
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  return type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data)?.field : undefined;
 }
 
 /** Passes the slices of a checkpoint through, and adds its keys to `index`, which saves reading the store again. */

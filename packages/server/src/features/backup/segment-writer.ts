@@ -2,7 +2,9 @@
 
 import type { Entry } from "@etcd-ts/raft";
 import { assert, required } from "../../lib/assert.ts";
+import { wasRefused } from "../../member/index.ts";
 import { ObjectStoreError } from "../../ports/index.ts";
+import { withLearnerVerdict } from "../../state/apply/index.ts";
 import { fingerprintOf, type Heartbeat, isArchiveDamage, type SegmentLink } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp } from "./backup-context.ts";
@@ -180,7 +182,8 @@ export class SegmentWriter {
     const stamps = recent.stampsOf(first.index, last.index);
     const previous = progress.tail?.index === first.index - 1 && this.isAtTail ? this.#link : undefined;
     const known = stamps.findLast(({ revision }) => revision > 0) ?? progress.tail ?? progress.checkpoints[0];
-    const content = { previous, stamps, entries: await withoutSecrets(entries, hash) };
+    const judged = entries.map((one) => withLearnerVerdict(one, () => !wasRefused(member.state.backend, one.index)));
+    const content = { previous, stamps, entries: await withoutSecrets(judged, hash) };
     const segment = await progress.timeline.append(content, known?.revision ?? 1);
     progress.add(segment);
     this.#link = { name: segment.name, fingerprint: fingerprintOf(last) };

@@ -4,6 +4,7 @@
  * segments.
  */
 
+import { leasepb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import type { MemberState } from "../../member/index.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -188,6 +189,12 @@ async function finish(replay: Replay): Promise<Reached> {
 }
 
 /**
+ * The minimum lease TTL under the longest election timeout. Releases before 1.4 raised a TTL to their own minimum as
+ * they stored it, so a lease up to this TTL is compared only by its ID.
+ */
+const minTtlMax = 75;
+
+/**
  * Hashes the state for comparison. Users are compared by auth revision, because members can hold different salted
  * hashes of one password.
  */
@@ -196,11 +203,11 @@ async function hashesOf({ store, backend, auth, v2 }: MemberState) {
   assert(!isFailure(kv), "the current revision can be hashed");
 
   let leasesAndRoles = 0;
-  for (const bucket of [buckets.lease, buckets.authRoles]) {
-    backend.scan(bucket, (_key, value) => {
-      leasesAndRoles = updateCrc32c(leasesAndRoles, value, 0, value.length);
-    });
-  }
+  const add = (value: Uint8Array) => {
+    leasesAndRoles = updateCrc32c(leasesAndRoles, value, 0, value.length);
+  };
+  backend.scan(buckets.lease, (id, value) => add(leasepb.Lease.decode(value).ttl > minTtlMax ? value : id));
+  backend.scan(buckets.authRoles, (_name, value) => add(value));
 
   const { hash, hashRevision: revision, compactRevision } = kv;
   return { revision, hash, compactRevision, leasesAndRoles, authRevision: auth.store.revision, v2Index: v2.index };

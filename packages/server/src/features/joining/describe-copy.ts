@@ -1,8 +1,7 @@
 /** Builds the `DataCopy` of a running member, and of a data directory whose member is stopped. */
-import { EntryType } from "@etcd-ts/raft";
-import { entriesAfter, generationsOf, type Member, type MemberOptions, type OwnHistory } from "../../member/index.ts";
+import { entriesAfter, type Member, type MemberOptions, type OwnHistory } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
-import { decodeCommittedChange } from "../../state/apply/index.ts";
+import { membershipAfter } from "../../state/apply/index.ts";
 import { formatId, formatLineage, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { Survivor } from "../recovery/index.ts";
 import type { DataCopy, ListedMember } from "./data-copy.ts";
@@ -26,21 +25,19 @@ export interface RunningLog extends Pick<DataCopy, "log" | "samples" | "isChosen
 export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog): DataCopy {
   const { membership, appliedIndex } = member;
 
-  // A voter that is being added or promoted may already take part in a quorum elsewhere.
-  const changes = entriesAfter(raftLog, appliedIndex)
-    .filter(({ type }) => type !== EntryType.normal)
-    .flatMap((entry) => decodeCommittedChange(entry).change ?? []);
-  const added = changes.flatMap((change) => (change.type === "add" ? change.member : []));
-  const isPromoted = (id: bigint) => changes.some((change) => change.type === "promote" && change.id === id);
+  // A voter that is being added or promoted may already take part in a quorum elsewhere, and one that is being removed
+  // may still do so.
+  const next = membershipAfter(membership, entriesAfter(raftLog, appliedIndex));
+  const leaving = membership.members.filter(({ id }) => next.isRemoved(id));
 
   return {
     ...facts,
     memberId: formatId(member.memberId),
     clusterId: formatId(member.clusterId),
-    generation: formatLineage(generationsOf({ raftLog, appliedIndex, membership })),
+    generation: formatLineage(next.generations),
     term: member.term,
     revision: member.store.currentRevision,
-    members: [...membership.members, ...added].map((one) => listed(one, isPromoted(one.id))),
+    members: [...next.members, ...leaving].map(listed),
   };
 }
 
@@ -72,11 +69,11 @@ export function copyOfSurvivor(survivor: Survivor, notes: StoredNotes): DataCopy
     lastWriteMs: notes.lastWriteMs,
     log: { end, commit, termStarts: termStartsUpTo(raftLog, trusted) },
     samples: [...compacted, ...samplesUpTo(raftLog, trusted)].slice(-samplesMax),
-    members: survivor.membership.members.map((one) => listed(one, false)),
+    members: survivor.membership.members.map(listed),
     isChosen: false,
   };
 }
 
-function listed({ id, name, peerUrls, isLearner }: ReadonlyMember, isPromoted: boolean): ListedMember {
-  return { id: formatId(id), name, peerUrls, isVoter: !isLearner || isPromoted };
+function listed({ id, name, peerUrls, isLearner }: ReadonlyMember): ListedMember {
+  return { id: formatId(id), name, peerUrls, isVoter: !isLearner };
 }

@@ -162,7 +162,7 @@ async function openCache({ ports, options }: Starting, headers: Omit<StateSource
     let backend: Backend | undefined;
     try {
       backend = ports.openBackend(path);
-      const membership = new LiveMembership({ backend, maxLearners: 0 });
+      const membership = new LiveMembership({ backend });
       return { membership, state: openState(ports, options, { ...headers, backend, membership }) };
     } catch (error) {
       await backend?.close().catch(() => {});

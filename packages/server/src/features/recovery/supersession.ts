@@ -2,13 +2,11 @@
  * Decides whether an old witness shows that another history has superseded that of a member's cluster (ADR 0033): the
  * old members have overruled the cluster's fence, or the cluster of a quorum recovery has written a later one.
  */
-import { EntryType } from "@etcd-ts/raft";
-import { keyString } from "../../lib/key-string.ts";
 import { within } from "../../lib/wait.ts";
-import { entriesAfter, type Identity, memberPaths, type OwnHistory, type Supersession } from "../../member/index.ts";
-import type { Backend, Disk } from "../../ports/index.ts";
-import { decodeCommittedChange } from "../../state/apply/index.ts";
-import { formatId, Membership, type OldWitness } from "../../state/membership/index.ts";
+import { entriesAfter, type Identity, memberPaths, type StoredHistory, type Supersession } from "../../member/index.ts";
+import type { Disk } from "../../ports/index.ts";
+import { membershipAfter } from "../../state/apply/index.ts";
+import { formatId, type OldWitness } from "../../state/membership/index.ts";
 import { type Claim, checkClaim, decodeRecord, fenceText, readOverruledFences } from "../witness/index.ts";
 import { type RecoveryPorts, withPlace } from "./consult-witness.ts";
 import type { Directories } from "./survivor.ts";
@@ -20,14 +18,9 @@ const readMsMax = 2_000;
 
 const loses = "the writes that the other cluster lacks, which are set aside in this data directory";
 
-/** A member's log, and the witnesses that it has applied. */
-interface OldWitnessHistory extends Omit<OwnHistory, "membership"> {
-  readonly membership: Pick<Membership, "witness" | "oldWitnesses">;
-}
-
 /** A member that does not run yet. */
 interface StoppedMember extends Identity {
-  readonly history: OldWitnessHistory;
+  readonly history: StoredHistory;
 }
 
 /** The evidence in a witness that another history was chosen. */
@@ -82,34 +75,8 @@ export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): 
 }
 
 /** Returns a member's old witnesses, with the committed changes that its store lacks after a crash. */
-export function oldWitnessesOf({ raftLog, appliedIndex, membership }: OldWitnessHistory): readonly OldWitness[] {
+export function oldWitnessesOf({ raftLog, appliedIndex, membership }: StoredHistory): readonly OldWitness[] {
   const { commit } = raftLog.initialState().hardState;
-  const replayed = scratchCopyOf(membership, appliedIndex);
-
-  for (const entry of entriesAfter(raftLog, appliedIndex)) {
-    if (entry.type === EntryType.normal || entry.index > commit) continue;
-
-    const { oldWitness, witness } = decodeCommittedChange(entry);
-    if (oldWitness !== undefined) replayed.applyOldWitness(oldWitness);
-    if (witness !== undefined) replayed.applyWitness(witness.change, witness.index, witness);
-  }
-
-  return replayed.oldWitnesses;
-}
-
-/** Returns a membership in memory that has only these witnesses. */
-function scratchCopyOf({ witness, oldWitnesses }: OldWitnessHistory["membership"], index: number): Membership {
-  const records = new Map<string, Uint8Array>();
-  const backend: Pick<Backend, "get" | "put" | "delete" | "slice"> = {
-    get: (_, key) => records.get(keyString(key)),
-    put: (_, key, value) => void records.set(keyString(key), value),
-    delete: (_, key) => void records.delete(keyString(key)),
-    slice: () => [],
-  };
-
-  const copy = new Membership({ backend, maxLearners: 0 });
-  if (witness !== undefined)
-    copy.applyWitness({ type: "set", id: witness.id, url: witness.url, onlyFirst: false }, index);
-  copy.applyOldWitness({ type: "add", witnesses: oldWitnesses });
-  return copy;
+  const committed = entriesAfter(raftLog, appliedIndex).filter(({ index }) => index <= commit);
+  return membershipAfter(membership, committed).oldWitnesses;
 }

@@ -22,6 +22,7 @@ import {
   type PointSource,
   Timeline,
 } from "../backup/archive/index.ts";
+import { provenEntriesAfter } from "../backup/index.ts";
 import { PrimaryWatch } from "./primary-watch.ts";
 import type { ReplicaMachine } from "./replica-machine.ts";
 
@@ -253,7 +254,7 @@ export class ArchiveFollower {
     const from = { index: this.#index, fingerprint: machine.record?.position?.fingerprint || undefined };
     const hasDiverged = () => machine.record?.isDiverged === true;
     try {
-      for await (const run of hasDiverged() ? [] : primary.timeline.entriesAfter(from)) {
+      for await (const run of hasDiverged() ? [] : provenEntriesAfter(primary.timeline, from)) {
         const commands = commandsOf(run);
         for (let at = 0; at < commands.length; at += windowCommands)
           await propose(commands.slice(at, at + windowCommands));
@@ -268,7 +269,7 @@ export class ArchiveFollower {
 
     if (!hasDiverged()) return undefined;
     return new ArchiveError(
-      `the revision differs from the primary's at entry ${this.#index}; waiting for its next checkpoint`,
+      `the state differs from the primary's at entry ${this.#index}; waiting for its next checkpoint`,
     );
   }
 

@@ -10,20 +10,20 @@
  */
 
 import { type EtcdError, etcdError, Request, replicapb } from "@etcd-ts/proto";
-import { type Entry, EntryType } from "@etcd-ts/raft";
+import type { EntryType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { buckets } from "../../ports/index.ts";
 import { Alarms } from "../../state/alarm/index.ts";
 import {
   type CoreState,
-  decodeCommittedChange,
   type Extension,
   type ExtensionState,
   type Extensions,
   StateMachine,
+  withLearnerLimit,
 } from "../../state/apply/index.ts";
 import type { Requester } from "../../state/auth/index.ts";
-import { Membership } from "../../state/membership/index.ts";
+import { Membership, UnknownMemberError } from "../../state/membership/index.ts";
 import { bumpedRevisionMax } from "../../state/mvcc/index.ts";
 import {
   indexMarkerPath,
@@ -126,17 +126,21 @@ export class ReplicaMachine implements ExtensionState {
     if (source === undefined || position === undefined || end === undefined || record.isDiverged) return;
     if (end.index - entries.length > position.index || end.index <= position.index) return;
 
-    this.#primary ??= this.#createPrimary(source);
+    this.#primary ??= this.#createPrimary();
     let { index } = position;
     try {
       for (const { type, data } of entries.slice(entries.length - (end.index - index))) {
-        applyEntry(this.#primary, { type: type as EntryType, data, index: index + 1, term: 0 });
+        const entry = { type: type as EntryType, data, index: index + 1, term: 0 };
+        this.#primary.apply(withLearnerLimit(entry, source.maxLearners));
         index++;
       }
-    } finally {
+    } catch (error) {
       // Record how far the run got, because an entry from a newer release stops the member. After the member is
-      // upgraded, the run continues from that position.
-      if (index < end.index) this.#store({ ...record, position: { ...position, index } });
+      // upgraded, the run continues from that position. An unknown member shows that the primary had another limit.
+      const isDiverged = error instanceof UnknownMemberError;
+      this.#store({ ...record, position: { ...position, index }, isDiverged });
+      if (isDiverged) return;
+      throw error;
     }
 
     const revision = this.#state.store.currentRevision;
@@ -144,10 +148,10 @@ export class ReplicaMachine implements ExtensionState {
     this.#store({ ...this.#withoutParts(record), position: { ...end, revision }, isDiverged });
   }
 
-  #createPrimary({ maxLearners }: replicapb.ReplicaLoad): StateMachine {
+  #createPrimary(): StateMachine {
     const backend = primaryBuckets(this.#state.backend);
     this.#primaryAlarms ??= new Alarms({ backend, metrics: this.#state.metrics });
-    const membership = new Membership({ backend, maxLearners });
+    const membership = new Membership({ backend });
     const state = { ...this.#state, membership, alarms: this.#primaryAlarms };
     return new StateMachine(state, this.#extensions, { isForeign: true });
   }
@@ -233,12 +237,3 @@ export const replicaExtension: Extension<ReplicaMachine> = {
   },
   open: (core, extensions) => new ReplicaMachine(core, extensions),
 };
-
-/**
- * Applies an entry of the primary. A request that the state machine rejects is not an error, because the primary
- * rejected it too.
- */
-function applyEntry(machine: StateMachine, entry: Entry): void {
-  if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
-  else if (entry.data.length > 0) machine.apply(entry);
-}

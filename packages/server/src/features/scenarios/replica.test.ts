@@ -260,7 +260,7 @@ test("a replica whose revision is ahead of its primary's reports the difference,
     sites.replica.hosts.flatMap(({ ends }) => ends),
     [],
   );
-  for (const { replica } of sites.replicas) assert.match(replica.status().problem, /revision differs/);
+  for (const { replica } of sites.replicas) assert.match(replica.status().problem, /state differs/);
 });
 
 /** Starts both clusters, and lets the replica apply `count` puts that the other side of a split has uploaded. */

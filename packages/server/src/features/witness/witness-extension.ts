@@ -18,7 +18,7 @@ export const witnessExtension: Extension<ExtensionState & { isSet(): boolean }> 
     snapshotRefusal: "the cluster has a witness, and the member is not known to support that: upgrade that member",
   },
   export: (backend) => {
-    const { witness } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+    const { witness } = new Membership({ backend });
     const warning =
       "Go etcd has no witness, so it is dropped. Members that still have it ignore Go etcd: export all members, or " +
       'restart this one and run "etcdctl witness remove" first';

@@ -1,5 +1,6 @@
 // Tests the checks that protect the quorum from membership changes, and the forwarding of promotions, with scripted
 // peers.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdError } from "@etcd-ts/proto";
@@ -9,6 +10,7 @@ import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/ind
 import {
   computeMemberId,
   encodeConfigChangeContext,
+  encodeLearnerAddition,
   encodeMember,
   encodeMembers,
   encodeRemovalCause,
@@ -42,6 +44,8 @@ function fixture(members: readonly ReadonlyMember[], strict = true) {
   const responses: PeerResponse[] = [];
 
   const changes = new MembershipChanges({
+    maxLearners: 1,
+    keepsLastVoter: true,
     memberId: 1n,
     membership,
     network: {
@@ -121,10 +125,10 @@ test("an automatic change is wanted only while the leader, the term and the memb
 
   for (const upset of upsets) {
     const parts = fixture(withLearner);
-    await parts.changes.addLearner(memberOf(5n));
+    await parts.changes.addLearner(memberOf(5n, { isLearner: true }));
     await parts.changes.promote(4n, { isAutomatic: true });
     await parts.changes.promote(4n);
-    const wanted = () => parts.proposed.map(({ isWanted }) => isWanted?.());
+    const wanted = () => parts.proposed.map(({ check }) => check && check() === undefined);
 
     assert.deepEqual(wanted(), [true, true, undefined]);
     upset(parts);
@@ -185,7 +189,7 @@ test("a proposed change carries only the fields of the member that it sets", asy
   const { changes, clock, proposed } = fixture(withLearner);
   const { peerUrls } = newVoter;
   await changes.add(newVoter);
-  await changes.addLearner(memberOf(5n));
+  await changes.addLearner(memberOf(5n, { isLearner: true }));
   await changes.update(2n, peerUrls);
   await changes.promote(4n);
 
@@ -195,7 +199,7 @@ test("a proposed change carries only the fields of the member that it sets", asy
     proposed.map(({ type, nodeId, context }) => [type, nodeId, context]),
     [
       [ConfChangeType.addNode, id, encodeMember(memberOf(id, { ...unstarted, peerUrls }))],
-      [ConfChangeType.addLearnerNode, 5n, encodeMember(memberOf(5n))],
+      [ConfChangeType.addLearnerNode, 5n, encodeLearnerAddition(memberOf(5n, { isLearner: true }), 1)],
       [ConfChangeType.updateNode, 2n, encodeMember(memberOf(2n, { ...unstarted, peerUrls }))],
       [ConfChangeType.addNode, 4n, encodeConfigChangeContext({ member: promoted, isPromote: true })],
     ],

@@ -39,12 +39,12 @@ test("a change is not retried once its request has ended, or it is no longer wan
   const { member, proposals, countAfter } = await fixture(9);
   void proposals.configure(removal);
   member.requests.failAll();
-  let isWanted = true;
-  const outcome = proposals.configure({ ...removal, isWanted: () => isWanted });
-  isWanted = false;
+  let refusal: Error | undefined;
+  const outcome = proposals.configure({ ...removal, check: () => refusal });
+  refusal = new Error("no longer wanted");
 
   assert.equal(await countAfter(300), 2);
-  assert.deepEqual(await outcome, new Error("the leader or the membership changed before the change was committed"));
+  assert.deepEqual(await outcome, refusal);
 });
 
 test("a member's removal completes only the requests to remove that member", async () => {

@@ -84,11 +84,9 @@ export class ChangeProposals {
     const { clock } = this.#core.local.ports;
     if (!pending.has(change.id)) return;
 
-    const { isWanted, ...confChange } = change;
-    if (isWanted?.() === false) {
-      const error = new Error("the leader or the membership changed before the change was committed");
-      return void pending.settle(change.id, { error, response: undefined });
-    }
+    const { check, ...confChange } = change;
+    const error = check?.();
+    if (error !== undefined) return void pending.settle(change.id, { error, response: undefined });
 
     // Register first: a single-member cluster may apply the change during the call.
     this.#underWay.set(change.id, change);

@@ -7,9 +7,8 @@
 import { ExtensionRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
-import { decodeCommittedChange, readLogRequest } from "../../state/apply/index.ts";
+import { decodeCommittedChange, isV2ClientWrite, readLogRequest } from "../../state/apply/index.ts";
 import { compareLineage, type Generation, generationName, parseLineage } from "../../state/membership/index.ts";
-import { namespaces } from "../../state/v2/index.ts";
 
 /** A member's log, and the state that it has applied. */
 export interface OwnHistory {
@@ -118,14 +117,12 @@ export function hasWritesBeyond(
 }
 
 /** Returns whether an entry may change the data of clients. Throws a `DecodeError` if it is malformed. */
-export function isClientWrite({ type, data }: Entry): boolean {
+export function isClientWrite(entry: Entry): boolean {
+  const { type, data } = entry;
   if (type !== EntryType.normal || data.length === 0) return false;
 
   const found = readLogRequest(data);
-  if ("request" in found) {
-    const { method, path } = found.request;
-    return method !== "QGET" && method !== "SYNC" && !path.startsWith(namespaces.members);
-  }
+  if ("request" in found) return isV2ClientWrite(entry);
   if (found.field === "extension") return !ExtensionRequest.decode(found.raw).kind.startsWith("autopilot");
   return !housekeeping.has(found.field);
 }

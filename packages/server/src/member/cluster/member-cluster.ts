@@ -96,6 +96,8 @@ export class MemberCluster {
 
     this.changes = new MembershipChanges({
       ...shared,
+      maxLearners: options.maxLearners,
+      keepsLastVoter: options.allowsNoVoter !== true,
       strict: options.strictReconfigCheck,
       releaseLeadership: (id) => this.leadership.release(id),
       configure: (change) => this.#changeProposals.configure(change),

@@ -27,6 +27,8 @@ function fixture({ strict = true } = {}) {
   const warned: unknown[] = [];
   const state = { isLeader: true, outcome: members as ChangeOutcome };
   const changes = new MembershipChanges({
+    maxLearners: 1,
+    keepsLastVoter: true,
     memberId: 1n,
     membership: {
       members,
@@ -73,12 +75,12 @@ test("a voter is added only if the connected members form a quorum of the enlarg
 test("a removal that has waited behind other changes is not proposed if it would remove the last voter", async () => {
   const { members, configured, changes } = fixture();
   await changes.remove(1n);
-  const { isWanted } = configured[0] as ProposedChange;
+  const { check } = configured[0] as ProposedChange;
 
   members.splice(1, 1);
-  assert.equal(isWanted?.(), true);
+  assert.equal(check?.(), undefined);
   members.splice(1, 1);
-  assert.equal(isWanted?.(), false);
+  assert.match(String(check?.()), /cannot remove the last voting member/);
 });
 
 test("a peer counts as healthy for adding a member only after it has been connected for more than five seconds", async () => {

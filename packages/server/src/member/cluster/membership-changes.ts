@@ -15,6 +15,7 @@ import {
   computeMemberId,
   decodeMembers,
   encodeConfigChangeContext,
+  encodeLearnerAddition,
   encodeMember,
   encodeRemovalCause,
   formatId,
@@ -34,8 +35,8 @@ const promoteRetryMs = 100;
 /** The member list after a change, or the error that prevented it. */
 export type ChangeOutcome = readonly ReadonlyMember[] | Error;
 
-/** A membership change to propose. It is neither proposed nor retried once `isWanted` returns false. */
-export type ProposedChange = Omit<ConfChange, "id"> & { readonly isWanted?: (() => boolean) | undefined };
+/** A membership change to propose. It is neither proposed nor retried once `check` returns an error. */
+export type ProposedChange = Omit<ConfChange, "id"> & { readonly check?: (() => Error | undefined) | undefined };
 
 /** Options of a removal or a promotion. */
 export interface ChangeOptions {
@@ -57,6 +58,8 @@ export interface MembershipChangesParts {
   readonly log: Logger;
   readonly counters: Pick<MemberCounters, "learnerPromoteSuccesses" | "learnerPromoteFailures">;
   readonly strict: boolean;
+  readonly maxLearners: number;
+  readonly keepsLastVoter: boolean;
   readonly timeoutMs: number;
   status(): Status;
   leaderId(): bigint;
@@ -89,8 +92,7 @@ export class MembershipChanges {
     const refusal = this.#mayAdd(member);
     if (refusal !== undefined) return this.#refuse("rejecting member add request", refusal);
 
-    const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
-    const members = await this.#parts.configure({ type, nodeId: id, context: encodeMember(member) });
+    const members = await this.#parts.configure(this.#addition(member));
     return members instanceof Error ? members : { member, members };
   }
 
@@ -99,22 +101,29 @@ export class MembershipChanges {
    * does not affect the quorum.
    */
   addLearner(member: ReadonlyMember): Promise<ChangeOutcome> {
-    const change = { type: ConfChangeType.addLearnerNode, nodeId: member.id, context: encodeMember(member) };
-    return this.#parts.configure({ ...change, isWanted: this.#guard({ isAutomatic: true }) });
+    return this.#parts.configure({ ...this.#addition(member), check: this.#guard({ isAutomatic: true }) });
+  }
+
+  #addition(member: ReadonlyMember): ProposedChange {
+    if (!member.isLearner) return { type: ConfChangeType.addNode, nodeId: member.id, context: encodeMember(member) };
+
+    const context = encodeLearnerAddition(member, this.#parts.maxLearners);
+    return { type: ConfChangeType.addLearnerNode, nodeId: member.id, context };
   }
 
   /** Removes a member from the cluster permanently. */
   async remove(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
-    // The proposal can wait behind another change, after which this member may be the last voter.
-    const { strict, membership } = this.#parts;
-    const leavesVoter = () => !strict || membership.voters.some((voter) => voter.id !== id);
-    const isWanted = this.#guard(options) ?? leavesVoter;
-    const refusal = this.#mayRemove(id);
+    // The leader drops the removal of the last voter. This member notices why when it proposes the change again.
+    const { membership, keepsLastVoter } = this.#parts;
+    const isLast = () => membership.voters.every((voter) => voter.id === id);
+    const checkVoters = () => (keepsLastVoter && isLast() ? etcdError("lastVoter") : undefined);
+    const check = this.#guard(options) ?? checkVoters;
+    const refusal = this.#mayRemove(id) ?? checkVoters();
     if (refusal !== undefined) return this.#refuse("rejecting member remove request", refusal);
 
     await this.#parts.releaseLeadership(id);
     const context = encodeRemovalCause(options.cause ?? (options.isAutomatic ? "automatic" : "operator"));
-    return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context, isWanted });
+    return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context, check });
   }
 
   /** Updates the peer URLs of a member. */
@@ -162,19 +171,22 @@ export class MembershipChanges {
 
     const member = { id, name: "", peerUrls: [], clientUrls: [], isLearner: false };
     const context = encodeConfigChangeContext({ member, isPromote: true });
-    return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context, isWanted: this.#guard(options) });
+    return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context, check: this.#guard(options) });
   }
 
   /**
    * For an automatic change, returns a check that this member is still the leader, with the same term and membership as
    * now.
    */
-  #guard({ isAutomatic }: ChangeOptions): ProposedChange["isWanted"] {
+  #guard({ isAutomatic }: ChangeOptions): ProposedChange["check"] {
     if (isAutomatic !== true) return undefined;
     const { membership, memberId, status, leaderId } = this.#parts;
     const { members } = membership;
     const { term } = status();
-    return () => leaderId() === memberId && status().term === term && membership.members === members;
+    return () => {
+      if (leaderId() === memberId && status().term === term && membership.members === members) return undefined;
+      return new Error("the leader or the membership changed before the change was committed");
+    };
   }
 
   async #forwardPromotion(id: bigint): Promise<ChangeOutcome | undefined> {

@@ -1,11 +1,14 @@
 // Tests what a v2 backup copies from a hand-built log, and how it treats a source that may be running.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ExtensionRequest, membershippb, Request } from "@etcd-ts/proto";
-import { ConfChangeType, encodeConfChange, noBytes } from "@etcd-ts/raft";
-import { DiskError } from "../../ports/index.ts";
+import { ExtensionRequest, Request } from "@etcd-ts/proto";
+import { ConfChangeType, type Entry, noBytes } from "@etcd-ts/raft";
+import { type Bucket, DiskError } from "../../ports/index.ts";
 import { RecordedLog } from "../../ports/testing/index.ts";
+import { withLearnerLimit } from "../../state/apply/index.ts";
 import { encodeConfigChangeContext } from "../../state/membership/index.ts";
+import { writeApplied } from "../../state/mvcc/index.ts";
 import { recordAttributes, recordIndexMarker, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
@@ -16,13 +19,19 @@ import { hostWithLog, openFileCount, storageOf, toolPortsOf } from "../testing/s
 import { backUpV2 } from "./back-up-v2.ts";
 
 const to = { ...baseOptions, dataDir: "copy" };
-const backUp = (host: BareHost, warn?: (message: string) => void) =>
-  backUpV2(toolPortsOf(host), { from: baseOptions, to, scratch: new MemoryBackend(), ignoredKinds: ["quota"], warn });
+const backUp = (host: BareHost, store = new MemoryBackend()) => {
+  const everything = { start: noBytes, limit: 10_000 };
+  const peekStore = (wanted: readonly Bucket[]) =>
+    wanted.flatMap((bucket) => store.slice(bucket, everything).map((entry) => ({ bucket, ...entry })));
+  const scratch = new MemoryBackend();
+  return backUpV2(toolPortsOf(host), { from: baseOptions, to, scratch, ignoredKinds: ["quota"], peekStore });
+};
+const extension = (kind: string) => v3Entry("extension", ExtensionRequest.encode({ kind, payload: noBytes }));
 const write = (name: string) => v2Entry("PUT", `/1/${name}`);
 
 /** Backs up the host's member, cuts the power, and starts a member on the backup. */
-async function restored(source: BareHost, warn?: (message: string) => void): Promise<Member> {
-  await backUp(source, warn);
+async function restored(source: BareHost, store?: MemoryBackend): Promise<Member> {
+  await backUp(source, store);
   const host = new BareHost();
   host.disk = source.disk.cutPower({ survival: "none" });
   return host.start({ dataDir: "copy", forceNewCluster: true });
@@ -85,26 +94,35 @@ for (const [when, snapshotCount] of [
   });
 }
 
-test("a v2 backup counts a second learner in the v2 index only if the log shows that it was accepted", async () => {
-  const additions = [1n, 2n, 3n].map((id) => addition(id, { isLearner: id > 1n }));
-  const memberAttributes = { name: "m3", clientUrls: [] };
-  const published = membershippb.ClusterMemberAttrSetRequest.encode({ memberId: 3n, memberAttributes });
-  const removal = { type: ConfChangeType.removeNode, nodeId: 3n, context: noBytes };
-  const forcedRemoval = changeEntry(removal);
+test("a v2 backup judges a second learner by the limit in its entry", async () => {
+  for (const limit of [1, 2]) {
+    const additions = [1n, 2n, 3n].map((id) => withLearnerLimit(addition(id, { isLearner: id > 1n }), limit));
 
-  for (const [later, index] of [
-    [emptyEntry, 3],
-    [v3Entry("clusterMemberAttrSet", published), 4],
-    [{ ...emptyEntry, data: Request.encode(recordAttributes({ id: 3n, ...memberAttributes })) }, 4],
-    [{ ...forcedRemoval, data: encodeConfChange({ ...removal, id: 7n }) }, 4],
-    [forcedRemoval, 3],
-  ] as const) {
-    const warnings: string[] = [];
-    const { v2 } = await restored(await hostWithLog([...additions, write("a"), later]), (text) => warnings.push(text));
+    const { v2 } = await restored(await hostWithLog([...additions, write("a")]));
 
-    assert.equal(warnings.join().includes("refused the learner at http://m3:2380"), index === 3);
-    assert.equal(v2.peek("/1/a")?.modifiedIndex, index);
+    assert.equal(v2.peek("/1/a")?.modifiedIndex, 2 + limit);
   }
+});
+
+test("a v2 backup fails if a write follows a second learner whose verdict is recorded nowhere", async () => {
+  const additions = [1n, 2n, 3n].map((id) => addition(id, { isLearner: id > 1n }));
+
+  assert.equal(await backUp(await hostWithLog([write("a"), ...additions])), 4);
+  await assert.rejects(backUp(await hostWithLog([...additions, write("a")])), /entry 3 adds a further learner/);
+});
+
+test("a v2 backup takes the keys from the store, so it needs neither a snapshot file's nor a replica's entries", async () => {
+  const store = new MemoryBackend();
+  V2Store.open({ backend: store }).apply(Request.create({ method: "PUT", path: "/1/a" }));
+  writeApplied(store, { index: 2, term: 1 });
+  await store.commit();
+  const hostWith = (...tail: Entry[]) =>
+    hostWithLog([emptyEntry, extension("replica"), ...tail], { snapshot: { index: 1, data: noBytes } });
+  const keyCountOf = async (host: BareHost) => (await restored(host, store)).v2.peek("/1")?.nodes?.length;
+
+  assert.equal(await keyCountOf(await hostWith(write("b"))), 2);
+  assert.equal(await keyCountOf(await hostWith(extension("replica"))), 1);
+  await assert.rejects(backUp(await hostWith(extension("replica"), write("b")), store), /"replica" entries/);
 });
 
 test("a v2 backup replays the restart of a member that is not in the tree, as in a 0.x cluster", async () => {
@@ -136,8 +154,6 @@ test("a v2 backup repeats the jump of the v2 index after a migration from etcd 3
 });
 
 test("a v2 backup fails and writes nothing if the snapshot file and the log cannot reproduce the keys", async () => {
-  const extension = (kind: string) => v3Entry("extension", ExtensionRequest.encode({ kind, payload: noBytes }));
-
   for (const [host, message] of [
     [await hostWithLog([write("a")], { snapshot: { index: 1, data: noBytes } }), /snapshot file omits the v2 keys/],
     [await hostWithLog([extension("quota"), extension("replica")]), /the WAL has "replica" entries/],
@@ -147,7 +163,7 @@ test("a v2 backup fails and writes nothing if the snapshot file and the log cann
   }
 });
 
-test("a v2 backup sets a damaged snapshot file aside only if the member is known to be stopped", async () => {
+test("a v2 backup skips a damaged snapshot file, and leaves it in place", async () => {
   const damaged = "m1.etcd/member/snap/0000000000000001-0000000000000009.snap";
 
   for (const source of ["stopped", "running", "Go etcd"]) {
@@ -158,7 +174,7 @@ test("a v2 backup sets a damaged snapshot file aside only if the member is known
 
     assert.equal(await backUp(host), 1);
 
-    assert.equal((await host.disk.stat(damaged)) === undefined, source === "stopped", source);
+    assert.notEqual(await host.disk.stat(damaged), undefined, source);
     if (source !== "running") assert.equal(openFileCount(host.disk), 0);
   }
 });

@@ -5,43 +5,56 @@
  *
  * Go's `etcdctl` copies the v2 entries instead. Their replay then runs at other v2 indexes, and can lose writes.
  */
+
 import { encodeFile } from "@etcd-ts/bbolt";
 import { etcdserverpb, Request } from "@etcd-ts/proto";
 import { emptyConfState, noNode, type Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
 import {
   type Backend,
+  type BackendPair,
+  type Bucket,
+  buckets,
   type DirectoryLock,
   type Disk,
   DiskError,
   diskErrorCodes,
   type Random,
 } from "../../ports/index.ts";
-import { unsupportedExtensionIn } from "../../state/apply/index.ts";
-import { namespaces, snapshotHistoryBytesMax, storedSnapshotPieces, v2Methods } from "../../state/v2/index.ts";
+import { isV2ClientWrite, unsupportedExtensionIn } from "../../state/apply/index.ts";
+import { readAppliedIndex } from "../../state/mvcc/index.ts";
+import {
+  firstReleaseWithoutTree,
+  namespaces,
+  snapshotHistoryBytesMax,
+  storedSnapshotPieces,
+  v2Methods,
+} from "../../state/v2/index.ts";
 import { SnapshotFiles, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
 import { memberPaths } from "../member-paths.ts";
 import { treeBytesMax } from "../snapshot/snapshotter.ts";
+import { entriesInDatabase, openDatabase } from "../start/import-database.ts";
 import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "../start/new-directory.ts";
-import type { StoragePorts } from "../start/open-storage.ts";
-import { replayV2Tree } from "./replay-v2-tree.ts";
+import { readLog, type StoragePorts, type StoredLog } from "../start/stored-log.ts";
+import { LogReplay, loadSnapshotFile, openClusterState } from "./log-replay.ts";
 
 interface Backup {
   readonly from: DirectoryPaths;
   readonly to: DirectoryPaths;
   /** An empty backend, in which the v2 tree is built. The caller closes it. */
   readonly scratch: Backend;
-  /** The kinds of extension entry that never change the v2 tree. A log with any other kind is refused. */
+  /** The kinds of extension entry that never change the v2 tree. */
   readonly ignoredKinds?: readonly string[];
-  /** Receives warnings for the operator. */
-  readonly warn?: ((message: string) => void) | undefined;
+  /** Returns these buckets of the source's store as of one commit, or nothing if the store cannot be read. */
+  readonly peekStore?: (wanted: readonly Bucket[]) => Iterable<BackendPair>;
 }
 
 type BackupPorts = StoragePorts & { readonly random: Random };
-type SourceLog = Awaited<ReturnType<typeof readLog>>;
 
+const clusterBuckets = [buckets.cluster, buckets.members, buckets.membersRemoved, buckets.meta, buckets.v2];
 const liveReadsMax = 10;
-const remedy = "use a continuous backup (--backup-url) or, except on a replica, wait for the next Raft snapshot";
+const remedy = 'use "etcdctl snapshot save" instead';
 
 /**
  * Writes the backup atomically and returns its last index. Rejects if the target already contains a member. The source
@@ -49,18 +62,22 @@ const remedy = "use a continuous backup (--backup-url) or, except on a replica, 
  */
 export async function backUpV2(ports: BackupPorts, backup: Backup): Promise<number> {
   const { disk } = ports;
-  const { from, to } = backup;
+  const { from, to, scratch, peekStore } = backup;
   const source = memberPaths(from);
   await refuseIncomplete(disk, from.dataDir);
   if (!(await Wal.exists(disk, source.wal))) throw new Error(`no WAL found in ${source.wal}`);
 
   const lock = await lockIfStopped(disk, from.dataDir);
   try {
-    const log = await (lock === undefined ? readLiveLog(ports, from) : readLog(ports, { from, isStopped: true }));
-    await buildTree(log, backup);
+    // Read the store first, so that the log of a running member is not older than it.
+    for (const { bucket, key, value } of peekStore?.(clusterBuckets) ?? []) scratch.put(bucket, key, value);
+    await scratch.commit();
+    const log = await (lock === undefined ? readLiveLog(ports, from) : readLog(ports, from));
+    if (lock !== undefined && log.loss !== undefined) throw log.loss;
 
-    const lastIndex = Math.max(log.hardState.commit, 1);
-    const term = Math.max(log.hardState.term, 1);
+    const lastIndex = await buildTree(disk, log, backup);
+
+    const term = Math.max(log.raftLog.initialState().hardState.term, 1);
     await buildDirectory(disk, { ...to, allowsOtherFiles: true }, async () => {
       await writeLog(ports, backup, { index: lastIndex, term, confState: emptyConfState() });
       await writeIndex(disk, { path: `${memberPaths(to).snapshots}/db`, lastIndex });
@@ -91,10 +108,10 @@ async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock
 /**
  * Reads the log of a running member. Retries if the member may have appended to a file or removed it during the read.
  */
-async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): Promise<SourceLog> {
+async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): ReturnType<typeof readLog> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await readLog(ports, { from, isStopped: false });
+      return await readLog(ports, from);
     } catch (error) {
       const isRemoved = error instanceof DiskError && error.code === diskErrorCodes.notFound;
       if (attempt === liveReadsMax || !(isRemoved || error instanceof WalCorruptionError)) throw error;
@@ -102,41 +119,58 @@ async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): Promise<So
   }
 }
 
-async function readLog(ports: BackupPorts, { from, isStopped }: { from: DirectoryPaths; isStopped: boolean }) {
-  const { snapshots, wal: dir } = memberPaths(from);
-  const files = new SnapshotFiles(ports, { dir: snapshots });
-  const newest = await files.loadNewest(await Wal.validSnapshots(ports, { dir }), { isReadOnly: !isStopped });
-  const snapshot = newest && { metadata: newest.metadata, data: await files.readData(newest) };
+/**
+ * Brings the v2 tree in `scratch` up to the last committed entry, removes its members, and returns that entry's index.
+ * Throws if the source cannot reproduce the tree.
+ */
+async function buildTree(disk: Disk, log: StoredLog, backup: Backup): Promise<number> {
+  const { scratch, ignoredKinds = [] } = backup;
+  const { raftLog } = log;
+  const storeIndex = readAppliedIndex(scratch);
+  const hasStore = storeIndex >= Math.max(raftLog.firstIndex() - 1, 1);
+  const { state, index } = hasStore
+    ? { state: openClusterState(scratch), index: storeIndex }
+    : await rebuildFromSnapshot(disk, log, backup);
 
-  const start = { index: newest?.metadata.index ?? 0, term: newest?.metadata.term ?? 0 };
-  if (!isStopped) return { snapshot, ...(await Wal.read(ports, { dir, snapshot: start })) };
-
-  // Use `Wal.open` for a stopped member because, unlike `Wal.read`, it also detects a truncated WAL.
-  const { wal, hardState, entries } = await Wal.open(ports, { dir, snapshot: start });
-  await wal.close();
-  return { snapshot, hardState, entries };
-}
-
-/** Commits the source's v2 tree to `scratch`, without its members. Throws if the log cannot reproduce that tree. */
-async function buildTree({ snapshot, hardState, entries }: SourceLog, backup: Backup): Promise<void> {
-  const { scratch, ignoredKinds = [], warn = () => {} } = backup;
-  if (snapshot?.data.length === 0) {
-    throw new Error(
-      "the newest snapshot file omits the v2 keys, because they exceed 512 MiB or the member's store was recently " +
-        `replaced or repaired: ${remedy}`,
-    );
+  const commit = Math.max(raftLog.initialState().hardState.commit, index, 1);
+  const entries = entriesAfter(raftLog, index).filter((entry) => entry.index <= commit);
+  const kind = unsupportedExtensionIn(entries, ignoredKinds);
+  if (kind === undefined) {
+    new LogReplay(state).apply(entries);
+  } else if (!hasStore || entries.some(isV2ClientWrite)) {
+    // Otherwise this is a replica, which lags behind its primary anyway. Its store alone is a state of the primary.
+    throw new Error(`the WAL has "${kind}" entries, which a v2 backup cannot replay: ${remedy}`);
   }
-
-  const committed = entries.filter(({ index }) => index <= hardState.commit);
-  const kind = unsupportedExtensionIn(committed, ignoredKinds);
-  if (kind !== undefined) throw new Error(`the WAL has "${kind}" entries, which a v2 backup cannot replay: ${remedy}`);
 
   // Without the old members, the restored member can have any peer URL, and cannot contact the old cluster.
-  const v2 = replayV2Tree(scratch, { tree: snapshot?.data, entries: committed, warn });
-  for (const { key: path } of v2.peek(`${namespaces.members}/members`)?.nodes ?? []) {
-    v2.apply(Request.create({ method: v2Methods.delete, path, recursive: true }));
+  for (const { key: path } of state.v2.peek(`${namespaces.members}/members`)?.nodes ?? []) {
+    state.v2.apply(Request.create({ method: v2Methods.delete, path, recursive: true }));
   }
   await scratch.commit();
+  return commit;
+}
+
+/** Returns the state of a source without a usable store, such as Go etcd, and the last index that it contains. */
+async function rebuildFromSnapshot(disk: Disk, log: StoredLog, { from, scratch }: Backup) {
+  await scratch.replace((async function* () {})());
+  const state = await loadSnapshotFile(log, scratch);
+  const { membership, v2 } = state;
+
+  if (log.snapshot !== undefined) {
+    if (v2.index === 0) throw new Error(`the store is unreadable, and the snapshot file omits the v2 keys: ${remedy}`);
+
+    // Snapshot files omit a recent cluster version, on which the renumbering of the v2 index depends.
+    if (membership.clusterVersion === undefined) membership.setClusterVersion(firstReleaseWithoutTree);
+
+    // The tree of a 0.x cluster has no members.
+    for (const id of log.snapshot.metadata.confState.voters.filter((id) => membership.member(id) === undefined))
+      membership.apply({ type: "add", member: { id, name: "", peerUrls: [], clientUrls: [], isLearner: false } });
+  }
+
+  const database = await openDatabase(disk, `${memberPaths(from).snapshots}/db`).catch(() => undefined);
+  const entries = database ? await entriesInDatabase(log.raftLog, database).finally(() => database.file.close()) : [];
+  new LogReplay(state).apply(entries);
+  return { state, index: entries.at(-1)?.index ?? 0 };
 }
 
 /** Writes the tree in `scratch` as a snapshot file, and a WAL that starts at that snapshot. */
@@ -163,7 +197,7 @@ async function* treePieces(backend: Backend): AsyncGenerator<Uint8Array> {
   try {
     for (const piece of storedSnapshotPieces(view, { historyBytesMax: snapshotHistoryBytesMax })) {
       sizeBytes += piece.length;
-      if (sizeBytes > treeBytesMax) throw new Error("the v2 keys exceed 512 MiB: use a continuous backup instead");
+      if (sizeBytes > treeBytesMax) throw new Error(`the v2 keys exceed 512 MiB: ${remedy}`);
       yield piece;
     }
   } finally {

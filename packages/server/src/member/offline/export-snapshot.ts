@@ -6,20 +6,23 @@
  * that was never committed is a write whose client got no response.
  */
 
-import { type Entry, EntryType } from "@etcd-ts/raft";
+import type { Entry } from "@etcd-ts/raft";
 import { atOnce } from "../../lib/slices.ts";
 import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
-import { decodeCommittedChange, snapshotPrefixesOf } from "../../state/apply/index.ts";
+import { snapshotPrefixesOf } from "../../state/apply/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
-import { ShortWalError, SnapshotFiles, Wal } from "../../storage/wal/index.ts";
+import { ShortWalError, Wal } from "../../storage/wal/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { snapshotFileContent } from "../snapshot/snapshot-file.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
-import { openState, type StatePorts } from "../start/member-state.ts";
+import { closeState, type StatePorts } from "../start/member-state.ts";
 import { isJournalDirectory, missingLog } from "../start/missing-log.ts";
+import { readLog } from "../start/stored-log.ts";
+import { LogReplay, openOfflineState } from "./log-replay.ts";
 
 type SnapshotPorts = StatePorts & Pick<MemberPorts, "disk" | "openBackend"> & { readonly openDigest: OpenDigest };
 
@@ -31,20 +34,6 @@ export interface SnapshotExport extends Pick<MemberOptions, "dataDir" | "walDir"
 }
 
 const readBytes = 1024 * 1024;
-/**
- * Member options for replaying the WAL. They affect the result only through the minimum TTL of leases granted in the
- * WAL's tail.
- */
-const replayOptions = {
-  heartbeatMs: 100,
-  electionMs: 1000,
-  maxLearners: Number.POSITIVE_INFINITY,
-  compactionSleepMs: 0,
-  compactionBatchLimit: 50_000,
-  maxRequestBytes: 0,
-  watchProgressNotifyIntervalMs: 600_000,
-  version: "3.7.0",
-};
 
 /**
  * Writes a snapshot with its checksum, and returns the number of entries that came from the WAL. The caller must hold
@@ -77,23 +66,15 @@ async function readTail(
   ports: SnapshotPorts,
   { options, index }: { readonly options: SnapshotExport; readonly index: number },
 ): Promise<readonly Entry[]> {
-  const { wal: dir, snapshots, store } = memberPaths(options);
+  const { wal: dir, store } = memberPaths(options);
   if (!(await Wal.exists(ports.disk, dir))) throw missingLog({ path: store, wal: dir });
 
-  const files = new SnapshotFiles(ports, { dir: snapshots });
-  const newest = (await files.loadNewest(await Wal.validSnapshots(ports, { dir })))?.metadata;
-  const start = { index: newest?.index ?? 0, term: newest?.term ?? 0 };
-  if (index < start.index) throw unfinishedInstall();
+  // A short WAL is an older copy, such as that of a running member, and its entries are valid.
+  const { raftLog, loss } = await readLog(ports, options);
+  if (loss !== undefined && !(loss instanceof ShortWalError)) throw loss;
+  if (index < raftLog.firstIndex() - 1) throw unfinishedInstall();
 
-  try {
-    const { wal, entries } = await Wal.open(ports, { dir, snapshot: start });
-    await wal.close();
-    return entries.slice(index - start.index);
-  } catch (error) {
-    if (!(error instanceof ShortWalError)) throw error;
-    // Leave the sync mark in place, so that the member still finds out that it was reverted.
-    return (await Wal.read(ports, { dir, snapshot: start })).entries.slice(index - start.index);
-  }
+  return entriesAfter(raftLog, index);
 }
 
 function unfinishedInstall(): Error {
@@ -104,23 +85,21 @@ async function replay(
   ports: SnapshotPorts,
   { backend, entries }: { readonly backend: Backend; readonly entries: readonly Entry[] },
 ): Promise<void> {
-  const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
-  const state = openState(ports, replayOptions, { ...source, storeOptions: { defersCompaction: true } });
-  const { machine, store } = state;
-  try {
+  const state = openOfflineState(ports, backend);
+  function* applicable(): Generator<Entry> {
     for (const entry of entries) {
       if (state.extensions.blocksEntries) throw unfinishedInstall();
-      if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
-      else if (entry.data.length > 0) machine.apply(entry);
-      store.setApplied(entry.index, entry.term);
+      yield entry;
+      state.store.setApplied(entry.index, entry.term);
     }
+  }
 
+  try {
+    new LogReplay(state).apply(applicable());
     await state.auth.clearPasswords.settled();
-    machine.stage();
     await backend.commit();
   } finally {
-    state.watchHub.close();
-    store.close();
+    closeState(state);
   }
 }
 
@@ -129,7 +108,7 @@ async function writeSnapshot(
   { disk, openDigest, extensions }: SnapshotPorts,
   { backend, path }: { readonly backend: Backend; readonly path: string },
 ): Promise<void> {
-  const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+  const { clusterVersion } = new Membership({ backend });
   const partial = `${path}.part`;
   const file = await disk.open(partial, "create");
   const view = backend.view();

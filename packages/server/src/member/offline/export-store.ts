@@ -21,12 +21,13 @@ import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
 import { namespaces, storedSnapshotPieces, V2Store } from "../../state/v2/index.ts";
 import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
-import { SnapshotFiles, Wal, type WalBatch } from "../../storage/wal/index.ts";
+import { Wal, type WalBatch } from "../../storage/wal/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { missingLog } from "../start/missing-log.ts";
-import type { StoragePorts } from "../start/open-storage.ts";
+import { openLog, type StoragePorts } from "../start/stored-log.ts";
 
 /** The directories to export, and whether v2 keys may be dropped if the target release does not support them. */
 export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir"> {
@@ -64,7 +65,7 @@ export async function exportStore(
   const { store, wal } = memberPaths(options);
   if (!(await Wal.exists(ports.disk, wal))) throw missingLog({ path: store, wal });
 
-  const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+  const { clusterVersion } = new Membership({ backend });
   const release = clusterVersion ?? oldestRelease;
   const view = backend.view();
   try {
@@ -110,20 +111,17 @@ async function shortenLog(
   ports: StoragePorts,
   { options, view, release, guardsV2, rejectsWrites }: LogReader,
 ): Promise<void> {
-  const { wal: dir, snapshots } = memberPaths(options);
   const index = readAppliedIndex(view);
   const term = readAppliedTerm(view);
   const confState = readConfState(view);
-  const files = new SnapshotFiles(ports, { dir: snapshots });
-  const newest = (await files.loadNewest(await Wal.validSnapshots(ports, { dir })))?.metadata;
-  const start = { index: newest?.index ?? 0, term: newest?.term ?? 0 };
-  const { wal, hardState, entries } = await Wal.open(ports, { dir, snapshot: start });
+  const { wal, snapshots, raftLog } = await openLog(ports, options);
+  const { hardState } = raftLog.initialState();
   const append = (batch: Pick<WalBatch, "hardState" | "entries">) =>
     ended((done) => wal.append({ ...batch, mustSync: true }, done));
 
   try {
-    const rest = entries.slice(index - start.index);
-    const isWhole = index >= start.index && index <= start.index + entries.length && confState !== undefined;
+    const rest = [...entriesAfter(raftLog, index)];
+    const isWhole = index >= raftLog.firstIndex() - 1 && index <= raftLog.lastIndex() && confState !== undefined;
     const needsThisServer = (rejectsWrites && rest.length > 0) || unsupportedExtensionIn(rest, []) !== undefined;
     if (!isWhole || needsThisServer || rest.some(isLeaseCheckpoint) || (guardsV2 && rest.some(changesV2))) {
       throw new Error(
@@ -132,13 +130,13 @@ async function shortenLog(
     }
 
     const metadata = { index, term, confState };
-    await files.saveStream(metadata, piecesOf(storedSnapshotPieces(view, { release })));
+    await snapshots.saveStream(metadata, piecesOf(storedSnapshotPieces(view, { release })));
 
     // A snapshot is valid only if the WAL's commit index covers it.
     const committed = { ...hardState, commit: Math.max(hardState.commit, index) };
     const readable = entriesForRelease(rest, release) ?? rest;
     await append({ hardState: committed, entries: readable === rest ? [] : readable });
-    if (index > start.index) await wal.saveSnapshot(metadata);
+    if (index >= raftLog.firstIndex()) await wal.saveSnapshot(metadata);
   } finally {
     await wal.close();
   }

@@ -1,4 +1,5 @@
 // Tests how both exports treat the entries that the store lacks, with hand-built logs and stores.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BoltFile } from "@etcd-ts/bbolt";
@@ -11,7 +12,7 @@ import { encodeMember, Membership } from "../../state/membership/index.ts";
 import { MvccStore, writeApplied } from "../../state/mvcc/index.ts";
 import { snapshotRecords, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
-import { inspectWal, ShortWalError, Wal } from "../../storage/wal/index.ts";
+import { ShortWalError, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { openDatabase } from "../start/import-database.ts";
 import { type BareHost, baseOptions, text } from "../testing/index.ts";
@@ -38,8 +39,7 @@ async function fixture(tail: readonly Entry[], prepare: (backend: Backend) => un
   return host;
 }
 
-const versioned = (version: string) => (backend: Backend) =>
-  new Membership({ backend, maxLearners: 1 }).setClusterVersion(version);
+const versioned = (version: string) => (backend: Backend) => new Membership({ backend }).setClusterVersion(version);
 
 function toEtcd(host: BareHost, backend = host.openBackend()) {
   return exportStore(toolPortsOf(host), { options: { ...baseOptions, dropsV2: false }, backend });
@@ -93,7 +93,7 @@ test("an export to Go etcd durably commits the store's entries, and does not wri
     await toEtcd(host);
 
     const disk = host.disk.cutPower({ survival: "none" });
-    const { hardState, entries } = await inspectWal(disk, dir);
+    const { hardState, entries } = await Wal.read({ disk }, { dir, snapshot: { index: 2, term: 1 } });
     assert.deepEqual([{ ...hardState }, entries.length], [{ term: 1, vote: 1n, commit: Math.max(commit, 2) }, 1]);
     assert.equal((await openDatabase(disk, `${snap}/db`))?.appliedIndex, 2);
 
@@ -180,13 +180,15 @@ test("a store that has every entry is saved without a temporary copy", async () 
 
 test("a snapshot takes what a short WAL still has, but no other error of the WAL is ignored", async (t) => {
   const host = await fixture([put, put], undefined, { snapshot: { index: 1, data: noBytes } });
-  const failOnce = (error: Error) => t.mock.method(Wal, "open", () => Promise.reject(error), { times: 1 });
+  const content = await Wal.read(host, { dir: "m1.etcd/member/wal", snapshot: { index: 1, term: 1 } });
+  const loseOnce = (loss: Error) => t.mock.method(Wal, "read", async () => ({ ...content, loss }), { times: 1 });
+  const fault = { file: "wal", offset: 0, expected: "", found: "" };
 
-  failOnce(new ShortWalError({ file: "wal", offset: 0, expected: "", found: "" }));
+  loseOnce(new ShortWalError(fault));
   assert.equal(await toSnapshot(host), 2);
 
-  failOnce(new Error("EIO"));
-  await assert.rejects(toSnapshot(host), /EIO/);
+  loseOnce(new WalCorruptionError(fault));
+  await assert.rejects(toSnapshot(host), WalCorruptionError);
 });
 
 test("no entry is applied for a snapshot while an extension blocks entries", async () => {

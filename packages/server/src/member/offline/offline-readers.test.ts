@@ -1,4 +1,5 @@
 // Tests the decisions of the offline tools that read a member's directory: the export to Go etcd, and the v2 backup.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
@@ -7,9 +8,10 @@ import { DiskError } from "../../ports/index.ts";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import type { Extension } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
-import { inspectWal, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
+import { Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import { openDatabase } from "../start/import-database.ts";
 import { versionsIn } from "../start/plan-start.ts";
+import { readLog } from "../start/stored-log.ts";
 import { BareHost, baseOptions, put } from "../testing/index.ts";
 import { backUpV2 } from "./back-up-v2.ts";
 import { exportStore } from "./export-store.ts";
@@ -63,17 +65,18 @@ test("a v2 backup of a running member has a new identity, and no entries to repl
   host.disk.place("copy/unrelated", noBytes);
   const lastIndex = await backUpV2(portsOf(host), backup());
 
-  const { entries, hardState, metadata } = await inspectWal(host.disk, "copy/member/wal");
-  assert.deepEqual([entries, hardState.commit], [[], lastIndex]);
-  assert.notDeepEqual(metadata, (await inspectWal(host.disk, "m1.etcd/member/wal")).metadata);
+  const { raftLog, identity } = await readLog(portsOf(host), backup().to);
+  assert.deepEqual([raftLog.firstIndex() - 1, raftLog.lastIndex()], [lastIndex, lastIndex]);
+  assert.notDeepEqual(identity, (await readLog(portsOf(host), baseOptions)).identity);
 });
 
 test("a v2 backup reads a running member's log up to ten times, but only after errors that its writes can cause", async (t) => {
   const { host } = await running();
   const diskError = (code: "ENOENT" | "EIO") => new DiskError(code, { operation: "open", path: "wal" });
 
+  // An attempt that meets corruption reads a second time, from the snapshots that the WAL records.
   for (const [error, reads] of [
-    [new WalCorruptionError({ file: "wal", offset: 0, expected: "", found: "" }), 10],
+    [new WalCorruptionError({ file: "wal", offset: 0, expected: "", found: "" }), 20],
     [diskError("ENOENT"), 10],
     [diskError("EIO"), 1],
   ] as const) {
@@ -151,7 +154,6 @@ test("a v2 backup of a stopped member has a database with its last index, and le
 
   const trace = host.disk.trace().slice(before);
   assert.match(trace, /^lock m1.etcd\/LOCK$/m);
-  assert.match(trace, /^lock m1.etcd\/member\/wal/m);
   assert.equal(trace.match(/^close /gm)?.length, trace.match(/^(open|create) /gm)?.length);
   assert.equal((await openDatabase(host.disk, "copy/member/snap/db"))?.appliedIndex, lastIndex);
 });

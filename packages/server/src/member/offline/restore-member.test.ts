@@ -9,7 +9,7 @@ import { encodeRevisionKey } from "../../state/mvcc/index.ts";
 import { recordsOfRequests } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
-import type { Identity } from "../start/open-storage.ts";
+import type { Identity } from "../start/stored-log.ts";
 import { BareCluster } from "../testing/bare-cluster.ts";
 import { BareHost, countOf, put, text } from "../testing/index.ts";
 import { openFileCount, storageOf, toolPortsOf } from "../testing/stored-files.ts";
@@ -261,7 +261,7 @@ test("a restored log begins after one entry for each member, which are all voter
 
   const { raftLog } = await storageOf(host);
   const backend = host.openBackend();
-  const { members } = new Membership({ backend, maxLearners: 1 });
+  const { members } = new Membership({ backend });
   const { hardState, confState } = raftLog.initialState();
   assert.deepEqual([{ ...hardState }, raftLog.firstIndex()], [{ term: 1, vote: 0n, commit: 3 }, 4]);
   assert.deepEqual([confState.voters, readConfState(backend)?.voters], Array(2).fill(members.map(({ id }) => id)));

@@ -6,24 +6,15 @@
  *
  * The directory is built atomically: see `new-directory.ts`.
  */
+
 import { etcdserverpb } from "@etcd-ts/proto";
-import {
-  ConfChangeType,
-  type Entry,
-  EntryType,
-  emptyConfState,
-  encodeConfChange,
-  noNode,
-  type Snapshot,
-} from "@etcd-ts/raft";
+import { ConfChangeType, type Entry, EntryType, encodeConfChange, noNode, type Snapshot } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
-import { ClusterReplay } from "../../state/apply/index.ts";
 import {
   bootstrapCluster,
   checkBootstrap,
   computeClusterId,
-  Membership,
   parseInitialCluster,
   type ReadonlyMember,
 } from "../../state/membership/index.ts";
@@ -34,16 +25,17 @@ import {
   writeApplied,
   writeScheduledCompaction,
 } from "../../state/mvcc/index.ts";
-import { snapshotHistoryBytesMax, storedSnapshotPieces, V2Store } from "../../state/v2/index.ts";
+import { snapshotHistoryBytesMax, storedSnapshotPieces } from "../../state/v2/index.ts";
 import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
-import { writeConfState } from "../requests/conf-state-record.ts";
+import { confStateOf, writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
 import { saveWithTree } from "../snapshot/snapshotter.ts";
 import { bootstrapPeers } from "../start/bootstrap-peers.ts";
 import { buildDirectory } from "../start/new-directory.ts";
-import type { Identity, StoragePorts } from "../start/open-storage.ts";
+import type { Identity, StoragePorts } from "../start/stored-log.ts";
+import { LogReplay, openClusterState } from "./log-replay.ts";
 
 /** The ports needed to restore a member from a snapshot. */
 export type RestorePorts = StoragePorts & Pick<MemberPorts, "openBackend">;
@@ -168,18 +160,16 @@ async function fillStore(backend: Backend, { content, members, revisionBump }: S
  */
 function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot["metadata"] {
   const term = 1;
-  const v2 = V2Store.open({ backend });
-  const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
-  const replay = new ClusterReplay({ v2, membership });
-
-  for (const [at, { id, context }] of bootstrapPeers(bootstrapMembers, {}).entries()) {
+  const entries = bootstrapPeers(bootstrapMembers, {}).map(({ id, context }, at): Entry => {
     const data = encodeConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId: id, context });
-    const entry: Entry = { term, index: at + 1, type: EntryType.confChange, data };
-    assert(replay.apply(entry), "the founders of a cluster do not contradict each other");
-  }
+    return { term, index: at + 1, type: EntryType.confChange, data };
+  });
 
-  v2.stage();
-  const confState = { ...emptyConfState(), voters: bootstrapMembers.map(({ id }) => id) };
+  const state = openClusterState(backend);
+  new LogReplay(state).apply(entries);
+  const confState = confStateOf(state.membership);
+  assert(confState.voters.length === entries.length, "the initial members do not contradict each other");
+
   const metadata = { index: bootstrapMembers.length, term, confState };
   writeConfState(backend, confState);
   writeApplied(backend, metadata);

@@ -2,10 +2,17 @@
  * Stores the Raft ConfState in the "meta" bucket as JSON, as etcd does. It is staged together with the entry that
  * changed it, so every snapshot of the store contains the matching membership.
  */
-import type { ConfState } from "@etcd-ts/raft";
+
+import { type ConfState, emptyConfState } from "@etcd-ts/raft";
 import { type Backend, buckets } from "../../ports/index.ts";
+import type { Membership } from "../../state/membership/index.ts";
 
 const key = (): Uint8Array => new TextEncoder().encode("confState");
+
+/** Returns the ConfState that corresponds to a membership. etcd does not use joint configurations. */
+export function confStateOf({ voters, learners }: Membership): ConfState {
+  return { ...emptyConfState(), voters: voters.map(({ id }) => id), learners: learners.map(({ id }) => id) };
+}
 
 /** Stages the ConfState that results from the entry being applied. */
 export function writeConfState(backend: Pick<Backend, "put">, confState: ConfState): void {

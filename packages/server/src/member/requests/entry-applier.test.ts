@@ -14,7 +14,7 @@ import {
 import type { Slices } from "../../lib/slices.ts";
 import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
 import type { StateMachine } from "../../state/apply/index.ts";
-import { type AppliedRequest, UnknownRequestError } from "../../state/apply/index.ts";
+import { type AppliedRequest, decodeCommittedChange, UnknownRequestError } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import { MemberEvents } from "../member-events.ts";
@@ -55,16 +55,18 @@ function applier(
     nodes.push(...changes.map(({ nodeId }) => nodeId));
     return { ...emptyConfState(), voters: [1n, 2n] };
   };
-  const applyChange: StateMachine["applyChange"] = ({ raft }) => {
+  const apply: StateMachine["apply"] = (entry) => {
+    const { id, raft } = decodeCommittedChange(entry);
     const isRefused = refuses.includes(raft.changes[0]!.nodeId);
-    return { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] };
+    return [id, { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] }, ""];
   };
   const stored: number[] = [];
   const store = { appliedIndex: held, setApplied: (index: number) => void stored.push(index) };
   const log = new RecordedLog();
   const parts = {
+    maxLearners: 1,
     state: {
-      machine: { applyChange, begin, stage: () => {} },
+      machine: { apply, begin, stage: () => {} },
       store,
       backend,
       membership: { members: [] },

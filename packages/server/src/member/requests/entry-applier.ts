@@ -9,12 +9,12 @@
 
 import { EtcdError } from "@etcd-ts/proto";
 import {
-  ConfChangeType,
   type ConfChangeV2,
   type ConfState,
   type Entry,
   EntryType,
   emptyConfState,
+  removesLastVoter,
 } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import type { Slices } from "../../lib/slices.ts";
@@ -26,6 +26,7 @@ import {
   describeEntry,
   tryReadLogRequest,
   UnknownRequestError,
+  withLearnerLimit,
 } from "../../state/apply/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberEvents } from "../member-events.ts";
@@ -46,6 +47,8 @@ export interface EntryApplierParts {
   readonly events: MemberEvents;
   readonly lifetime: Lifetime;
   readonly opened: OpenedLog;
+  /** The learner limit for the entries of members that do not put theirs into the log. */
+  readonly maxLearners: number;
   /** The apply duration above which an entry is logged as slow and counted in `slowApplies`. */
   readonly warningApplyMs: number;
   readonly slowApplies: Counter;
@@ -291,14 +294,15 @@ export class EntryApplier {
    */
   #changeMembership(entry: Entry, isReplayed: boolean): void {
     const { backend, machine } = this.#parts.state;
-    const { opened, pending } = this.#parts;
+    const { opened, pending, maxLearners } = this.#parts;
 
     const committed = decodeCommittedChange(entry);
-    const outcome = isReplayed ? undefined : machine.applyChange(committed);
+    const outcome = isReplayed ? undefined : machine.apply(withLearnerLimit(entry, maxLearners))[1];
     if (outcome?.error !== undefined) writeRefused(backend, entry.index);
 
     // A rejected change must not take effect in the Raft core either. The core treats node ID 0 as a no-op.
-    const isRefused = wasRefused(backend, entry.index) || removesOnlyVoter(committed.raft, this.#confState);
+    // Nor can the core apply the removal of the last voter, which not every leader refuses.
+    const isRefused = wasRefused(backend, entry.index) || removesLastVoter(committed.raft, this.#confState);
     this.#confState = opened.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
     if (!isReplayed) writeConfState(backend, this.#confState);
 
@@ -309,16 +313,6 @@ export class EntryApplier {
 /** Returns whether the error is "compacted", which the metrics count as a success, as in etcd. */
 function isCompacted(error: Error): boolean {
   return error instanceof EtcdError && error.code === "compacted";
-}
-
-/**
- * Returns whether the change removes the last voter. That member shuts down like any removed member, but the change
- * must not reach the Raft core, which does not support a cluster without voters and could not restart with this entry
- * in its log.
- */
-function removesOnlyVoter({ changes }: ConfChangeV2, { voters }: ConfState): boolean {
-  if (voters.length !== 1) return false;
-  return changes.some(({ type, nodeId }) => type === ConfChangeType.removeNode && nodeId === voters[0]);
 }
 
 function withoutNodes(change: ConfChangeV2): ConfChangeV2 {

@@ -102,6 +102,7 @@ export class RequestPath {
       named: local.named,
       reads: this.reads,
       commitScheduler,
+      maxLearners: options.maxLearners,
       warningApplyMs: options.warningApplyMs,
       slowApplies: counters.slowApplies,
       applyTimes: declareApplyTimes(metrics),

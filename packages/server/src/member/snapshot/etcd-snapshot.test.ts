@@ -69,7 +69,7 @@ test("a snapshot in etcd's format is imported with its v2 and v3 keys, members a
   assert.deepEqual(backend.get(buckets.key, revision), bytes("of v3"));
   const found = V2Store.open({ backend }).read({ path: "/1/key", recursive: false, sorted: false, nowMs: 0 });
   assert.equal(found.event?.node.value, "of v2");
-  const membership = new Membership({ backend, maxLearners: 1 });
+  const membership = new Membership({ backend });
   assert.deepEqual(membership.members, [learner]);
   assert.ok(membership.isRemoved(0xcn));
   assert.deepEqual([readAppliedIndex(backend), readAppliedTerm(backend)], [9, 3]);

@@ -4,7 +4,7 @@ import { EntryType } from "@etcd-ts/raft";
 import { type FakeDisk, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
 import { writeApplied } from "../../state/mvcc/index.ts";
 import type { MemoryDisk } from "../../storage/backend/testing/index.ts";
-import { inspectWal, Wal } from "../../storage/wal/index.ts";
+import { Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { BareHost, countOf, put } from "../testing/bare-host.ts";
 import { baseOptions } from "../testing/base-options.ts";
@@ -14,6 +14,7 @@ import { hostWithLog, storageOf, toolPortsOf } from "../testing/stored-files.ts"
 import { alignLog } from "./align-log.ts";
 import { openState } from "./member-state.ts";
 import { openStorage } from "./open-storage.ts";
+import { readLog } from "./stored-log.ts";
 
 const walDir = "m1.etcd/member/wal";
 
@@ -103,7 +104,8 @@ async function alignedState(changes: { isShort: boolean; isSameTerm?: boolean; o
   const lastIndex = storage.raftLog.lastIndex();
   await alignLog({ ports, options, storage, state });
 
-  const { hardState } = await inspectWal(host.disk.cutPower({ survival: "none" }), walDir);
+  const durable = await readLog({ ...ports, disk: host.disk.cutPower({ survival: "none" }) }, options);
+  const { hardState } = durable.raftLog.initialState();
   assert.deepEqual({ ...hardState }, { ...storage.raftLog.initialState().hardState });
   assert.equal(hardState.commit, state.store.appliedIndex);
   assert.deepEqual(

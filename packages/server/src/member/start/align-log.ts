@@ -7,13 +7,15 @@
  *   position only with `--force-new-cluster`, which ignores the other members, or with a `Resumption`.
  * - The term is raised to that of a `Resumption`.
  */
-import { emptyConfState, noBytes } from "@etcd-ts/raft";
+
+import { noBytes } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { readAppliedTerm } from "../../state/mvcc/index.ts";
 import { ShortWalError, WalCorruptionError } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
+import { confStateOf } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
 import type { MemberState } from "./member-state.ts";
 import type { MemberStorage } from "./open-storage.ts";
@@ -73,8 +75,7 @@ async function continueFromStore({ ports, storage, state }: OpenedMember): Promi
     "applied-index": index,
   });
 
-  const idsOf = (isLearner: boolean) => members.filter((one) => one.isLearner === isLearner).map(({ id }) => id);
-  const confState = { ...emptyConfState(), voters: idsOf(false), learners: idsOf(true) };
+  const confState = confStateOf(state.membership);
   const snapshot = { data: noBytes, metadata: { index, term, confState } };
   const known = raftLog.initialState().hardState;
   const hardState = term > known.term ? { term, vote: 0n, commit: index } : { ...known, commit: index };

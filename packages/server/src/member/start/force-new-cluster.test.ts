@@ -12,12 +12,14 @@ import {
   noBytes,
 } from "@etcd-ts/raft";
 import { silentLogger } from "../../ports/index.ts";
-import { decodeCommittedChange } from "../../state/apply/index.ts";
+import { decodeCommittedChange, membershipAfter } from "../../state/apply/index.ts";
 import { encodeMember, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { WalBatch } from "../../storage/wal/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
 import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
+import { membershipOf } from "../testing/scripted-peers.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
 /**
@@ -119,7 +121,8 @@ const named = (id: bigint): ReadonlyMember => ({
 });
 
 function change(type: ConfChange["type"], nodeId: bigint): Pick<Entry, "type" | "data"> {
-  const context = type === ConfChangeType.removeNode ? noBytes : encodeMember(named(nodeId));
+  const member = { ...named(nodeId), isLearner: type === ConfChangeType.addLearnerNode };
+  const context = type === ConfChangeType.removeNode ? noBytes : encodeMember(member);
   return { type: EntryType.confChange, data: encodeConfChange({ id: 1n, type, nodeId, context }) };
 }
 
@@ -140,7 +143,16 @@ function found(entries: readonly Pick<Entry, "type" | "data">[], facts: { commit
   const storage = { identity: { memberId: 1n, clusterId: 9n }, raftLog, wal };
   const { appliedIndex = 0 } = facts;
   const terms = { id: 7n, loss: "unknown", keepsWholeLog: false } as const;
-  const start: ForcedStart = { storage, terms, members: [], appliedIndex, peerUrls: ["http://a:1"], log: silentLogger };
+  const membership = membershipAfter(membershipOf({}), entriesAfter(raftLog, 0).slice(0, appliedIndex));
+  const start: ForcedStart = {
+    storage,
+    terms,
+    membership,
+    maxLearners: 1,
+    appliedIndex,
+    peerUrls: ["http://a:1"],
+    log: silentLogger,
+  };
   return { start, raftLog, written };
 }
 
@@ -185,15 +197,15 @@ test("forceNewCluster() promotes a surviving learner before it removes the voter
 
 test("forceNewCluster() also removes members that are in the store but not in the Raft configuration (etcd-io/etcd#19557, #20967)", async () => {
   const log = found([change(ConfChangeType.addNode, 1n), write], { commit: 2 });
-  await forceNewCluster({ ...log.start, members: [named(1n), named(7n)] });
+  await forceNewCluster({ ...log.start, membership: membershipOf({ voters: [1n, 7n] }) });
   assert.deepEqual(changesIn(log, 3), [removal(7n)]);
 });
 
 test("if the local member is not in the log, as after a v2 backup, forceNewCluster() adds it, removes the others, then updates it", async () => {
   const entries = [change(ConfChangeType.addNode, 2n), write];
   const log = found(entries, { commit: 2 });
-  await forceNewCluster({ ...log.start, members: [named(2n)] });
-  const changes = changesIn(log, 3).map((hex) => decodeConfChange(Buffer.from(hex, "hex"))!);
+  await forceNewCluster(log.start);
+  const changes = log.written[0]!.entries.toSpliced(1, 1).map(({ data }) => decodeConfChange(data)!);
   assert.deepEqual(
     changes.map(({ type, nodeId }) => [type, nodeId]),
     [
@@ -207,7 +219,7 @@ test("if the local member is not in the log, as after a v2 backup, forceNewClust
 
 test("if the log has no voter, as in a v2 backup without a snapshot, forceNewCluster() adds this member before any other change", async () => {
   const log = found([write, write], { commit: 2 });
-  await forceNewCluster({ ...log.start, hasWitness: true });
+  await forceNewCluster({ ...log.start, membership: membershipOf({ hasWitness: true }) });
 
   const [first, second, third] = log.written[0]!.entries.map(decodeCommittedChange);
   assert.deepEqual(first!.raft.changes, [{ type: ConfChangeType.addNode, nodeId: 1n }]);

@@ -12,10 +12,10 @@
  * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt
  * starts over. A complete write leaves a single-member cluster, and the next attempt has nothing to do.
  */
+
 import {
   type ConfChange,
   ConfChangeType,
-  type ConfChangeV2,
   type Entry,
   EntryType,
   encodeConfChange,
@@ -25,29 +25,27 @@ import {
 import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
 import type { Logger } from "../../ports/index.ts";
-import { decodeCommittedChange } from "../../state/apply/index.ts";
 import {
   addressHash,
-  compareIds,
   encodeConfigChangeContext,
   encodeMember,
   formatId,
   generationConfChange,
+  type Membership,
   type ReadonlyMember,
   witnessConfChange,
 } from "../../state/membership/index.ts";
-import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { RecoveryTerms } from "../member-options.ts";
+import { followLog, isInEveryMajority, type LogEnd } from "./follow-log.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
 /** The stored state to convert into a single-member cluster. */
 export interface ForcedStart {
   readonly storage: Pick<MemberStorage, "identity" | "raftLog" | "wal">;
   readonly terms: RecoveryTerms;
-  /** The members recorded in the store. */
-  readonly members: readonly ReadonlyMember[];
-  /** Whether the store records a witness. */
-  readonly hasWitness?: boolean;
+  /** The membership in the store. */
+  readonly membership: Membership;
+  readonly maxLearners: number;
   readonly appliedIndex: number;
   /** This member's advertised peer URLs. */
   readonly peerUrls: readonly string[];
@@ -57,22 +55,22 @@ export interface ForcedStart {
 /** Converts the stored state into a single-member cluster. If this member was removed, throws and writes nothing. */
 export async function forceNewCluster(start: ForcedStart): Promise<void> {
   const { raftLog, identity, wal } = start.storage;
-  const known = committedGroup(start);
-  const lost = raftLog.lastIndex() - known.commit;
+  const kept = keptLog(start);
+  const lost = raftLog.lastIndex() - kept.index;
   const { log } = start;
   if (lost > 0) {
     log.info("discarding uncommitted WAL entries", {
-      "commit-index": known.commit,
+      "commit-index": kept.index,
       "number-of-discarded-entries": lost,
     });
   }
 
-  const changes = forcedChanges(start, known);
+  const changes = forcedChanges(start, kept);
   const { term, vote } = raftLog.initialState().hardState;
   const entries = changes.map((change, i): Entry => {
-    return { term, index: known.commit + 1 + i, type: EntryType.confChange, data: encodeConfChange(change) };
+    return { term, index: kept.index + 1 + i, type: EntryType.confChange, data: encodeConfChange(change) };
   });
-  const hardState: HardState = { term, vote, commit: known.commit + entries.length };
+  const hardState: HardState = { term, vote, commit: kept.index + entries.length };
   await ended((done) => wal.append({ hardState, entries, mustSync: true }, done));
   raftLog.append(entries);
   raftLog.setHardState(hardState);
@@ -83,125 +81,79 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
   });
 }
 
-type Standing = "voter" | "learner" | "removed";
-
-/** The last index that is kept, and the membership at that index. */
-interface CommittedGroup {
-  readonly commit: number;
-  readonly standings: ReadonlyMap<bigint, Standing>;
-  /** Whether the cluster may have a witness as of index `commit`. */
-  readonly hasWitness: boolean;
-  /** Whether an interrupted attempt has already appended the new generation. */
-  readonly hasBegun: boolean;
-}
-
-/** Returns the last index known to be committed. The store and the snapshot may be ahead of the WAL's commit index. */
-function knownCommit({ storage: { raftLog }, appliedIndex }: ForcedStart): number {
-  return Math.max(raftLog.initialState().hardState.commit, appliedIndex, raftLog.firstIndex() - 1);
-}
-
-function committedGroup(start: ForcedStart): CommittedGroup {
-  const { storage, appliedIndex, terms } = start;
-  const { raftLog, identity } = storage;
-  const { confState } = raftLog.initialState();
-  if (confState.votersOutgoing.length > 0) {
+function keptLog({ storage, appliedIndex, membership, maxLearners, terms }: ForcedStart): LogEnd {
+  const { raftLog } = storage;
+  if (raftLog.initialState().confState.votersOutgoing.length > 0) {
     throw new Error("--force-new-cluster: the log begins in the middle of a membership change of several members");
   }
-  const standings = new Map<bigint, Standing>();
-  for (const id of confState.voters) standings.set(id, "voter");
-  for (const id of confState.learners) standings.set(id, "learner");
 
-  const known = knownCommit(start);
-  const group = { commit: raftLog.firstIndex() - 1, standings, hasWitness: start.hasWitness ?? false, hasBegun: false };
-  for (const entry of entriesAfter(raftLog, 0)) {
-    const change = entry.type === EntryType.normal ? undefined : decodeCommittedChange(entry);
-    if (entry.index > known) {
-      const isKept = terms.keepsWholeLog || group.hasWitness || isInEveryMajority(standings, identity.memberId);
-      const removesSelf = change?.change?.type === "remove" && change.change.id === identity.memberId;
-      if (!isKept || removesSelf) break;
-    }
+  const { memberId } = storage.identity;
+  const keeps = (before: Membership) =>
+    terms.keepsWholeLog || before.witness !== undefined || isInEveryMajority(before, memberId);
+  const kept = followLog({ raftLog, appliedIndex, membership }, { memberId, maxLearners, keeps });
 
-    group.commit = entry.index;
-    if (change === undefined) continue;
-    follow(standings, change.raft);
-    if (change.generation?.id === terms.id) group.hasBegun = true;
-    if (change.witness !== undefined && entry.index > appliedIndex)
-      group.hasWitness = change.witness.change.type !== "remove";
-  }
-
-  assert(group.commit >= Math.min(known, raftLog.lastIndex()), "a forced start keeps every committed entry");
-  return group;
+  assert(kept.index >= Math.min(kept.commit, raftLog.lastIndex()), "a forced start keeps every committed entry");
+  return kept;
 }
 
 /** Returns all changes of a forced start, in log order. */
-function forcedChanges(start: ForcedStart, known: CommittedGroup): ConfChange[] {
-  const ofMembers = changesTo(start, known);
-  const hasEffect = ofMembers.length > 0 || known.hasWitness || start.terms.oldWitness !== undefined;
-  const generation = hasEffect && !known.hasBegun ? [newGeneration(start, known)] : [];
+function forcedChanges(start: ForcedStart, kept: LogEnd): ConfChange[] {
+  const { membership } = kept;
+  const ofMembers = changesTo(start, membership);
+  const hasEffect = ofMembers.length > 0 || membership.witness !== undefined || start.terms.oldWitness !== undefined;
+
+  // An interrupted attempt may have appended the new generation already.
+  const hasBegun = membership.generations.some(({ id }) => id === start.terms.id);
+  const generation = hasEffect && !hasBegun ? [newGeneration(start, kept)] : [];
 
   // Raft rejects every change that leaves no voter, even one that changes nothing. A v2 backup may have no
   // voter, so there the change that adds this member must come first.
-  const hasVoter = [...known.standings.values()].includes("voter");
-  return ofMembers.toSpliced(hasVoter ? 0 : 1, 0, ...generation, ...witnessRemoval(known));
+  const isListed = membership.member(start.storage.identity.memberId) !== undefined;
+  return ofMembers.toSpliced(isListed ? 0 : 1, 0, ...generation, ...witnessRemoval(membership));
 }
 
-function newGeneration(start: ForcedStart, { commit: index }: CommittedGroup): ConfChange {
+function newGeneration(start: ForcedStart, { index, commit: knownCommit }: LogEnd): ConfChange {
   const { raftLog, identity } = start.storage;
   const { id, loss, oldWitness } = start.terms;
   const term = raftLog.term(index);
   assert(typeof term === "number", "the branch point is in the log");
   assert(loss !== "none" || index === raftLog.lastIndex(), "a recovery without loss keeps the whole log");
 
-  const commit = Math.min(knownCommit(start), index);
+  const commit = Math.min(knownCommit, index);
   const origin = { survivorId: identity.memberId, survivorAddress: addressHash(start.peerUrls) };
   return generationConfChange({ id, index, term, commit, loss, ...origin }, oldWitness);
-}
-
-function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): void {
-  for (const { type, nodeId } of changes) {
-    if (type === ConfChangeType.addNode) standings.set(nodeId, "voter");
-    else if (type === ConfChangeType.addLearnerNode) standings.set(nodeId, "learner");
-    else if (type === ConfChangeType.removeNode) standings.set(nodeId, "removed");
-  }
-}
-
-function isInEveryMajority(standings: ReadonlyMap<bigint, Standing>, self: bigint): boolean {
-  const voters = [...standings.values()].filter((standing) => standing === "voter");
-  return voters.length <= 2 && standings.get(self) === "voter";
 }
 
 /**
  * Returns the change that removes the witness, if there is one. It must be removed because the removed members may
  * still use it. The request ID 0 marks the change as forced.
  */
-function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
-  return hasWitness ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
+function witnessRemoval({ witness }: Membership): ConfChange[] {
+  return witness !== undefined ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
 }
 
 /**
  * Returns the membership changes that leave this member as the only one. It is made a voter first, because a Raft group
  * must always have a voter.
  */
-function changesTo({ storage, members, peerUrls, terms }: ForcedStart, { standings }: CommittedGroup): ConfChange[] {
+function changesTo({ storage, peerUrls, terms }: ForcedStart, membership: Membership): ConfChange[] {
   const self = storage.identity.memberId;
-  const standing = standings.get(self);
-  if (standing === "removed") {
+  if (membership.isRemoved(self)) {
     throw new Error(
       `--force-new-cluster: member ${formatId(self)} does not belong to the cluster in its data directory`,
     );
   }
 
-  const others = new Set([...members.map(({ id }) => id), ...standings.keys()]);
-  const removals = [...others]
-    .filter((id) => id !== self && standings.get(id) !== "removed")
-    .sort(compareIds)
-    .map((nodeId): ConfChange => ({ id: 0n, type: ConfChangeType.removeNode, nodeId, context: noBytes }));
+  const removals = membership.members
+    .filter(({ id }) => id !== self)
+    .map(({ id }): ConfChange => ({ id: 0n, type: ConfChangeType.removeNode, nodeId: id, context: noBytes }));
 
   const context = encodeMember(unnamed(self, peerUrls));
   const moved: ConfChange = { id: 0n, type: ConfChangeType.updateNode, nodeId: self, context };
-  if (standing === undefined) return [voting(self, { isPromote: false }), ...removals, moved];
+  const listed = membership.member(self);
+  if (listed === undefined) return [voting(self, { isPromote: false }), ...removals, moved];
 
-  const promotion = standing === "learner" ? [voting(self, { isPromote: true })] : [];
+  const promotion = listed.isLearner ? [voting(self, { isPromote: true })] : [];
   return [...promotion, ...removals, ...(terms.hasNewAddress === true ? [moved] : [])];
 }
 

@@ -22,10 +22,11 @@ import {
 import type { Wal, WalBatch } from "../../storage/wal/index.ts";
 import { entriesAfter } from "../cluster/judge-removal.ts";
 import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
-import { memberOf } from "../testing/scripted-peers.ts";
+import { memberOf, membershipOf } from "../testing/scripted-peers.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
 const terms = { id: 7n, loss: "unknown", keepsWholeLog: false } as const;
+const witnessed = { membership: membershipOf({ voters: [1n, 2n, 3n], hasWitness: true }) };
 const removal = (nodeId: bigint) => changeEntry({ type: ConfChangeType.removeNode, nodeId, context: noBytes });
 const setWitness = changeEntry(witnessConfChange({ type: "set", id: 9n, url: "file:///witness", onlyFirst: false }));
 const removeWitness = changeEntry(witnessConfChange({ type: "remove" }));
@@ -59,7 +60,8 @@ async function force(
   await forceNewCluster({
     storage,
     terms,
-    members: [],
+    membership: membershipOf(storage.raftLog.initialState().confState),
+    maxLearners: 1,
     appliedIndex: 10,
     peerUrls: ["http://m1:2380"],
     log: logger,
@@ -84,7 +86,7 @@ test("uncommitted entries are kept on request, by one of two voters, and where a
 
   assert.equal((await force([emptyEntry], {}, { terms: { ...terms, keepsWholeLog: true } })).changes[0], kept);
   assert.equal((await force([emptyEntry], { voters: [1n, 2n] })).changes[0], kept);
-  assert.deepEqual((await force([emptyEntry], {}, { hasWitness: true })).changes.slice(0, 2), [kept, "remove witness"]);
+  assert.deepEqual((await force([emptyEntry], {}, witnessed)).changes.slice(0, 2), [kept, "remove witness"]);
 });
 
 test("an uncommitted removal of the member itself ends the kept entries, but that of another member does not", async () => {
@@ -102,7 +104,7 @@ test("a change of the witness in the log counts only if the store has not applie
 
   assert.equal(await removesWitness(setWitness, {}), true);
   assert.equal(await removesWitness(setWitness, { appliedIndex: 11 }), false);
-  assert.equal(await removesWitness(removeWitness, { hasWitness: true }), false);
+  assert.equal(await removesWitness(removeWitness, witnessed), false);
 });
 
 test("a repeated attempt neither begins its generation nor removes a member again", async () => {
@@ -124,15 +126,24 @@ test("a repeated attempt neither begins its generation nor removes a member agai
 });
 
 test("a member that its log does not know adds itself first, and gets its URLs after all others are removed", async () => {
-  const { changes } = await force([emptyEntry], { voters: [3n] }, { members: [memberOf(4n), memberOf(2n)] });
+  const { changes } = await force([emptyEntry], { voters: [3n, 4n, 2n] });
   assert.deepEqual(changes, [
-    "generation after 10, commit 10",
     "add 1",
+    "generation after 10, commit 10",
     "remove 2",
     "remove 3",
     "remove 4",
     "update 1",
   ]);
+});
+
+test("a member whose addition was refused does not count as a third voter", async () => {
+  const context = encodeMember({ ...memberOf(2n), id: 3n });
+  const refused = changeEntry({ type: ConfChangeType.addNode, nodeId: 3n, context });
+
+  const { changes } = await force([refused, emptyEntry], { voters: [1n, 2n], commit: 11 });
+
+  assert.deepEqual(changes, ["generation after 12, commit 11", "remove 2"]);
 });
 
 test("a removed member does not count as a third voter", async () => {
@@ -162,7 +173,13 @@ async function forceIn(confState: Partial<ConfState>, entries = [emptyEntry], st
   raftLog.setHardState({ term: 1, vote: 0n, commit: 0 });
   const wal = { append: (_batch: WalBatch, done: () => void) => done() } as Wal;
   const storage = { identity: { memberId: 1n, clusterId: 0xcn }, raftLog, wal };
-  const facts = { members: [], appliedIndex: 0, peerUrls: ["http://m1:2380"], log: new RecordedLog() };
+  const facts = {
+    membership: membershipOf(confState),
+    maxLearners: 1,
+    appliedIndex: 0,
+    peerUrls: ["http://m1:2380"],
+    log: new RecordedLog(),
+  };
 
   await forceNewCluster({ storage, terms, ...facts, ...start });
 
@@ -190,7 +207,7 @@ test("a learner is no third voter, and an update of a member does not change its
 test("a member that its log does not know is added as an unstarted voter without URLs, and then gets them", async () => {
   const unstarted = (peerUrls: string[]) => memberOf(1n, { name: "", peerUrls, clientUrls: [] });
 
-  const [, added, , moved] = await forceIn({ voters: [2n] });
+  const [added, , , moved] = await forceIn({ voters: [2n] });
 
   assert.deepEqual(
     [added, moved].map((entry) => new TextDecoder().decode(decodeConfChange(entry!.data)!.context)),

@@ -130,7 +130,7 @@ test("an import takes the database's downgrade, and its cluster version unless t
     [emptyEntry, "3.5.0"],
     [inLog, "3.4.0"],
   ] as const) {
-    const membership = new Membership({ backend: await imported([entry], content), maxLearners: 1 });
+    const membership = new Membership({ backend: await imported([entry], content) });
 
     assert.deepEqual([membership.clusterVersion, membership.downgrade.enabled], [version, true]);
   }

@@ -12,7 +12,7 @@
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
-import { type Entry, emptyConfState, type MemoryStorage } from "@etcd-ts/raft";
+import type { Entry, MemoryStorage } from "@etcd-ts/raft";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import {
@@ -25,23 +25,24 @@ import {
   SlicedPairs,
   sliced,
 } from "../../ports/index.ts";
-import { ClusterReplay, type Extension, snapshotPrefixesOf } from "../../state/apply/index.ts";
-import { Membership, type ReadonlyMember } from "../../state/membership/index.ts";
+import { type Extension, learnerWithoutLimit, snapshotPrefixesOf, withLearnerLimit } from "../../state/apply/index.ts";
+import { Membership } from "../../state/membership/index.ts";
 import { appliedPairs, readAppliedIndex } from "../../state/mvcc/index.ts";
 import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../state/v2/index.ts";
 import { readDatabase, readV2Summary, UnsupportedDatabaseError } from "../../storage/bolt/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { LocalPorts, MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
-import { writeConfState } from "../requests/conf-state-record.ts";
-import { writeRefused } from "../requests/refused-changes.ts";
-import { takeMembers } from "./members-in-tree.ts";
+import { LogReplay, loadSnapshotFile } from "../offline/log-replay.ts";
+import { confStateOf, writeConfState } from "../requests/conf-state-record.ts";
+import { memberIdsIn } from "./members-in-database.ts";
 import { missingLog } from "./missing-log.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
 /** The opened data directory to import from. */
 export interface DatabaseImport {
   readonly ports: Pick<LocalPorts, "disk" | "log" | "extensions">;
-  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners" | "version">;
+  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "version">;
   readonly storage: MemberStorage;
   readonly backend: Backend;
 }
@@ -54,7 +55,7 @@ export interface FoundDatabase {
   readonly appliedIndex: number;
 }
 
-/** Maximum number of entries in one read from the store or the log. */
+/** Maximum number of entries in one read from the store. */
 const pageEntries = 1000;
 
 /**
@@ -91,7 +92,9 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
     // Discard the remains of an interrupted import. They are not valid without the applied index, which is written
     // last.
     await backend.replace(nothing());
-    await replayCluster({ storage, options, backend, appliedIndex });
+    const state = await loadSnapshotFile(storage, backend);
+    new LogReplay(state).apply(await entriesInDatabase(storage.raftLog, found));
+    writeConfState(backend, confStateOf(state.membership));
     await takeClusterRecords(database, backend);
     await backend.commit();
     await markImportedTree(backend);
@@ -212,41 +215,21 @@ async function checkVersion({ path, database }: FoundDatabase, version: string):
   }
 }
 
-/** Stages the v2 tree and the membership as of the database's applied index. */
-async function replayCluster({
-  storage: { snapshot, snapshots, raftLog },
-  options: { maxLearners },
-  backend,
-  appliedIndex,
-}: Pick<DatabaseImport, "storage" | "options" | "backend"> & { readonly appliedIndex: number }): Promise<void> {
-  const v2 = V2Store.open({ backend });
-  const data = snapshot && (await snapshots.readData(snapshot));
-  if (data !== undefined && data.length > 0) {
-    v2.restoreSnapshot(data);
-    takeMembers(v2, new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY }));
-  }
+/** Returns the entries of the log that a database has applied. Its member list shows which learners were accepted. */
+export async function entriesInDatabase(
+  raftLog: MemoryStorage,
+  { database, appliedIndex }: FoundDatabase,
+): Promise<Entry[]> {
+  const entries = entriesAfter(raftLog, 0).filter(({ index }) => index <= appliedIndex);
+  if (!entries.some(learnerWithoutLimit)) return entries;
 
-  const membership = new Membership({ backend, maxLearners });
-  const replay = new ClusterReplay({ v2, membership });
-  for (const entry of entriesUpTo(raftLog, appliedIndex)) {
-    if (!replay.apply(entry)) writeRefused(backend, entry.index);
-    v2.stage();
-  }
-
-  // etcd does not use joint configurations, so every member that is not a learner is a voter.
-  const idsOf = (members: readonly ReadonlyMember[]) => members.map(({ id }) => id);
-  const voters = idsOf(membership.voters);
-  const learners = idsOf(membership.members.filter((one) => one.isLearner));
-  writeConfState(backend, { ...emptyConfState(), voters, learners });
-}
-
-function* entriesUpTo(raftLog: MemoryStorage, lastIndex: number): Generator<Entry> {
-  for (let index = raftLog.firstIndex(); index <= lastIndex; ) {
-    const entries = raftLog.entries(index, Math.min(index + pageEntries, lastIndex + 1), Number.POSITIVE_INFINITY);
-    if (typeof entries === "string") throw new Error(`the log cannot be read at entry ${index}: ${entries}`);
-    yield* entries;
-    index += entries.length;
-  }
+  // An addition that was refused can be repeated with the same ID. Only the last attempt can be the one that succeeded.
+  const ids = await memberIdsIn(database);
+  const withLimit = (entry: Entry) => {
+    const learner = learnerWithoutLimit(entry);
+    return withLearnerLimit(entry, learner !== undefined && ids.delete(learner.id) ? Number.MAX_SAFE_INTEGER : 1);
+  };
+  return entries.toReversed().map(withLimit).reverse();
 }
 
 /** Stages the cluster version and downgrade state from the database, unless replaying the v2 tree already set them. */
@@ -305,7 +288,7 @@ function encodeText(text: string): Uint8Array {
  * nothing if the cluster has one member, if Go etcd maintained the v2 tree, or if the tree has keys.
  */
 async function markImportedTree(backend: Backend): Promise<void> {
-  const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+  const { members, clusterVersion } = new Membership({ backend });
   if (members.length < 2 || compareMinor(clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
 
   const v2 = V2Store.open({ backend });

@@ -21,7 +21,7 @@ import type { MemberStorage } from "./open-storage.ts";
 /** The opened data directory to import from. */
 export interface Import {
   readonly ports: Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
-  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners">;
+  readonly options: Pick<MemberOptions, "dataDir" | "walDir">;
   readonly storage: MemberStorage;
   readonly backend: Backend;
 }
@@ -41,7 +41,7 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
   v2.restoreSnapshot(data);
   await checkNoV3(v2, { ports, options });
   v2.stage();
-  takeMembers(v2, new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY }));
+  takeMembers(v2, new Membership({ backend }));
   writeConfState(backend, snapshot.metadata.confState);
   writeApplied(backend, snapshot.metadata);
   await backend.commit();

@@ -17,7 +17,7 @@ import { declareQuotaMetrics, QuotaStore } from "../../state/quota/index.ts";
 import { declareV2Metrics, V2Store } from "../../state/v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
 import { electionTicks, type LocalPorts, type MemberOptions } from "../member-options.ts";
-import type { Identity } from "./open-storage.ts";
+import type { Identity } from "./stored-log.ts";
 
 /** The replicated state, opened and consistent. */
 export interface MemberState extends CoreState {
@@ -47,7 +47,6 @@ export type StateOptions = Pick<
   MemberOptions,
   | "heartbeatMs"
   | "electionMs"
-  | "maxLearners"
   | "compactionSleepMs"
   | "compactionBatchLimit"
   | "applySliceKeys"
@@ -78,7 +77,7 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   attachLeases(store, lessor);
 
   const alarms = new Alarms({ backend, metrics });
-  const membership = source.membership ?? new Membership({ backend, maxLearners: options.maxLearners });
+  const membership = source.membership ?? new Membership({ backend });
   const v2 = V2Store.open({ backend });
   declareV2Metrics(metrics, v2);
 
@@ -125,6 +124,12 @@ export function reloadState(state: MemberState): void {
   reloadAuth(auth);
   extensions.reload();
   watchHub.restored();
+}
+
+/** Stops the background work of the state. The backend stays open. */
+export function closeState({ watchHub, store }: MemberState): void {
+  watchHub.close();
+  store.close();
 }
 
 function attachLeases(store: MvccStore, lessor: Lessor): void {

@@ -33,13 +33,13 @@ async function transfer(sent: Backend): Promise<Backend> {
 
 test("the members and the cluster version are read from the database of an etcd 3.8 snapshot, which has no v2 tree", async () => {
   const sent = new MemoryBackend();
-  const members = new Membership({ backend: sent, maxLearners: 1 });
+  const members = new Membership({ backend: sent });
   members.apply({ type: "add", member: { ...learner, id: 0xcn } });
   members.apply({ type: "remove", id: 0xcn });
   members.apply({ type: "add", member: learner });
   members.setClusterVersion("3.7.0");
   const backend = await transfer(sent);
-  const membership = new Membership({ backend, maxLearners: 1 });
+  const membership = new Membership({ backend });
   assert.deepEqual(membership.members, [learner]);
   assert.deepEqual([membership.isRemoved(0xcn), membership.clusterVersion], [true, "3.7.0"]);
   assert.deepEqual(membersIn(V2Store.open({ backend })), { members: [learner], removed: [0xcn] });

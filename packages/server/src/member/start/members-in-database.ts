@@ -30,6 +30,14 @@ export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> 
   return requests;
 }
 
+/** Returns the IDs of the file's members and removed members. */
+export async function memberIdsIn(database: BoltFile): Promise<Set<bigint>> {
+  const ids = new Set<bigint>();
+  for (const bucket of [buckets.members, buckets.membersRemoved])
+    for await (const { id } of entriesById(database, bucket)) ids.add(id);
+  return ids;
+}
+
 /** Returns the cluster version, or undefined if none was decided. */
 export async function clusterVersionIn(database: BoltFile): Promise<string | undefined> {
   const version = await (await database.bucket(buckets.cluster))?.get(new TextEncoder().encode("clusterVersion"));

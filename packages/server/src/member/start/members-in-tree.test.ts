@@ -14,7 +14,7 @@ function treeOf(values: Readonly<Record<string, string>>): V2Store {
 }
 
 function membershipOf(values: Readonly<Record<string, string>>): Membership {
-  const membership = new Membership({ backend: new MemoryBackend(), maxLearners: 1 });
+  const membership = new Membership({ backend: new MemoryBackend() });
   takeMembers(treeOf(values), membership);
   return membership;
 }

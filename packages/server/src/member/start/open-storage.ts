@@ -5,22 +5,15 @@
  * Invariant: the backend is never ahead of the log, because entries are committed to it only after they are in the WAL.
  * A store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.
  */
+
 import { etcdserverpb } from "@etcd-ts/proto";
-import { MemoryStorage, type Snapshot } from "@etcd-ts/raft";
+import { MemoryStorage } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
 import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
-import { type OpenedWal, SnapshotFiles, Wal, WalCorruptionError, type WalTuning } from "../../storage/wal/index.ts";
-import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
+import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
-
-/** The member ID and cluster ID. They are written to the WAL when it is created and never change. */
-export interface Identity {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-}
-
-/** The ports needed to open a member's storage. */
-export type StoragePorts = Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
+import { type Identity, openLog, type StoragePorts, type StoredLog } from "./stored-log.ts";
 
 /** The settings needed to open a member's storage. */
 export type StorageOptions = Pick<
@@ -29,14 +22,9 @@ export type StorageOptions = Pick<
 >;
 
 /** A member's identity, directory lock, open WAL and snapshot files. */
-export interface MemberStorage {
-  readonly identity: Identity;
+export interface MemberStorage extends StoredLog {
   readonly lock: DirectoryLock;
   readonly wal: Wal;
-  readonly snapshots: SnapshotFiles;
-  readonly raftLog: MemoryStorage;
-  /** The snapshot that the log starts from, if any. */
-  readonly snapshot: Snapshot | undefined;
   /** Whether the log is still empty, so that the member must bootstrap or join a cluster. */
   readonly fresh: boolean;
 }
@@ -62,7 +50,6 @@ export async function openStorage(
   const lock = await whenFree(ports, options.dataDir, () => disk.lockDirectory(options.dataDir));
   try {
     await disk.mkdir(paths.snapshots);
-    const snapshots = new SnapshotFiles(ports, { dir: paths.snapshots });
     const { maxWals, walTuning } = options;
     const tuning = {
       segmentsKept: maxWals > 0 ? maxWals : Number.POSITIVE_INFINITY,
@@ -72,13 +59,16 @@ export async function openStorage(
     };
 
     // Go etcd locks the WAL files, not the directory, so wait for that lock too.
-    if (await Wal.exists(disk, paths.wal))
-      return await whenFree(ports, options.dataDir, () => reopen({ ports, paths, lock, snapshots, tuning }));
+    if (await Wal.exists(disk, paths.wal)) {
+      const stored = await whenFree(ports, options.dataDir, () => openLog(ports, options, tuning));
+      return { ...stored, lock, fresh: stored.raftLog.lastIndex() === 0 };
+    }
 
     const identity = await create();
     await syncNewDirectories(disk, paths);
     const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId: identity.clusterId });
     const wal = await Wal.create(ports, { dir: paths.wal, metadata, ...tuning });
+    const snapshots = new SnapshotFiles(ports, { dir: paths.snapshots });
     return { identity, lock, wal, snapshots, raftLog: new MemoryStorage(), snapshot: undefined, fresh: true };
   } catch (error) {
     await lock.release();
@@ -126,74 +116,6 @@ export async function whenFree<T>(
       await waitMs(clock, lockPauseMs);
     }
   }
-}
-
-interface Reopening {
-  readonly ports: StoragePorts;
-  readonly paths: ReturnType<typeof memberPaths>;
-  readonly lock: DirectoryLock;
-  readonly snapshots: SnapshotFiles;
-  readonly tuning: WalTuning;
-}
-
-async function reopen(reopening: Reopening): Promise<MemberStorage> {
-  const { lock, snapshots } = reopening;
-  const { snapshot, opened } = (await openAtNewest(reopening)) ?? (await openAtKnown(reopening));
-  const { wal, metadata, hardState, entries } = opened;
-  const raftLog = new MemoryStorage();
-
-  if (snapshot !== undefined) raftLog.applySnapshot(snapshot);
-  raftLog.setHardState(hardState);
-  if (entries.length > 0) raftLog.append(entries);
-
-  const { nodeId: memberId, clusterId } = etcdserverpb.Metadata.decode(metadata);
-  const fresh = snapshot === undefined && entries.length === 0;
-  return { identity: { memberId, clusterId }, lock, wal, snapshots, raftLog, snapshot, fresh };
-}
-
-interface OpenedLog {
-  readonly snapshot: Snapshot | undefined;
-  readonly opened: OpenedWal;
-}
-
-/**
- * Fast path: reads the WAL once, from the newest snapshot file. Returns `undefined` if the WAL and that file do not
- * match, because of corruption or a crash between writing the file and recording it in the WAL.
- */
-async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined> {
-  const snapshot = await reopening.snapshots.loadNewest();
-  try {
-    const opened = await openLog(reopening, snapshot);
-    if (pointOf(snapshot).index <= opened.hardState.commit) return { snapshot, opened };
-    await opened.wal.close();
-    return undefined;
-  } catch (error) {
-    if (error instanceof WalCorruptionError) return undefined;
-    throw error;
-  }
-}
-
-/**
- * Scans the whole WAL for snapshot records, then opens it at the newest one whose file exists. Throws on corruption.
- */
-async function openAtKnown(reopening: Reopening): Promise<OpenedLog> {
-  const { ports, paths, snapshots } = reopening;
-  const known = await Wal.validSnapshots(ports, { dir: paths.wal });
-  const snapshot = await snapshots.loadNewest(known);
-  try {
-    return { snapshot, opened: await openLog(reopening, snapshot) };
-  } catch (error) {
-    throw snapshots.explain(error, { known, snapshot });
-  }
-}
-
-function openLog({ ports, paths, tuning }: Reopening, snapshot: Snapshot | undefined): Promise<OpenedWal> {
-  return Wal.open(ports, { dir: paths.wal, snapshot: pointOf(snapshot), ...tuning });
-}
-
-function pointOf(snapshot: Snapshot | undefined): { index: number; term: number } {
-  const { index, term } = snapshot?.metadata ?? { index: 0, term: 0 };
-  return { index, term };
 }
 
 /**

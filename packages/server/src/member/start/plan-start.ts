@@ -27,7 +27,7 @@ import {
 } from "../../state/membership/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { findPlace, type RunningCluster } from "./find-place.ts";
-import type { Identity } from "./open-storage.ts";
+import type { Identity } from "./stored-log.ts";
 
 /** The identity of a new member, and the cluster that it bootstraps or joins. */
 export interface StartPlan {

@@ -26,6 +26,7 @@ test("a member's Raft core checks its quorum and has etcd's limits, and campaign
     maxSizePerMsg: 512 * 1024,
     maxInflightMsgs: 512,
     maxUncommittedEntriesSize: 1024 ** 3,
+    keepsLastVoter: true,
     checkQuorum: true,
     preVote: true,
     reportsLogWithVotes: true,

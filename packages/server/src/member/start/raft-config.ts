@@ -35,6 +35,7 @@ export function raftConfigOf({ ports, options, storage }: RaftConfigParts): Raft
     maxSizePerMsg: options.raftTuning?.messageBytesMax ?? messageBytesMax,
     maxInflightMsgs: options.raftTuning?.inflightMessagesMax ?? inflightMessagesMax,
     maxUncommittedEntriesSize: uncommittedBytesMax,
+    keepsLastVoter: options.allowsNoVoter !== true,
     checkQuorum: true,
     preVote: options.preVote,
     reportsLogWithVotes: true,

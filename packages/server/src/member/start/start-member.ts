@@ -18,13 +18,14 @@ import { alignLog } from "./align-log.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { importDatabase, refuseDatabaseWithoutLog } from "./import-database.ts";
 import { importSnapshot } from "./import-snapshot.ts";
-import { type MemberState, openState } from "./member-state.ts";
+import { closeState, type MemberState, openState } from "./member-state.ts";
 import { refuseStoreWithoutLog } from "./missing-log.ts";
 import { refuseIncomplete } from "./new-directory.ts";
-import { checkStoreBehindLog, type Identity, type MemberStorage, openStorage } from "./open-storage.ts";
+import { checkStoreBehindLog, type MemberStorage, openStorage } from "./open-storage.ts";
 import { planStart, type StartPlan } from "./plan-start.ts";
 import { rebuildStore } from "./rebuild-store.ts";
 import { removeStaleDatabases } from "./stale-databases.ts";
+import type { Identity } from "./stored-log.ts";
 
 /** Callbacks for when a running member can no longer serve. */
 export interface MemberCallbacks {
@@ -168,8 +169,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     await forceIfRequested(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {
-    state.watchHub.close();
-    state.store.close();
+    closeState(state);
     await backend.close();
     throw error;
   }
@@ -222,8 +222,8 @@ async function forceIfRequested(storage: MemberStorage, { ports, options, state 
   if (storage.fresh) return log.warn("--force-new-cluster is ignored: the data directory is empty");
 
   const { appliedIndex } = state.store;
-  const { advertisePeerUrls: peerUrls } = options;
-  const { members, witness } = state.membership;
+  const { advertisePeerUrls: peerUrls, maxLearners } = options;
+  const { membership } = state;
   const terms = options.recovery ?? { id: ports.random.uint64() | 1n, loss: "unknown", keepsWholeLog: false };
-  await forceNewCluster({ storage, terms, members, hasWitness: witness !== undefined, appliedIndex, peerUrls, log });
+  await forceNewCluster({ storage, terms, membership, maxLearners, appliedIndex, peerUrls, log });
 }

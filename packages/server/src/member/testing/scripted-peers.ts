@@ -1,11 +1,26 @@
 /** Builds the members and peer responses with which a test plays the rest of a cluster. */
+
 import type { PeerResponse } from "../../ports/index.ts";
-import type { ReadonlyMember } from "../../state/membership/index.ts";
+import { Membership, type ReadonlyMember } from "../../state/membership/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 
 /** Returns a started voter that is named after its ID, such as `m2`. */
 export function memberOf(id: bigint, fields: Partial<ReadonlyMember> = {}): ReadonlyMember {
   const urls = { peerUrls: [`http://m${id}:2380`], clientUrls: [`http://m${id}:2379`] };
   return { id, name: `m${id}`, ...urls, isLearner: false, ...fields };
+}
+
+/** Returns a membership with these members, and perhaps witness 5. */
+export function membershipOf({
+  voters = [] as readonly bigint[],
+  learners = [] as readonly bigint[],
+  hasWitness = false,
+}): Membership {
+  const membership = new Membership({ backend: new MemoryBackend() });
+  for (const id of [...voters, ...learners])
+    membership.apply({ type: "add", member: memberOf(id, { isLearner: learners.includes(id) }) });
+  if (hasWitness) membership.applyWitness({ type: "set", id: 5n, url: "file:///witness", onlyFirst: false }, 1);
+  return membership;
 }
 
 /** Returns a response without headers. */

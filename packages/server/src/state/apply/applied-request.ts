@@ -2,6 +2,7 @@
  * The response type of each applied request, keyed by InternalRaftRequest field name. Headers contain only the
  * revision. The responding member fills in the rest, because the state machine does not depend on a member's identity.
  */
+
 import type {
   AlarmResponse,
   LeaseCheckpointResponse,
@@ -9,6 +10,7 @@ import type {
   LeaseRevokeResponse,
   raw,
 } from "@etcd-ts/proto";
+import { DecodeError, EtcdError, type InternalRequestView } from "@etcd-ts/proto";
 import type { AppliedTxn } from "../mvcc/index.ts";
 import type { V2Result } from "../v2/index.ts";
 import type { AuthResponses } from "./auth-machine.ts";
@@ -47,4 +49,22 @@ export interface CompactionApplied {
 export interface Outcome {
   readonly error: Error | undefined;
   readonly response: unknown;
+}
+
+/**
+ * An applied entry: its request ID, its outcome, its request type (the v3 field, the v2 method, or empty if the
+ * entry holds no request), and the decoded entry of a v3 request.
+ */
+export type AppliedRequest = [id: bigint, outcome: Outcome, request: string, view?: InternalRequestView];
+
+/** The outcome of an entry that succeeds without a response. */
+export const noResponse: Outcome = { error: undefined, response: undefined };
+
+/**
+ * Converts a protocol error into an outcome. Rethrows anything else: it is a bug, and continuing could make this member
+ * diverge.
+ */
+export function refused(error: unknown): Outcome {
+  if (error instanceof EtcdError || error instanceof DecodeError) return { error, response: undefined };
+  throw error;
 }

@@ -5,7 +5,7 @@
 import { membershippb, type Request } from "@etcd-ts/proto";
 import { type MemberAttributes, parseId } from "../membership/index.ts";
 import { namespaces, v2Methods } from "../v2/index.ts";
-import { readLogRequest } from "./log-request.ts";
+import { tryReadLogRequest } from "./log-request.ts";
 
 const attributesPath = new RegExp(`^${namespaces.members}/members/([0-9a-f]{1,16})/attributes$`);
 const versionPath = `${namespaces.members}/version`;
@@ -28,7 +28,8 @@ export function clusterRecordOf(request: Request): ClusterRecord | undefined {
 
 /** Returns the ID of the member whose attributes an entry's data sets, in the v2 or the v3 form, or else undefined. */
 export function publisherOf(data: Uint8Array): bigint | undefined {
-  const entry = readLogRequest(data);
+  const entry = tryReadLogRequest(data);
+  if (entry === undefined) return undefined;
   if ("request" in entry) {
     const record = clusterRecordOf(entry.request);
     return record?.type === "attributes" ? record.id : undefined;

@@ -1,7 +1,7 @@
-export type { AppliedResponses, CompactionApplied, Outcome, RequestField } from "./applied-request.ts";
+export type { AppliedRequest, AppliedResponses, CompactionApplied, Outcome, RequestField } from "./applied-request.ts";
 export type { AuthResponses } from "./auth-machine.ts";
+export { ClusterMachine } from "./cluster-machine.ts";
 export { publisherOf } from "./cluster-record.ts";
-export { ClusterReplay } from "./cluster-replay.ts";
 export { describeEntry, describeRequest } from "./describe-request.ts";
 export {
   entriesForFirstRelease,
@@ -18,9 +18,10 @@ export {
   kindsOf,
   snapshotPrefixesOf,
 } from "./extension.ts";
+export { learnerWithoutLimit, withLearnerLimit, withLearnerVerdict } from "./learner-limit.ts";
 export { readLogRequest, tryReadLogRequest } from "./log-request.ts";
-export { type CommittedChange, decodeCommittedChange } from "./membership-change.ts";
+export { type CommittedChange, decodeCommittedChange, membershipAfter } from "./membership-change.ts";
 export { replicatedSetting, type Setting } from "./replicated-setting.ts";
-export { type AppliedRequest, StateMachine } from "./state-machine.ts";
+export { StateMachine } from "./state-machine.ts";
 export { UnknownRequestError } from "./unknown-request.ts";
-export { isV2Change } from "./v2-change.ts";
+export { isV2Change, isV2ClientWrite } from "./v2-change.ts";

@@ -1,5 +1,5 @@
 /**
- * Decodes a membership change from a committed Raft entry. The node ID and change type are Raft fields. The member's
+ * Decodes and applies the membership change in a Raft entry. The node ID and change type are Raft fields. The member's
  * details (name, URLs, learner flag) are in the entry's context, in etcd's format.
  */
 import {
@@ -21,7 +21,9 @@ import {
   decodeRemovalCause,
   decodeWitnessChange,
   type Generation,
+  type Membership,
   type MembershipChange,
+  type MembershipRefusal,
   type OldWitnessChange,
   type WitnessChange,
 } from "../membership/index.ts";
@@ -83,8 +85,33 @@ function meaningOf({ type, nodeId, context }: ConfChange): { change: MembershipC
   const decoded = decodeConfigChangeContext(context, nodeId);
   if (!decoded.ok) throw new Error(`membership change of ${nodeId.toString(16)}: ${decoded.error}`);
 
-  const { member, isPromote, legacy } = decoded.value;
+  const { member, isPromote, legacy, maxLearners } = decoded.value;
   const update: MembershipChange = { type: "update", id: nodeId, peerUrls: member.peerUrls };
   if (type === ConfChangeType.updateNode) return { change: update, legacy };
-  return { change: isPromote ? { type: "promote", id: nodeId } : { type: "add", member }, legacy };
+  return { change: isPromote ? { type: "promote", id: nodeId } : { type: "add", member, maxLearners }, legacy };
+}
+
+/** Applies a change to the membership. If it is no longer valid, changes nothing and returns the reason. */
+export function changeMembership(
+  membership: Membership,
+  { change, witness, generation, oldWitness }: CommittedChange,
+): MembershipRefusal | undefined {
+  if (generation !== undefined) membership.applyGeneration(generation);
+  if (oldWitness !== undefined) membership.applyOldWitness(oldWitness);
+  if (witness !== undefined) membership.applyWitness(witness.change, witness.index, witness);
+  if (change === undefined) return undefined;
+
+  const refusal = membership.validate(change);
+  if (refusal === undefined) membership.apply(change);
+  return refusal;
+}
+
+/** Returns the membership that these entries would lead to. The given one is not changed. */
+export function membershipAfter(membership: Membership, entries: readonly Entry[]): Membership {
+  const changes = entries.filter(({ type }) => type !== EntryType.normal);
+  if (changes.length === 0) return membership;
+
+  const copy = membership.copy();
+  for (const entry of changes) changeMembership(copy, decodeCommittedChange(entry));
+  return copy;
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, wrapInternalRequest } from "@etcd-ts/proto";
+import { EntryType } from "@etcd-ts/raft";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import type { Auth } from "../auth/index.ts";
 import { Membership } from "../membership/index.ts";
@@ -11,7 +12,7 @@ import { UnknownRequestError } from "./unknown-request.ts";
 
 /** Returns a state machine whose only state is the membership, so an entry that touches any other state throws. */
 function fixture() {
-  const membership = new Membership({ backend: new MemoryBackend(), maxLearners: 1 });
+  const membership = new Membership({ backend: new MemoryBackend() });
   const state = { membership, auth: {} as Auth } as CoreState;
   return { membership, machine: new StateMachine(state, new Extensions([], state)) };
 }
@@ -27,7 +28,7 @@ test("apply() throws UnknownRequestError for a malformed entry, and for an unkno
     ["ff", "no request"],
   ] as const)
     assert.throws(
-      () => machine.apply({ data: fromHex(digits), index: 1 }),
+      () => machine.apply({ type: EntryType.normal, term: 1, data: fromHex(digits), index: 1 }),
       (error) => error instanceof UnknownRequestError && error.message === kind,
       digits,
     );
@@ -37,6 +38,8 @@ test("range and downgradeVersionTest entries, which etcd may propose, change not
   const { machine } = fixture();
   for (const field of ["range", "downgradeVersionTest"] as const) {
     const [id, outcome] = machine.apply({
+      type: EntryType.normal,
+      term: 1,
       data: wrapInternalRequest({ headerId: 7n, field, raw: EMPTY_BYTES }),
       index: 1,
     });
@@ -46,6 +49,11 @@ test("range and downgradeVersionTest entries, which etcd may propose, change not
 
 test("a downgradeInfoSet entry from Go etcd sets the membership's downgrade target", () => {
   const { membership, machine } = fixture();
-  machine.apply({ data: fromHex(recordedEntries["3.7.1"].downgradeInfoSet), index: 1 });
+  machine.apply({
+    type: EntryType.normal,
+    term: 1,
+    data: fromHex(recordedEntries["3.7.1"].downgradeInfoSet),
+    index: 1,
+  });
   assert.deepEqual(membership.downgrade, { enabled: true, targetVersion: "3.6.0" });
 });

@@ -1,18 +1,17 @@
 /**
- * The replicated state machine: applies the request in one committed log entry to the state.
+ * The replicated state machine: applies one committed log entry to the state.
  *
- * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and
- * member identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
+ * It is deterministic: the same entries produce the same state on every member, independent of time, randomness, flags
+ * and member identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
  */
 
 import {
   AlarmAction,
   AlarmRequest,
   CompactionRequest,
-  DecodeError,
   DeleteRangeRequest,
   EMPTY_BYTES,
-  EtcdError,
+  type EtcdError,
   type EtcdErrorCode,
   ExtensionRequest,
   etcdError,
@@ -21,9 +20,7 @@ import {
   LeaseCheckpointRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
-  membershippb,
   PutRequest,
-  type Request,
   type RequestOp,
   type ResponseHeader,
   TxnRequest,
@@ -34,7 +31,7 @@ import { keysBelow } from "../../lib/prefix.ts";
 import { atOnce, type Slices } from "../../lib/slices.ts";
 import { alarmName } from "../alarm/index.ts";
 import type { AuthRefusal } from "../auth/index.ts";
-import { formatId, refusalForClients } from "../membership/index.ts";
+import { formatId } from "../membership/index.ts";
 import {
   type Applied,
   applyDeleteRangeInSlices,
@@ -45,28 +42,27 @@ import {
   isFailure,
   sortInSlices,
 } from "../mvcc/index.ts";
-import type { AppliedResponses, Outcome, RequestField } from "./applied-request.ts";
+import {
+  type AppliedRequest,
+  type AppliedResponses,
+  noResponse,
+  type RequestField,
+  refused,
+} from "./applied-request.ts";
 import { createAuthAppliers, type EntryOrigin } from "./auth-machine.ts";
+import { type ClusterField, ClusterMachine } from "./cluster-machine.ts";
 import type { CoreState, Extensions } from "./extension.ts";
-import { type KnownRequests, type LogRequest, readLogRequest } from "./log-request.ts";
-import type { CommittedChange } from "./membership-change.ts";
+import type { KnownRequests } from "./log-request.ts";
 import { type Growth, refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
-import { V2Machine } from "./v2-machine.ts";
 
 /** The apply function for each v3 request, by InternalRaftRequest field. */
 type Appliers = {
-  [Field in Exclude<RequestField, "v2" | "extension" | SlicedField>]: (
+  [Field in Exclude<RequestField, "v2" | "extension" | ClusterField | SlicedField>]: (
     raw: Uint8Array,
     from: EntryOrigin,
   ) => AppliedResponses[Field];
 };
-
-/**
- * An applied entry: its request ID, its outcome, its request type (the v3 field or v2 method), and the decoded entry of
- * a v3 request.
- */
-export type AppliedRequest = [id: bigint, outcome: Outcome, request: string, view?: InternalRequestView];
 
 /**
  * The requests that can delete any number of keys, and are therefore applied in slices, yielding to the event loop in
@@ -74,7 +70,6 @@ export type AppliedRequest = [id: bigint, outcome: Outcome, request: string, vie
  */
 type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
 type KeyField = "put" | "compaction" | "leaseGrant" | "leaseCheckpoint";
-type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
 
 /** The request types that etcd defines, but that have no apply function here. Applying them is a no-op. */
 const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>, true>> = {
@@ -84,13 +79,10 @@ const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>
 
 /**
  * The request types that a read-only cluster still applies. They either only read, or change only that cluster's own
- * alarms, members and tokens.
+ * alarms and tokens.
  */
 const allowedWhenReadOnly: ReadonlySet<InternalRequestField> = new Set<InternalRequestField>([
   "alarm",
-  "clusterVersionSet",
-  "clusterMemberAttrSet",
-  "downgradeInfoSet",
   "authenticate",
   "authStatus",
   "authUserGet",
@@ -103,7 +95,7 @@ const allowedWhenReadOnly: ReadonlySet<InternalRequestField> = new Set<InternalR
 export class StateMachine {
   readonly #state: CoreState;
   readonly #appliers: Appliers;
-  readonly #v2: V2Machine;
+  readonly #cluster: ClusterMachine;
   readonly #extensions: Extensions;
   readonly #isForeign: boolean;
 
@@ -116,10 +108,10 @@ export class StateMachine {
     this.#extensions = extensions;
     this.#isForeign = isForeign;
 
-    this.#v2 = new V2Machine({ ...state, readOnlyRefusal: () => this.#readOnlyRefusal });
+    this.#cluster = new ClusterMachine({ ...state, readOnlyRefusal: () => this.#readOnlyRefusal });
     this.#appliers = {
       ...this.#createKeyAppliers(),
-      ...this.#createClusterAppliers(),
+      alarm: (raw) => this.#alarm(raw),
       ...createAuthAppliers(state.auth, { log: state.log, header: () => this.#header() }),
     };
   }
@@ -128,27 +120,25 @@ export class StateMachine {
     return this.#isForeign ? undefined : this.#extensions.readOnlyRefusal;
   }
 
-  /** Applies a normal entry completely, without yielding to the event loop. Throws the same errors as `begin`. */
-  apply(entry: Pick<Entry, "data" | "index">, known?: KnownRequests): AppliedRequest {
+  /** Applies an entry completely, without yielding to the event loop. Throws the same errors as `begin`. */
+  apply(entry: Entry, known?: KnownRequests): AppliedRequest {
     const begun = this.begin(entry, known);
     return Array.isArray(begun) ? begun : atOnce(begun);
   }
 
   /**
-   * Applies a normal entry, or the first slice of a large one. The caller must run the remaining slices before the next
+   * Applies an entry, or the first slice of a large one. The caller must run the remaining slices before the next
    * entry. Throws `UnknownRequestError`, without changing anything, if the request has no apply function and is not in
    * `withoutEffect`.
    */
-  begin(
-    { data, index }: Pick<Entry, "data" | "index">,
-    known?: KnownRequests,
-  ): AppliedRequest | Slices<AppliedRequest> {
-    const read = readOrRefuse(data, known);
-    if ("request" in read) return [read.id, this.#applyV2(read.request, index), read.request.method];
+  begin(entry: Entry, known?: KnownRequests): AppliedRequest | Slices<AppliedRequest> {
+    const read = this.#cluster.apply(entry, known);
+    if (Array.isArray(read)) return read;
 
+    const { data, index } = entry;
     const { id, field, raw, username, authRevision } = read;
     if (field === undefined) throw new UnknownRequestError(data);
-    if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
+    if (field in withoutEffect) return [id, noResponse, field];
 
     try {
       const readOnly = this.#readOnlyRefusal;
@@ -253,42 +243,12 @@ export class StateMachine {
     return this.#extensions.ofKind(ExtensionRequest.decode(raw).kind)?.scope !== "data";
   }
 
-  #applyV2(request: Request, index: number): Outcome {
-    try {
-      return { error: undefined, response: this.#v2.apply(request, index) };
-    } catch (error) {
-      return refused(error);
-    }
-  }
-
   /**
    * Stages the changes to the v2 tree. Call it after every batch of entries, before the backend can commit their
    * applied index.
    */
   stage(): void {
     this.#state.v2.stage();
-  }
-
-  /**
-   * Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. It is
-   * empty if `change` is undefined.
-   */
-  applyChange({ change, witness, generation, oldWitness, legacy }: CommittedChange): Outcome {
-    if (generation !== undefined) this.#state.membership.applyGeneration(generation);
-    if (oldWitness !== undefined) this.#state.membership.applyOldWitness(oldWitness);
-    if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index, witness);
-    if (change === undefined) return { error: undefined, response: undefined };
-
-    const { membership, log } = this.#state;
-    const refusal = membership.validate(change);
-    if (refusal !== undefined) {
-      log.warn("skipped a membership change that is no longer valid", { reason: refusal });
-      return { error: etcdError(refusalForClients[refusal]), response: undefined };
-    }
-
-    membership.apply(change);
-    this.#v2.recordChange(change, { legacy });
-    return { error: undefined, response: membership.members };
   }
 
   /** Creates the appliers of requests for keys and leases. */
@@ -331,36 +291,16 @@ export class StateMachine {
     };
   }
 
-  /** Creates the appliers of cluster requests: alarms, the cluster version, member attributes and downgrades. */
-  #createClusterAppliers(): Pick<Appliers, ClusterField> {
-    const { alarms, membership, log } = this.#state;
-    return {
-      alarm: (raw) => {
-        const { action, memberId, alarm } = AlarmRequest.decode(raw);
-        if (action === AlarmAction.GET) return { header: undefined, alarms: [...alarms.get(alarm)] };
+  #alarm(raw: Uint8Array): AppliedResponses["alarm"] {
+    const { alarms, log } = this.#state;
+    const { action, memberId, alarm } = AlarmRequest.decode(raw);
+    if (action === AlarmAction.GET) return { header: undefined, alarms: [...alarms.get(alarm)] };
 
-        const isRaised = action === AlarmAction.ACTIVATE;
-        const changed = isRaised ? alarms.activate(memberId, alarm) : alarms.deactivate(memberId, alarm);
-        if (changed !== undefined)
-          log.warn(`alarm ${isRaised ? "raised" : "disarmed"}`, { alarm: alarmName(alarm), from: formatId(memberId) });
-        return { header: undefined, alarms: changed === undefined ? [] : [changed] };
-      },
-      clusterVersionSet: (raw) => {
-        const { ver } = membershippb.ClusterVersionSetRequest.decode(raw);
-        this.#v2.setVersion(ver);
-        return undefined;
-      },
-      clusterMemberAttrSet: (raw) => {
-        const { memberId, memberAttributes } = membershippb.ClusterMemberAttrSetRequest.decode(raw);
-        this.#v2.setAttributes(memberId, memberAttributes ?? { name: "", clientUrls: [] });
-        return undefined;
-      },
-      downgradeInfoSet: (raw) => {
-        const { enabled, ver } = membershippb.DowngradeInfoSetRequest.decode(raw);
-        membership.setDowngrade({ enabled, targetVersion: enabled ? ver : "" });
-        return undefined;
-      },
-    };
+    const isRaised = action === AlarmAction.ACTIVATE;
+    const changed = isRaised ? alarms.activate(memberId, alarm) : alarms.deactivate(memberId, alarm);
+    if (changed !== undefined)
+      log.warn(`alarm ${isRaised ? "raised" : "disarmed"}`, { alarm: alarmName(alarm), from: formatId(memberId) });
+    return { header: undefined, alarms: changed === undefined ? [] : [changed] };
   }
 
   /** Notifies watchers of a write's events and returns its response. Throws if the write failed. */
@@ -392,24 +332,6 @@ function* rest(slices: Slices<unknown>, view: InternalRequestView, field: Sliced
 
 function reject(error: EtcdError | undefined): void {
   if (error !== undefined) throw error;
-}
-
-function readOrRefuse(data: Uint8Array, known: KnownRequests | undefined): LogRequest {
-  try {
-    return readLogRequest(data, known);
-  } catch (error) {
-    if (error instanceof DecodeError) throw new UnknownRequestError(data);
-    throw error;
-  }
-}
-
-/**
- * Converts a protocol error into an outcome. Rethrows anything else: it is a bug, and continuing could make this member
- * diverge.
- */
-function refused(error: unknown): Outcome {
-  if (error instanceof EtcdError || error instanceof DecodeError) return { error, response: undefined };
-  throw error;
 }
 
 const grantErrors = {

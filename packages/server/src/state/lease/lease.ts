@@ -1,6 +1,6 @@
 /**
- * One lease in memory. The fields `id`, `ttl` and `remainingTtl` are replicated. The fields `expiryMs` and `offered`,
- * and the positions in the expiry and checkpoint queues, are volatile and meaningful only on the leader.
+ * One lease in memory. The fields `id`, `storedTtl` and `remainingTtl` are replicated. The fields `expiryMs` and
+ * `offered`, and the positions in the expiry and checkpoint queues, are volatile and meaningful only on the leader.
  */
 import type { HeapItem } from "../../lib/placed-heap.ts";
 
@@ -16,7 +16,9 @@ export interface DueItem extends HeapItem {
  */
 export interface Lease extends DueItem {
   readonly id: bigint;
-  /** Granted time to live in seconds. */
+  /** The time to live in seconds, as the log states it. */
+  readonly storedTtl: number;
+  /** The time to live that this member enforces: `storedTtl`, raised to the member's minimum. */
   readonly ttl: number;
   /** The remaining TTL in seconds at the last lease checkpoint, or 0 if there is no checkpoint. */
   remainingTtl: number;
@@ -36,12 +38,17 @@ export interface CheckpointItem extends DueItem {
 }
 
 /** Creates a lease as it was granted or loaded, before a leader has set its expiry time. */
-export function createLease(id: bigint, { ttl, remainingTtl }: { ttl: number; remainingTtl: number }): Lease {
+export function createLease(
+  id: bigint,
+  { ttl, remainingTtl }: { ttl: number; remainingTtl: number },
+  minTtl = 0,
+): Lease {
   return {
     dueMs: 0,
     heapPlace: -1,
     id,
-    ttl,
+    storedTtl: ttl,
+    ttl: Math.max(ttl, minTtl),
     remainingTtl,
     expiryMs: Number.POSITIVE_INFINITY,
     offered: false,

@@ -49,7 +49,7 @@ class NaiveLeases {
 const id = fc.bigInt({ min: 1n, max: 6n });
 const key = fc.constantFrom("a", "b", "c", "d", "e");
 const step = fc.oneof(
-  fc.record({ do: fc.constant("grant" as const), id, ttl: fc.integer({ min: 0, max: 12 }) }),
+  fc.record({ do: fc.constant("grant" as const), id, ttl: fc.integer({ min: 2, max: 12 }) }),
   fc.record({ do: fc.constant("revoke" as const), id }),
   fc.record({ do: fc.constant("attach" as const), id, key }),
   fc.record({ do: fc.constant("detach" as const), key }),

@@ -129,9 +129,14 @@ export class Lessor {
 
   #load(): void {
     for (const { id, ttl, remainingTtl } of loadLeases(this.#backend)) {
-      this.#leases.set(id, createLease(id, { ttl: Math.max(ttl, this.#options.minTtl), remainingTtl }));
+      this.#leases.set(id, createLease(id, { ttl, remainingTtl }, this.minTtl));
       if (remainingTtl > 0) this.#checkpointed.add(id);
     }
+  }
+
+  /** This member's minimum TTL in seconds. It never affects what is stored, so raise a TTL before proposing it. */
+  get minTtl(): number {
+    return this.#options.minTtl;
   }
 
   /** Number of leases that exist now. */
@@ -151,7 +156,7 @@ export class Lessor {
     if (this.#leases.has(id)) return { outcome: "leaseExists" };
     assert(BigInt.asIntN(64, id) === id, "a lease id is a signed 64-bit integer");
 
-    const lease = createLease(id, { ttl: Math.max(ttl, this.#options.minTtl), remainingTtl: 0 });
+    const lease = createLease(id, { ttl, remainingTtl: 0 }, this.minTtl);
     this.#leases.set(id, lease);
     this.#store(lease);
     this.#metrics.granted.inc();
@@ -241,7 +246,7 @@ export class Lessor {
   checkpoint(id: bigint, remainingTtl: number): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;
-    lease.remainingTtl = Math.min(Math.max(remainingTtl, 0), lease.ttl);
+    lease.remainingTtl = Math.max(Math.min(remainingTtl, lease.storedTtl), 0);
     if (lease.remainingTtl > 0) this.#checkpointed.add(id);
     else this.#checkpointed.delete(id);
     this.#store(lease);
@@ -344,8 +349,8 @@ export class Lessor {
     return due;
   }
 
-  #store(lease: Lease): void {
-    this.#backend.put(buckets.lease, leaseKey(lease.id), encodeLeaseRecord(lease));
+  #store({ id, storedTtl, remainingTtl }: Lease): void {
+    this.#backend.put(buckets.lease, leaseKey(id), encodeLeaseRecord({ id, ttl: storedTtl, remainingTtl }));
   }
 }
 

@@ -28,10 +28,11 @@ export {
   decodeMember,
   encodeBootstrapMember,
   encodeConfigChangeContext,
+  encodeLearnerAddition,
   encodeMember,
 } from "./member-json.ts";
 export type { DowngradeInfo, MemberAttributes, MembershipChange, MembershipRefusal } from "./membership.ts";
-export { Membership, MembershipCorruptionError, refusalForClients } from "./membership.ts";
+export { Membership, MembershipCorruptionError, refusalForClients, UnknownMemberError } from "./membership.ts";
 export {
   decodeOldWitnessChange,
   type FenceOwner,

@@ -21,6 +21,8 @@ export interface ConfigChangeContext {
   readonly isPromote: boolean;
   /** Whether this member bootstrapped the cluster as etcd releases before 2.0 do. Go etcd members ignore the field. */
   readonly legacy: boolean;
+  /** The limit by which the addition of a learner is judged. Go etcd and releases before 1.4 omit and ignore it. */
+  readonly maxLearners?: number;
 }
 
 /** Encodes a member as the JSON that is stored in bucket `members`. */
@@ -31,6 +33,11 @@ export function encodeMember(member: ReadonlyMember): Uint8Array {
 /** Encodes the context of a membership change as it is stored in the log. */
 export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChangeContext, "legacy">): Uint8Array {
   return new TextEncoder().encode(`{${memberFields(member)},"isPromote":${isPromote}}`);
+}
+
+/** Encodes the context of the log entry that adds a learner, unless the cluster then has `maxLearners` of them. */
+export function encodeLearnerAddition(member: ReadonlyMember, maxLearners: number): Uint8Array {
+  return new TextEncoder().encode(`{${memberFields(member)},"maxLearners":${maxLearners}}`);
 }
 
 /**
@@ -71,7 +78,8 @@ export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed
   const member = { id, name, peerUrls, clientUrls, isLearner: fields["isLearner"] === true };
   const isPromote = fields["isPromote"] === true;
   const legacy = fields["legacy"] === true;
-  return { ok: true, value: { member, isPromote, legacy } };
+  const { maxLearners } = fields;
+  return { ok: true, value: { member, isPromote, legacy, ...(typeof maxLearners === "number" && { maxLearners }) } };
 }
 
 function memberFields({ id, peerUrls, isLearner, name, clientUrls }: ReadonlyMember): string {

@@ -14,9 +14,9 @@ function newMember(id: bigint, { isLearner = false, name = "" } = {}): ReadonlyM
   return { id, name, peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner };
 }
 
-function start({ maxLearners = 1 } = {}) {
+function start() {
   const backend = new MemoryBackend();
-  const open = () => new Membership({ backend, maxLearners });
+  const open = () => new Membership({ backend });
   return { backend, open, membership: open() };
 }
 
@@ -61,7 +61,8 @@ test("validate() returns etcd's error for each kind of invalid membership change
     [{ type: "add", member: newMember(1n) }, "membershipIdExists"],
     [{ type: "add", member: newMember(3n) }, "membershipIdRemoved"],
     [{ type: "add", member: taken }, "membershipPeerUrlExists"],
-    [{ type: "add", member: newMember(4n, { isLearner: true }) }, "membershipTooManyLearners"],
+    [{ type: "add", member: newMember(4n, { isLearner: true }), maxLearners: 1 }, "membershipTooManyLearners"],
+    [{ type: "add", member: newMember(4n, { isLearner: true }), maxLearners: 2 }, undefined],
     [{ type: "add", member: newMember(4n) }, undefined],
     [{ type: "promote", id: 1n }, "membershipNotLearner"],
     [{ type: "promote", id: 7n }, "membershipIdNotFound"],
@@ -102,6 +103,7 @@ test("after any sequence of membership changes, the members match a naive model,
   const change: fc.Arbitrary<MembershipChange> = fc.oneof(
     fc.record({
       type: fc.constant("add" as const),
+      maxLearners: fc.constant(2),
       member: fc.tuple(id, fc.boolean()).map(([one, isLearner]) => newMember(one, { isLearner })),
     }),
     fc.record({ type: fc.constant("promote" as const), id }),
@@ -114,7 +116,7 @@ test("after any sequence of membership changes, the members match a naive model,
   );
   fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
-      const { membership, open } = start({ maxLearners: 2 });
+      const { membership, open } = start();
       const model = new Map<bigint, ReadonlyMember>();
       const gone = new Set<bigint>();
       for (const one of changes) {

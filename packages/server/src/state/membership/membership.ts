@@ -31,7 +31,7 @@ import {
 
 /** A membership change, as decoded from a log entry. */
 export type MembershipChange =
-  | { readonly type: "add"; readonly member: ReadonlyMember }
+  | { readonly type: "add"; readonly member: ReadonlyMember; readonly maxLearners?: number | undefined }
   | { readonly type: "promote"; readonly id: bigint }
   | { readonly type: "remove"; readonly id: bigint; readonly cause?: RemovalCause }
   | { readonly type: "update"; readonly id: bigint; readonly peerUrls: readonly string[] };
@@ -83,6 +83,11 @@ export class MembershipCorruptionError extends Error {
   }
 }
 
+/** Thrown when an entry comes from a member that was never added. The state has then diverged from the cluster's. */
+export class UnknownMemberError extends Error {
+  override readonly name = "UnknownMemberError";
+}
+
 /** The number of members read per page when loading. */
 const pageEntries = 1000;
 /** The value that is stored in bucket `members_removed` under the ID of a removed witness. */
@@ -96,10 +101,9 @@ type MembershipBackend = Pick<Backend, "get" | "put" | "delete" | "slice">;
 
 export class Membership {
   readonly #backend: MembershipBackend;
-  readonly #maxLearners: number;
   /** All members, sorted by ID. The array is never modified in place, so it can be returned without a copy. */
   #members: readonly ReadonlyMember[] = [];
-  readonly #removed = new Map<bigint, RemovalCause | undefined>();
+  #removed = new Map<bigint, RemovalCause | undefined>();
   #clusterVersion: string | undefined;
   #downgrade: DowngradeInfo = { targetVersion: "", enabled: false };
   #witness: StoredWitness | undefined;
@@ -108,10 +112,23 @@ export class Membership {
   #oldWitnesses: readonly OldWitness[] = [];
 
   /** Loads the membership from the backend. Throws `MembershipCorruptionError` if a record cannot be decoded. */
-  constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
+  constructor({ backend }: { backend: MembershipBackend }) {
     this.#backend = backend;
-    this.#maxLearners = maxLearners;
     this.reload();
+  }
+
+  /** Returns a copy that exists only in memory. Changing it affects neither this membership nor the backend. */
+  copy(): Membership {
+    const copy = new Membership({ backend: { get: () => undefined, slice: () => [], put() {}, delete() {} } });
+    copy.#members = this.#members;
+    copy.#removed = new Map(this.#removed);
+    copy.#clusterVersion = this.#clusterVersion;
+    copy.#downgrade = this.#downgrade;
+    copy.#witness = this.#witness;
+    copy.#hadWitness = this.#hadWitness;
+    copy.#generations = this.#generations;
+    copy.#oldWitnesses = this.#oldWitnesses;
+    return copy;
   }
 
   /** Reloads everything after a snapshot has replaced the backend's content. */
@@ -152,6 +169,11 @@ export class Membership {
   /** Members that vote, sorted by id. */
   get voters(): readonly ReadonlyMember[] {
     return this.#members.filter((member) => !member.isLearner);
+  }
+
+  /** Members that do not vote, sorted by id. */
+  get learners(): readonly ReadonlyMember[] {
+    return this.#members.filter((member) => member.isLearner);
   }
 
   /** The member with this id, if there is one. */
@@ -213,12 +235,16 @@ export class Membership {
 
   /** Applies a change of the old witnesses. */
   applyOldWitness(change: OldWitnessChange): void {
-    for (const witness of this.#oldWitnesses)
+    for (const witness of this.#oldWitnesses) {
+      this.#removed.set(storageIdOf(witness), undefined);
       this.#backend.put(buckets.membersRemoved, oldWitnessKey(witness), encodeText(droppedWitnessMark));
+    }
 
     this.#oldWitnesses = changeOldWitnesses(this.#oldWitnesses, change);
-    for (const witness of this.#oldWitnesses)
+    for (const witness of this.#oldWitnesses) {
+      this.#removed.delete(storageIdOf(witness));
       this.#backend.put(buckets.membersRemoved, oldWitnessKey(witness), encodeOldWitness(witness));
+    }
   }
 
   /**
@@ -246,7 +272,7 @@ export class Membership {
       case "add":
         if (member !== undefined) return "membershipIdExists";
         if (this.#isTaken(change.member.peerUrls, id)) return "membershipPeerUrlExists";
-        return change.member.isLearner && this.#members.length - this.voters.length >= this.#maxLearners
+        return change.member.isLearner && this.learners.length >= (change.maxLearners ?? Number.POSITIVE_INFINITY)
           ? "membershipTooManyLearners"
           : undefined;
       case "promote":
@@ -303,7 +329,8 @@ export class Membership {
   setAttributes(id: bigint, { name, clientUrls }: MemberAttributes): void {
     const member = this.member(id);
     if (member !== undefined) this.#save({ ...member, name, clientUrls: [...clientUrls] });
-    else assert(this.#removed.has(id), () => `attributes of ${formatId(id)}, which was never a member`);
+    else if (!this.#removed.has(id))
+      throw new UnknownMemberError(`attributes of ${formatId(id)}, which was never a member`);
   }
 
   /** Sets the cluster version, in the form `major.minor.0`. */
@@ -357,7 +384,7 @@ export class Membership {
 
   /** Returns whether a witness is an old one, or was until it was dropped. */
   #wasRecorded(witness: WitnessSetting): boolean {
-    return this.#backend.get(buckets.membersRemoved, oldWitnessKey(witness)) !== undefined;
+    return this.#oldWitnesses.some(({ id }) => id === witness.id) || this.#removed.has(storageIdOf(witness));
   }
 
   #readWitness(): StoredWitness | undefined {

@@ -27,7 +27,7 @@ function retired(index: number, absentIds: bigint[] = []): OldWitness {
 
 function start() {
   const backend = new MemoryBackend();
-  const open = () => new Membership({ backend, maxLearners: 1 });
+  const open = () => new Membership({ backend });
   return { backend, open, membership: open() };
 }
 

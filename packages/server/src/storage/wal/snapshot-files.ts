@@ -88,6 +88,8 @@ export class SnapshotFiles {
     { isReadOnly = false } = {},
   ): Promise<raftpb.Snapshot | undefined> {
     const { disk, log } = this.#deps;
+    if (isReadOnly && (await disk.stat(this.#dir)) === undefined) return undefined;
+
     for (const name of await disk.readdir(this.#dir)) {
       if (!isReadOnly && leftoverPattern.test(name)) await disk.remove(`${this.#dir}/${name}`);
     }

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfState } from "@etcd-ts/raft";
 import { readCommittedEntries } from "./committed-entries.ts";
-import { inspectWal } from "./inspect-wal.ts";
 import { parseSegmentName, segmentsFrom } from "./segment-name.ts";
 import { appended, createWal, entryOf, segmentNames, walDir, walFakes, walMetadata } from "./testing/wal-fixture.ts";
 import { Wal } from "./wal.ts";
@@ -67,18 +66,18 @@ test("reading committed entries stops quietly at a missing segment, but passes o
   assert.equal(await read(1, 5), "");
 });
 
-test("a WAL that is in use can be inspected from its newest committed snapshot, and read from any snapshot", async () => {
+test("a WAL that is in use can be read from any snapshot", async () => {
   const { fakes, disk, wal } = await filled();
   for (const index of [2, 4, 6]) await wal.saveSnapshot(snapshotAt(index));
 
-  const { entries, ...rest } = await inspectWal(disk, walDir);
+  const { entries, ...rest } = await Wal.read({ disk }, { dir: walDir, snapshot: { index: 4, term: 1 } });
   assert.deepEqual(
     entries.map(({ index }) => index),
     [5, 6],
   );
   assert.deepEqual(
     { ...rest, hardState: { ...rest.hardState } },
-    { metadata: walMetadata, snapshot: { index: 4, term: 1 }, hardState: committed(5), isEndLost: false },
+    { metadata: walMetadata, hardState: committed(5), loss: undefined },
   );
 
   assert.equal((await Wal.read(fakes, { dir: walDir, snapshot: { index: 2, term: 1 } })).entries.length, 4);
@@ -88,14 +87,14 @@ test("a WAL that is in use can be inspected from its newest committed snapshot, 
   );
 });
 
-test("an inspection notices the loss of synced records, but not of the sync mark", async () => {
+test("a read notices the loss of synced records, but not of the sync mark", async () => {
   const { disk, wal } = await filled();
   await appended(wal, { entries: [entryOf(7)] });
   const last = `${walDir}/${(await segmentNames(disk)).at(-1)}`;
   const before = disk.contents(last).slice();
   await appended(wal, { entries: [entryOf(8)] });
   await wal.close();
-  const isEndLost = async () => (await inspectWal(disk, walDir)).isEndLost;
+  const isEndLost = async () => (await Wal.read({ disk }, { dir: walDir })).loss !== undefined;
   assert.equal(await isEndLost(), false);
 
   disk.place(last, before);
@@ -154,7 +153,6 @@ test("the readers accept a cut record only at the end of the last segment, and c
 
     const before = disk.trace().length;
     const outcomes = await Promise.allSettled([
-      inspectWal(disk, walDir),
       Wal.validSnapshots(fakes, { dir: walDir }),
       Wal.read(fakes, { dir: walDir, snapshot: { index: 0, term: 0 } }),
     ]);
@@ -206,8 +204,8 @@ test("a gap in the entries, or a leader's snapshot at the first wanted index, en
 test("an inspection refuses a log that lacks committed entries, or the record of any snapshot", async () => {
   const { disk, wal } = await filled();
   await appended(wal, { hardState: committed(9) });
-  await assert.rejects(inspectWal(disk, walDir), { expected: "entries up to the committed index 9" });
+  await assert.rejects(Wal.read({ disk }, { dir: walDir }), { expected: "entries up to the committed index 9" });
 
   await disk.remove(`${walDir}/${(await segmentNames(disk))[0]}`);
-  await assert.rejects(inspectWal(disk, walDir), { expected: "a segment that begins at or before index 0" });
+  await assert.rejects(Wal.read({ disk }, { dir: walDir }), { expected: "a segment that begins at or before index 0" });
 });

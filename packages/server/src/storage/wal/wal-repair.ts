@@ -38,11 +38,9 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   const { tail, dir, end, segmentSizeBytes } = read;
   const { file } = tail;
   const synced = await readSyncMark(disk, read);
-  const loss = synced && lossBefore(synced, read);
-  if (loss !== undefined && read.acceptsLostEnd !== true) {
-    if (!(await isEarlierState(file, end))) throw new WalCorruptionError(loss);
-    if (read.acceptsShortWal !== true) throw new ShortWalError(loss);
-  }
+  const loss = await findLoss(synced, read);
+  const isAccepted = read.acceptsLostEnd === true || (read.acceptsShortWal === true && loss instanceof ShortWalError);
+  if (loss !== undefined && !isAccepted) throw loss;
   if (end.torn || (loss !== undefined && read.acceptsLostEnd === true)) await keepBroken(deps, { file, dir });
   if (loss !== undefined) {
     log.warn("the end of the WAL is lost; continuing without it", { path: loss.file, offset: loss.offset });
@@ -64,8 +62,18 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   return file.sizeBytes();
 }
 
+type LogEnd = Pick<ReadLog, "dir" | "tail" | "end">;
+
+/** Returns the error for a log that ends before its sync mark: a `ShortWalError` if it is merely an older copy. */
+export async function findLoss(synced: SyncedEnd | undefined, read: LogEnd): Promise<WalCorruptionError | undefined> {
+  const loss = synced && lossBefore(synced, read);
+  if (loss === undefined) return undefined;
+
+  return (await isEarlierState(read.tail.file, read.end)) ? new ShortWalError(loss) : new WalCorruptionError(loss);
+}
+
 /** Describes the synced records that the log lacks; undefined if it has all of them. */
-function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog) {
+function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: LogEnd) {
   const file = `${dir}/${segment.name}`;
   if (tail.name.sequence < segment.sequence) {
     return { file, offset: 0, expected: "a segment with synced records", found: "no such file" };

@@ -16,11 +16,11 @@ import { RecordReader, type SegmentEnd } from "./record-reader.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
 import { formatSegmentName, listSegments, parseSegmentName, type SegmentName, segmentsFrom } from "./segment-name.ts";
 import { createSegmentFile, lockSegment } from "./segment-supply.ts";
-import { removeSyncMark } from "./sync-mark.ts";
+import { readSyncMark, removeSyncMark } from "./sync-mark.ts";
 import type { SyncMode } from "./sync-policy.ts";
-import { throwWithRepair } from "./wal-errors.ts";
+import { throwWithRepair, type WalCorruptionError } from "./wal-errors.ts";
 import { declareWalMetrics } from "./wal-metrics.ts";
-import { makeWritable } from "./wal-repair.ts";
+import { findLoss, makeWritable } from "./wal-repair.ts";
 import { writeAt } from "./write-at.ts";
 import { zeroingStepOf } from "./zeroed-space.ts";
 
@@ -61,13 +61,17 @@ export interface WalTuning {
 type CreateOptions = { readonly dir: string; readonly metadata: Uint8Array } & WalTuning;
 type OpenOptions = { readonly dir: string; readonly snapshot?: SnapshotPoint } & WalTuning;
 
-/** A WAL opened for appending, and its recovered content. */
-export interface OpenedWal {
-  readonly wal: Wal;
+/** The content of a WAL from a snapshot on. */
+export interface WalContent {
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState;
   /** The entries after the requested snapshot. Their data are views into 1 MiB read buffers. */
   readonly entries: raftpb.Entry[];
+}
+
+/** A WAL opened for appending, and its recovered content. */
+export interface OpenedWal extends WalContent {
+  readonly wal: Wal;
 }
 
 /** An open WAL; see `LogWriter` for appending. */
@@ -136,16 +140,10 @@ export class Wal extends LogWriter {
   }
 
   static async #open(deps: WalDeps, options: OpenOptions): Promise<OpenedWal> {
-    const { dir, snapshot = { index: 0, term: 0 } } = options;
-    const names = segmentsFrom(await listSegments(deps.disk, dir), dir, snapshot.index);
-    const segments = await openSegments(deps.disk, dir, names);
+    const { dir } = options;
+    const { segments, end, crc, lastIndex, ...content } = await readSegments(deps.disk, options, "write");
+    const { metadata, hardState } = content;
     try {
-      const collector = new LogCollector(snapshot);
-      const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
-      const end = await readSegments(reader, segments);
-      collector.assertComplete(dir);
-      const { hardState, entries, lastIndex } = collector;
-      const metadata = collector.metadata!;
       const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
       const tail = segments.at(-1)!;
       const fileBytes = await makeWritable(deps, { ...options, tail, metadata, end, segmentSizeBytes });
@@ -154,8 +152,8 @@ export class Wal extends LogWriter {
       await deps.disk.syncDirectory(dir);
       await syncParent(deps.disk, dir);
 
-      const start = { segments, offset: end.offset, fileBytes, crc: reader.crc, metadata, hardState, lastIndex };
-      return { wal: Wal.#writing(deps, options, start), metadata, hardState, entries };
+      const start = { segments, offset: end.offset, fileBytes, crc, metadata, hardState, lastIndex };
+      return { wal: Wal.#writing(deps, options, start), ...content };
     } catch (error) {
       await closeAll(segments);
       throw error;
@@ -170,26 +168,31 @@ export class Wal extends LogWriter {
     const { dir } = options;
     const collector = new SnapshotCollector();
     const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
-    await readUnlocked(reader, { disk: deps.disk, dir, names: unbroken(await listSegments(deps.disk, dir)) });
+    const names = unbroken(await listSegments(deps.disk, dir));
+    for (const segment of names) {
+      const file = await deps.disk.open(`${dir}/${segment.name}`, "read");
+      await reader.readSegment(file, { isLast: segment === names.at(-1) }).finally(() => file.close());
+    }
     return collector.valid();
   }
 
   /**
-   * Reads the hard state and the entries after `snapshot`, without locking or repairing the WAL. If another process is
-   * writing the WAL, a concurrent append can cause a `WalCorruptionError`, and the removal of a segment can cause
-   * `ENOENT`.
+   * Like `open`, but neither locks nor repairs the WAL, and returns the error for missing synced records as `loss`. If
+   * another process is writing the WAL, a concurrent append can cause a `loss` or a `WalCorruptionError`, and the
+   * removal of a segment can cause `ENOENT`.
    */
   static async read(
     { disk }: Pick<WalDeps, "disk">,
-    { dir, snapshot }: { dir: string; snapshot: SnapshotPoint },
-  ): Promise<Pick<OpenedWal, "hardState" | "entries">> {
-    const collector = new LogCollector(snapshot);
-    const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
-    const names = segmentsFrom(await listSegments(disk, dir), dir, snapshot.index);
-
-    await readUnlocked(reader, { disk, dir, names });
-    collector.assertComplete(dir);
-    return { hardState: collector.hardState, entries: collector.entries };
+    options: OpenOptions,
+  ): Promise<WalContent & { readonly loss: WalCorruptionError | undefined }> {
+    const { dir } = options;
+    const { segments, end, metadata, hardState, entries } = await readSegments(disk, options, "read");
+    try {
+      const loss = await findLoss(await readSyncMark(disk, { dir, metadata }), { dir, tail: segments.at(-1)!, end });
+      return { metadata, hardState, entries, loss };
+    } finally {
+      await closeAll(segments);
+    }
   }
 
   static #writing(
@@ -250,27 +253,30 @@ export class Wal extends LogWriter {
   }
 }
 
-async function openSegments(disk: Disk, dir: string, names: readonly SegmentName[]): Promise<Segment[]> {
+/** Reads the segments from a snapshot on, and returns them open, with their content. Mode `write` also locks them. */
+async function readSegments(disk: Disk, options: OpenOptions, mode: "read" | "write") {
+  const { dir, snapshot = { index: 0, term: 0 } } = options;
   const segments: Segment[] = [];
   try {
-    for (const name of names) {
-      const file = await disk.open(`${dir}/${name.name}`, "write");
+    for (const name of segmentsFrom(await listSegments(disk, dir), dir, snapshot.index)) {
+      const file = await disk.open(`${dir}/${name.name}`, mode);
       segments.push({ file, name });
-      lockSegment(file);
+      if (mode === "write") lockSegment(file);
     }
-    return segments;
+
+    const collector = new LogCollector(snapshot);
+    const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
+    let end: SegmentEnd = { offset: 0, torn: false };
+    for (const segment of segments)
+      end = await reader.readSegment(segment.file, { isLast: segment === segments.at(-1) });
+    collector.assertComplete(dir);
+
+    const { hardState, entries, lastIndex } = collector;
+    return { segments, end, crc: reader.crc, metadata: collector.metadata!, hardState, entries, lastIndex };
   } catch (error) {
     await closeAll(segments);
     throw error;
   }
-}
-
-async function readSegments(reader: RecordReader, segments: readonly Segment[]): Promise<SegmentEnd> {
-  let end: SegmentEnd = { offset: 0, torn: false };
-  for (const [i, { file }] of segments.entries()) {
-    end = await reader.readSegment(file, { isLast: i === segments.length - 1 });
-  }
-  return end;
 }
 
 /** Returns the segments after the last gap in the sequence. Older ones are left over from an interrupted removal. */
@@ -296,18 +302,4 @@ async function syncParent(disk: Disk, dir: string): Promise<void> {
 function parentOf(path: string): string {
   const slash = path.lastIndexOf("/");
   return slash < 0 ? "." : path.slice(0, slash) || "/";
-}
-
-async function readUnlocked(
-  reader: RecordReader,
-  { disk, dir, names }: { disk: Disk; dir: string; names: readonly SegmentName[] },
-): Promise<void> {
-  for (const [i, { name }] of names.entries()) {
-    const file = await disk.open(`${dir}/${name}`, "read");
-    try {
-      await reader.readSegment(file, { isLast: i === names.length - 1 });
-    } finally {
-      await file.close();
-    }
-  }
 }

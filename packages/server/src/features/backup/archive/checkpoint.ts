@@ -18,7 +18,10 @@ export interface TimelineParent {
   readonly revision: number;
 }
 
-/** The member settings that affect the result of applying an entry. A replay must use the same values. */
+/**
+ * The uploader's settings, with which releases before 1.4 replay the entries. Later releases use only `maxLearners`,
+ * and only for the entries that such a release has uploaded.
+ */
 export interface ApplySettings {
   readonly heartbeatMs: number;
   readonly electionMs: number;

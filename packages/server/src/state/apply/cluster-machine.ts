@@ -1,12 +1,28 @@
 /**
- * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster
- * version. etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
+ * The dispatcher of committed entries, for a running member and every replay. It applies the entries that change the
+ * membership or the v2 tree, and leaves all others to `StateMachine`. The two belong together because the v2 tree
+ * records the members and the cluster version. etcd makes the same writes at the same entries, so v2 indexes match in a
+ * mixed cluster.
  */
 
-import { type EtcdError, etcdError, Request } from "@etcd-ts/proto";
+import {
+  DecodeError,
+  type EtcdError,
+  etcdError,
+  type InternalRequestView,
+  membershippb,
+  Request,
+} from "@etcd-ts/proto";
+import { type Entry, EntryType } from "@etcd-ts/raft";
 import { required } from "../../lib/assert.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
-import type { MemberAttributes, Membership, MembershipChange } from "../membership/index.ts";
+import type { Logger } from "../../ports/index.ts";
+import {
+  type MemberAttributes,
+  type Membership,
+  type MembershipChange,
+  refusalForClients,
+} from "../membership/index.ts";
 import {
   firstReleaseWithoutTree,
   indexMarkerPath,
@@ -21,7 +37,11 @@ import {
   type V2Store,
   v2Methods,
 } from "../v2/index.ts";
+import { type AppliedRequest, noResponse, refused } from "./applied-request.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
+import { type KnownRequests, type LogRequest, readLogRequest } from "./log-request.ts";
+import { changeMembership, decodeCommittedChange } from "./membership-change.ts";
+import { UnknownRequestError } from "./unknown-request.ts";
 
 const membersPath = `${namespaces.members}/members`;
 /**
@@ -32,10 +52,14 @@ const changesPerEntryMax = 2;
 /** The code of the v2 error `Root is read only`. */
 const readOnlyCode = 107;
 
-/** The state that v2 requests change. */
-export interface V2MachineParts {
+/** The v3 requests that `ClusterMachine` applies. */
+export type ClusterField = "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
+
+/** The state that `ClusterMachine` changes. */
+export interface ClusterMachineParts {
   readonly v2: V2Store;
   readonly membership: Membership;
+  readonly log?: Logger;
   /**
    * Returns an error while the cluster is a read-only replica. A replica's v2 tree is a copy of the primary's, and
    * holds no records about the replica cluster itself.
@@ -43,20 +67,72 @@ export interface V2MachineParts {
   readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
 
-/** Applies v2 requests and maintains the cluster metadata in the v2 tree. */
-export class V2Machine {
+/** Applies entries to the membership and the v2 tree. A replay that needs no other state uses it alone. */
+export class ClusterMachine {
   readonly #v2: V2Store;
   readonly #membership: Membership;
+  readonly #log: Logger | undefined;
   readonly #readOnlyRefusal: () => EtcdError | undefined;
 
-  constructor({ v2, membership, readOnlyRefusal = () => undefined }: V2MachineParts) {
+  constructor({ v2, membership, log, readOnlyRefusal = () => undefined }: ClusterMachineParts) {
     this.#readOnlyRefusal = readOnlyRefusal;
     this.#v2 = v2;
     this.#membership = membership;
+    this.#log = log;
+  }
+
+  /**
+   * Applies an entry, or returns its decoded v3 request if that concerns other state. Throws `UnknownRequestError` if
+   * the entry cannot be decoded.
+   */
+  apply(entry: Entry, known?: KnownRequests): AppliedRequest | InternalRequestView {
+    if (entry.type !== EntryType.normal) return this.#applyChange(entry);
+    if (entry.data.length === 0) return [0n, noResponse, ""];
+
+    const read = readOrRefuse(entry.data, known);
+    const kind = "request" in read ? read.request.method : (read.field ?? "");
+    try {
+      if ("request" in read)
+        return [read.id, { error: undefined, response: this.#applyV2(read.request, entry.index) }, kind];
+      return this.#applyV3(read) ? [read.id, noResponse, kind] : read;
+    } catch (error) {
+      return [read.id, refused(error), kind];
+    }
+  }
+
+  /** Applies a membership change. If it names a member, its response is the new member list. */
+  #applyChange(entry: Entry): AppliedRequest {
+    const committed = decodeCommittedChange(entry);
+    const { id, change } = committed;
+
+    const refusal = changeMembership(this.#membership, committed);
+    if (refusal !== undefined) {
+      this.#log?.warn("skipped a membership change that is no longer valid", { reason: refusal });
+      return [id, refused(etcdError(refusalForClients[refusal])), ""];
+    }
+
+    if (change !== undefined) this.#recordChange(change, committed);
+    return [id, { error: undefined, response: change && this.#membership.members }, ""];
+  }
+
+  /** Applies a request if it is a `ClusterField`, and returns whether it is. */
+  #applyV3({ field, raw }: InternalRequestView): boolean {
+    if (field === "clusterVersionSet") {
+      this.#setVersion(membershippb.ClusterVersionSetRequest.decode(raw).ver);
+    } else if (field === "clusterMemberAttrSet") {
+      const { memberId, memberAttributes } = membershippb.ClusterMemberAttrSetRequest.decode(raw);
+      this.#setAttributes(memberId, memberAttributes ?? { name: "", clientUrls: [] });
+    } else if (field === "downgradeInfoSet") {
+      const { enabled, ver } = membershippb.DowngradeInfoSetRequest.decode(raw);
+      this.#membership.setDowngrade({ enabled, targetVersion: enabled ? ver : "" });
+    } else {
+      return false;
+    }
+    return true;
   }
 
   /** Applies the request of the log entry at `entryIndex`; throws `EtcdError` when no release knows its method. */
-  apply(request: Request, entryIndex: number): V2Result {
+  #applyV2(request: Request, entryIndex: number): V2Result {
     const record = clusterRecordOf(request);
     if (record === undefined) {
       const readOnly = this.#readOnlyRefusal();
@@ -73,8 +149,8 @@ export class V2Machine {
     }
 
     // etcd 3.5 and earlier propose cluster metadata as v2 writes. No client waits for the response.
-    if (record.type === "version") this.setVersion(record.version);
-    else this.setAttributes(record.id, record.attributes);
+    if (record.type === "version") this.#setVersion(record.version);
+    else this.#setAttributes(record.id, record.attributes);
     return {};
   }
 
@@ -83,20 +159,20 @@ export class V2Machine {
    * the tree, so that its v2 indexes are the ones that its clients expect. `legacy` marks the bootstrap entry of such a
    * cluster.
    */
-  recordChange(change: MembershipChange, { legacy }: { readonly legacy: boolean }): void {
+  #recordChange(change: MembershipChange, { legacy }: { readonly legacy: boolean }): void {
     const isFirst = this.#v2.index === 0;
     if (isFirst ? legacy : !this.#recordsMembers) return;
     this.#record(requestsOf(change, this.#membership));
   }
 
   /** Sets a member's published attributes in the membership and records them in the v2 tree. */
-  setAttributes(id: bigint, attributes: MemberAttributes): void {
+  #setAttributes(id: bigint, attributes: MemberAttributes): void {
     this.#membership.setAttributes(id, attributes);
     if (this.#recordsMembers) this.#record([recordAttributes({ id, ...attributes })]);
   }
 
   /** Sets the cluster version in the membership and records it in the v2 tree. */
-  setVersion(version: string): void {
+  #setVersion(version: string): void {
     this.#membership.setClusterVersion(version);
     if (this.#recordsMembers) this.#record([recordClusterVersion(version)]);
   }
@@ -122,6 +198,15 @@ export class V2Machine {
   #record(requests: readonly Request[]): void {
     if (this.#readOnlyRefusal() !== undefined) return;
     for (const request of requests) this.#v2.apply(request);
+  }
+}
+
+function readOrRefuse(data: Uint8Array, known: KnownRequests | undefined): LogRequest {
+  try {
+    return readLogRequest(data, known);
+  } catch (error) {
+    if (error instanceof DecodeError) throw new UnknownRequestError(data);
+    throw error;
   }
 }
 
