@@ -85,11 +85,6 @@ async function checkErrors({
   await fails([url, ...key, "--to-time", "2026-02-30T00:00:00Z"], /invalid --to-time/);
   await fails([url.slice("file://".length)], /is a folder, not a snapshot file.* pass file:\/\/\//);
   await fails([url, ...key, "--to-revision", "99"], /does not reach revision 99.*--to-revision 4/);
-
-  const future = [url, ...key, "--to-time", "2999-01-01T00:00:00Z"];
-  await fails(future, /complete only up to.*--allow-inexact/s);
-  await snapshot("restore", ...future, "--allow-inexact", "--data-dir", join(dir, "inexact"));
-
   const name = readdirSync(archive, { recursive: true, encoding: "utf8" }).find((one) => /-r3-.*\.segment$/.test(one))!;
   const intact = readFileSync(join(archive, name));
   writeFileSync(join(archive, name), intact.subarray(0, -1));

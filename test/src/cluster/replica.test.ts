@@ -52,10 +52,6 @@ test("docs/rollback.md and docs/replica.md print the documented output, and a pr
   assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
   assert.match(await ctl(replica.endpoint, "snapshot backup-status"), /: failing\n.*until it is promoted/s);
   await primary.stop();
-
-  const readFuture = `get /app/color --from ${url}@2999-01-01T00:00:00Z`;
-  assert.match(await ctl(replica.endpoint, readFuture), /^Error: .*complete only up to.*--allow-inexact/s);
-  assert.match(await ctl(replica.endpoint, `${readFuture} --allow-inexact`), /^\/app\/color\n.*Warning: /s);
   await printed(replica.endpoint, "replica status", /revision: 7/);
   // This watch resumes from a revision that the primary never archived. After the promotion it must fail as compacted.
   const body = JSON.stringify({ create_request: { key: btoa("/app/color"), start_revision: 9 } });

@@ -5,7 +5,7 @@
 import type { Command } from "../cli/index.ts";
 import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type RestoreOptions } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
-import { defaultRevisionBump, inexactFlag } from "../v3/index.ts";
+import { defaultRevisionBump } from "../v3/index.ts";
 import {
   archiveFlags,
   describePoint,
@@ -129,16 +129,15 @@ const exportCommand: Command<UtlSession> = {
   short: "Writes a point of a continuous backup as an ordinary etcd snapshot file",
   long: `Writes the file that "etcdctl snapshot save" would have written at that point, which Go's etcdutl restores too.
 
-Like every etcd snapshot file, it is not encrypted and has no v2 keys.`,
-  flags: [...archiveFlags, ...pointFlags, inexactFlag, scratchFlag],
+Like every etcd snapshot file, it is not encrypted.`,
+  flags: [...archiveFlags, ...pointFlags, scratchFlag],
   async run(session) {
     const { shell, args, flags, archives } = session;
     const [, path] = args;
     if (path === undefined || args.length !== 2)
       throw refuse("snapshot export requires two arguments: the URL of the archive and a file name");
 
-    const mustBeExact = !flags.isOn("allow-inexact");
-    const chosen = { ...pointOf(session), mustBeExact, scratchDir: flags.text("scratch-dir") || undefined };
+    const chosen = { ...pointOf(session), scratchDir: flags.text("scratch-dir") || undefined };
     const partPath = `${path}.part`;
     const point = await readingArchive(session, async (source) => {
       const file = await shell.createFile(partPath).catch((error: Error) => {
@@ -168,7 +167,7 @@ export const archiveCommands: readonly Command<UtlSession>[] = [
 ];
 
 /** The flags that `etcdutl snapshot restore` takes only with a URL. */
-export const archiveRestoreFlags = [...pointFlags, inexactFlag, ...archiveFlags];
+export const archiveRestoreFlags = [...pointFlags, ...archiveFlags];
 
 /** Throws an ExitError if a restore from a file was given a flag that only an archive supports. */
 export function refuseArchiveFlags({ flags }: UtlSession): void {
@@ -191,7 +190,7 @@ export async function restoreFromArchive(
     );
   }
 
-  const chosen = { ...pointOf(session), mustBeExact: !flags.isOn("allow-inexact") };
+  const chosen = pointOf(session);
   const point = await readingArchive(session, (source) =>
     archives.restore({ ...source, ...chosen }, { ...member, revisionBump }),
   );

@@ -1,7 +1,6 @@
 /** `etcdutl recover`: lists the data that a member can go on with, and carries out the operator's choice. */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
-import { inexactFlag } from "../v3/index.ts";
 import { archiveFlags } from "./archive-source.ts";
 import { cancelRecovery, locationFlags } from "./recover-quorum-command.ts";
 import type { UtlSession } from "./utl-session.ts";
@@ -39,7 +38,6 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
       preset: "false",
       usage: "With --keep this: go on although other members run or have more, and let them set their writes aside",
     },
-    inexactFlag,
     ...locationFlags,
     ...archiveFlags.map((flag) => ({ ...flag, isSingle: true })),
   ],
@@ -59,7 +57,6 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
         backupUrl: flags.text("backup-url") || undefined,
         keyFile: flags.text("backup-key-file") || undefined,
         timeline: flags.text("timeline") || undefined,
-        mustBeExact: !flags.isOn("allow-inexact"),
         acceptsLoss: flags.isOn("accept-data-loss"),
         onReport: print,
       });
@@ -80,7 +77,6 @@ function keepOf({ flags, args }: UtlSession): (typeof keeps)[number] | "copy" | 
   if ([keep !== undefined, flags.isOn("as-copy"), flags.isOn("cancel")].filter(Boolean).length > 1)
     throw refuse("--keep, --as-copy and --cancel cannot be combined");
   if (flags.isOn("accept-data-loss") && keep !== "this") throw refuse("--accept-data-loss needs --keep this");
-  if (flags.isOn("allow-inexact") && keep !== "backup") throw refuse("--allow-inexact needs --keep backup");
   if (flags.isSet("timeline") && keep !== "backup") throw refuse("--timeline needs --keep backup");
 
   return flags.isOn("as-copy") ? "copy" : keep;

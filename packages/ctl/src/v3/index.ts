@@ -3,4 +3,3 @@ export { checkV2Data, warnOfLeftOut } from "./left-out.ts";
 export { ProgressLine } from "./progress-line.ts";
 export { defaultRevisionBump } from "./replica.ts";
 export { readKeyFile } from "./sources/file-source.ts";
-export { inexactFlag } from "./sources/source-name.ts";

@@ -143,7 +143,6 @@ const restoreFlags: readonly Flag[] = [
     "initial-advertise-peer-urls",
   ].map((name): Flag => ({ name, kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" })),
   { name: "bump-revision", kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" },
-  { name: "allow-inexact", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
   { name: "skip-hash-check", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
   { name: "drop-v2", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
   { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },

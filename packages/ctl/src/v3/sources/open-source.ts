@@ -71,7 +71,6 @@ function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use
     toRevision: choice.revision,
     toTimeMs: choice.timeMs,
     cluster: choice.cluster,
-    mustBeExact: !flags.isOn("allow-inexact"),
     onProgress: (state) => progress.update(state),
     warn(message) {
       progress.clear();

@@ -12,17 +12,10 @@ export const sourceHelp = `A source is one of:
   @REVISION, @now                        this cluster
   http://HOST:PORT, https://HOST:PORT    another cluster, with the same credentials; @REVISION may follow`;
 
-/** The flag with which every reader of a continuous backup accepts an uncertain result. */
-export const inexactFlag: Flag = switchFlag(
-  "allow-inexact",
-  "Only warn if the state from a continuous backup may be wrong or incomplete",
-);
-
 /** The flags that some kinds of source need: the key and timeline of a backup, and the format of a text file. */
 export const sourceFlags: readonly Flag[] = [
   textFlag("backup-key-file", "Path to the key of an encrypted backup"),
   textFlag("timeline", "Timeline to read, if a backup holds several"),
-  inexactFlag,
   textFlag("format", `Format of a text file: ${keyFileFormats.join(", ")} (default: detected)`, {
     choices: keyFileFormats,
   }),

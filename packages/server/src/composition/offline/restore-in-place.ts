@@ -7,14 +7,16 @@ import { type Locations, locationsOf, type RequestPorts, readSurvivor } from "..
 import { memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { type ArchiveSource, restoreArchive } from "./archive-tools.ts";
+import { restoreArchive } from "./archive-tools.ts";
 import { setArchiveDefault } from "./archive-upkeep.ts";
 
 /**
  * The backup to restore. The locations default to those of the member's last start, and the timeline to the default
  * one.
  */
-export interface BackupChoice extends Locations, Pick<ArchiveSource, "timeline" | "mustBeExact"> {}
+export interface BackupChoice extends Locations {
+  readonly timeline?: string | undefined;
+}
 
 /** The same bump as that of `etcdutl snapshot restore`, so that clients notice the restore. */
 const revisionBump = 1_000_000_000;
@@ -27,7 +29,7 @@ export async function restoreInPlace(
   choice: BackupChoice & { readonly dataDir: string },
 ): Promise<string[]> {
   const { disk, clock, random } = ports;
-  const { dataDir, timeline, mustBeExact } = choice;
+  const { dataDir, timeline } = choice;
   const { walDir, backupUrl: url, keyFile } = await locationsOf(disk, choice);
 
   const survivor = await readSurvivor(ports, { dataDir, walDir }).catch(() => undefined);
@@ -45,7 +47,7 @@ export async function restoreInPlace(
   const lines: string[] = [];
   const warn = (message: string) => void lines.push(`Warning: ${message}`);
   const point = await restoreArchive(
-    { url, keyFile, timeline, mustBeExact, warn },
+    { url, keyFile, timeline, warn },
     {
       ...scratch,
       name: self.name,

@@ -36,7 +36,7 @@ const attemptsMax = 10;
  * Loads the newest usable checkpoint before the target, and replays the entries up to the target. The caller closes the
  * result. If the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object
  * and the newest restorable point before that object. It also throws if the result may have the changes of the other
- * side of a split, and with `mustBeExact` if the result may differ from the target in any other way.
+ * side of a split.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -96,14 +96,6 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
     if (shortfall !== undefined) warnings.push(shortfall);
-    if (target.mustBeExact === true && warnings.length > 0) {
-      throw new ArchiveError(
-        `${warnings.join("\n")}\nThe state at ${describePoint(replay.point)} may be wrong or incomplete. ` +
-          "To use it anyway, pass --allow-inexact",
-      );
-    }
-
-    // An older snapshot leads to exactly the same state.
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     for (const warning of warnings) parts.warn(warning);
     await replay.commit();

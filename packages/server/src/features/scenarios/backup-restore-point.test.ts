@@ -70,13 +70,12 @@ test("a restore to a revision gives the last state with that revision, and a res
   await assert.rejects(restored({ toIndex: 999 }), /does not reach index 999/);
 });
 
-test("a restore to the last revision before a missing segment is inexact", async () => {
+test("a restore to the last revision before a missing segment succeeds with a warning", async () => {
   const { archive, write, settle } = await fixture();
   for (let i = 0; i < 3; i++) await write().then(settle);
   archive.objects.delete(archive.names(".segment").at(-2)!);
   assert.equal((await archive.restore({ toRevision: 2 })).point.revision, 2);
   assert.match(archive.warnings.join(), /is missing.* at revision 2, if any, are left out/);
-  await assert.rejects(archive.restore({ toRevision: 2, mustBeExact: true }), /left out\n.*--allow-inexact/);
 });
 
 test("a restore to a time after the end of the archive gives the newest point with a warning", async () => {
@@ -89,14 +88,13 @@ test("a restore to a time after the end of the archive gives the newest point wi
   assert.match(archive.warnings.join(), /known to be complete only up to/);
 });
 
-test("verify and an exact restore fail if the newest objects are missing", async () => {
+test("verify fails if the newest objects are missing", async () => {
   const { host, archive, member, write, settle } = await fixture();
   await write().then(settle);
   await host.done((done) => void member.stop().then(() => done(), done));
   archive.objects.delete(archive.names(".segment").at(-1)!);
 
   await assert.rejects(archive.verify(), /newest objects .* are missing/);
-  await assert.rejects(archive.restore({ mustBeExact: true }), /newest objects .* are missing/);
 });
 
 for (const offsetMs of [hourMs, -hourMs]) {

@@ -62,7 +62,8 @@ test("if a member of release 1.3 replaces a new cluster's timeline, the new one 
   await proposeV2({ ...(await rivalRecord(archive)), prevExist: undefined });
   await write.key();
   assert.equal(error(), undefined);
-  assert.equal((await archive.restore({ mustBeExact: true })).point.revision, 2);
+  assert.equal((await archive.restore()).point.revision, 2);
+  assert.deepEqual(archive.warnings, []);
 
   archive.keys = [];
   assert.deepEqual(await standingsIn(archive), ["superseded", "default"]);

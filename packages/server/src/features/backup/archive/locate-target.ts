@@ -26,8 +26,6 @@ export interface ArchiveTarget {
   readonly toIndex?: number | undefined;
   /** If set, `toRevision` must be part of this cluster's history. */
   readonly cluster?: ClusterIdentity | undefined;
-  /** Whether a state that may be wrong or incomplete is an error instead of a warning. */
-  readonly mustBeExact?: boolean | undefined;
 }
 
 /** The timeline that holds a target, and the checkpoints from which it can be reached. */

@@ -1,6 +1,6 @@
 /**
  * Finds the reasons why a point that is not in doubt may still not be the one that the operator wants. `verify` then
- * fails, a restore needs `--allow-inexact`, and a promotion `--force`.
+ * fails, a restore warns, and a promotion needs `--force`.
  */
 import { describePoint } from "./archive-error.ts";
 import { assessPoint } from "./assess-point.ts";
