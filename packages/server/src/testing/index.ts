@@ -6,6 +6,7 @@ export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork } from "../adapters/memory/index.ts";
 export { DatagramReceiver } from "../adapters/testing/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
+export { plainPasswords } from "../api/v3/testing/index.ts";
 export { localFacts } from "../composition/index.ts";
 export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
 export {
@@ -52,7 +53,13 @@ export {
   readSurvivor,
   requestRecovery,
 } from "../features/recovery/index.ts";
-export { MemoryArchive } from "../features/testing/index.ts";
+export {
+  type ClusterHost,
+  FakeCluster,
+  FakeJournalCluster,
+  MemoryArchive,
+  OfflineHost,
+} from "../features/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";
 export { MemberCluster, memberPaths, restoreMember } from "../member/index.ts";
 export { baseOptions } from "../member/testing/index.ts";

@@ -1,0 +1,1 @@
+export { plainPasswords } from "./api-member.ts";
