@@ -87,6 +87,7 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
   pg: ["adapters"],
   "lz4-napi": ["adapters"],
   "@node-rs/crc32": [""],
+  valibot: [""],
 };
 
 const corePackages = new Set(["raft", "wire", "proto", "bbolt"]);

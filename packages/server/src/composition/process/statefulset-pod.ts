@@ -178,7 +178,7 @@ export class StatefulSetPod {
 
   async #survey(urls: readonly string[]) {
     const peers = await PeerServer.open({ ...this.#ports, config: { ...this.#config, listenPeerUrls: [] } });
-    return surveyPeers(peers.client, { urls, requester: {} }).finally(() => peers.close());
+    return surveyPeers(peers.client, urls).finally(() => peers.close());
   }
 
   /**

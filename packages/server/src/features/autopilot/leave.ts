@@ -6,10 +6,12 @@
  * leader loses nothing.
  */
 
+import * as v from "valibot";
+import { fieldsOf, listOf } from "../../lib/json-schema.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { confirmLeadership, type Member } from "../../member/index.ts";
 import type { Clock, Logger, PeerClient, PeerResponse } from "../../ports/index.ts";
-import { fieldsOf, json, jsonResponse, type PeerAuth, textsOf } from "../joining/index.ts";
+import { json, jsonResponse, type PeerAuth } from "../joining/index.ts";
 
 /** The peer endpoint that takes requests to leave. */
 export const leavePath = "/cluster/leave";
@@ -36,7 +38,7 @@ export async function answerLeave(server: LeaveServer, body: Uint8Array): Promis
   const { members, token } = fieldsOf(body);
   const refusal = await server.auth.refusal(member, token);
   if (refusal !== undefined) return jsonResponse(statuses.denied, { message: refusal });
-  const names = textsOf(members);
+  const names = v.parse(listOf(v.string()), members);
   if (names.length === 0 || names.includes(""))
     return jsonResponse(statuses.malformed, { message: "give the name or peer URL of each member that is to leave" });
   // Only a leader confirmed by a quorum can be sure that no member has this name.
@@ -99,9 +101,10 @@ export async function requestLeave(
 }
 
 /** Parses a response. Status 0 means that it came from another kind of server or from a member that is starting. */
-function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: string[] } {
+function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: readonly string[] } {
   const { message, leaderUrls } = fieldsOf(body);
   const isKnown = Object.values<number>(statuses).includes(status);
-  if (isKnown && typeof message === "string") return { status, message, leaderUrls: textsOf(leaderUrls) };
+  if (isKnown && typeof message === "string")
+    return { status, message, leaderUrls: v.parse(listOf(v.string()), leaderUrls) };
   return { status: 0, message: `status ${status}: not a running member of etcd-ts 1.1 or later`, leaderUrls: [] };
 }

@@ -4,9 +4,9 @@
  */
 
 import { DecodeError } from "@etcd-ts/proto";
+import { fieldsOf } from "../../lib/json-schema.ts";
 import type { AutopilotSettings } from "../../member/index.ts";
 import { replicatedSetting } from "../../state/apply/index.ts";
-import { fieldsOf } from "../joining/index.ts";
 import { settingsOf } from "./settings.ts";
 
 /**

@@ -9,7 +9,7 @@ import { checkAuthor, commitNoOp, type Member, memberPaths } from "../../member/
 import type { PeerClient } from "../../ports/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
-import { requestStatus } from "../joining/index.ts";
+import { surveyPeers } from "../joining/index.ts";
 import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
 import { quarantineOf, strandedProblem, waitingProblem } from "./waiting-problem.ts";
 
@@ -120,8 +120,8 @@ export class Doctor {
   async #waitingAt([url]: readonly string[]): Promise<Partial<doctorpb.ExaminedMember>> {
     if (url === undefined || this.#peerClient === undefined) return {};
 
-    const request = requestStatus(this.#peerClient, { url, requester: {} });
-    const status = (await within(this.#member.ports.clock, waitingMsMax, request))?.status;
+    const request = surveyPeers(this.#peerClient, [url], { isDirect: true });
+    const status = (await within(this.#member.ports.clock, waitingMsMax, request))?.[0]?.status;
     const isStranded = status?.state === "empty" && this.#member.leaderId === 0n;
     const waiting = waitingProblem(status?.waiting) ?? (isStranded ? strandedProblem : undefined);
     return { waiting, quarantine: quarantineOf(status?.waiting) };

@@ -6,19 +6,18 @@
  * because a fingerprint could be cracked offline.
  */
 
+import { fieldsOf } from "../../lib/json-schema.ts";
 import { within } from "../../lib/wait.ts";
 import { type Member, recordAction, type Service } from "../../member/index.ts";
 import type { PeerClient, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import {
   clusterNameOf,
-  fieldsOf,
   type JoinConfig,
   type JoiningOptions,
   json,
   jsonResponse,
   PeerAuth,
-  requestStatus,
   surveyPeers,
 } from "../joining/index.ts";
 
@@ -79,9 +78,7 @@ export class RejoinCheck implements Service {
     if (replicas !== undefined) return [];
 
     const unknown = urls.filter((url) => !membership.members.some(({ peerUrls }) => peerUrls.includes(url)));
-    const surveys = unknown.map((url) =>
-      within(ports.clock, responseMsMax, surveyPeers(this.#client, { urls: [url], requester: {} })),
-    );
+    const surveys = unknown.map((url) => within(ports.clock, responseMsMax, surveyPeers(this.#client, [url])));
     const responses = (await Promise.all(surveys)).flatMap((survey) => survey ?? []);
     const members = responses.filter(({ status }) => status?.state === "member");
 
@@ -102,7 +99,10 @@ export class RejoinCheck implements Service {
 
     const urls = others.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
     const responses = await Promise.all(
-      urls.map((url) => within(ports.clock, responseMsMax, requestStatus(this.#client, { url, requester: {} }))),
+      urls.map(async (url) => {
+        const survey = surveyPeers(this.#client, [url], { isDirect: true });
+        return (await within(ports.clock, responseMsMax, survey))?.[0];
+      }),
     );
 
     // If the voters disagree, the cluster has no name.

@@ -2,12 +2,14 @@
  * Decides what a running member with `--join` does once it learns that it was removed. The decision depends on who
  * removed it.
  */
+
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
 import { formatId, formatLineage, type RemovalCause } from "../../state/membership/index.ts";
 import type { JoinConfig } from "./first-start.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
-import { type StatusResponse, surveyPeers } from "./protocol.ts";
+import type { StatusResponse } from "./protocol.ts";
+import { peerUrlsOf, surveyPeers } from "./survey.ts";
 import { type Quarantine, removalQuarantine } from "./wait-causes.ts";
 
 /** Whether a removed member restarts, and the quarantine to store before it restarts or exits. */
@@ -41,9 +43,8 @@ export async function decideAfterRemoval(member: Member, parts: RemovalParts): P
   if (applied !== undefined) return after(applied);
 
   const requester = { id: formatId(memberId), clusterId: formatId(member.clusterId) };
-  const known = new Set([...join.urls, ...membership.members.flatMap(({ peerUrls }) => peerUrls)]);
-  const urls = [...known].filter((url) => !member.options.advertisePeerUrls.includes(url));
-  const responses = await surveyPeers(client, { urls, requester });
+  const urls = [...join.urls, ...peerUrlsOf(membership.members)];
+  const responses = await surveyPeers(client, urls, { ...requester, except: member.options.advertisePeerUrls });
   const removers = responses.filter(
     ({ status }) =>
       status?.clusterId === requester.clusterId &&

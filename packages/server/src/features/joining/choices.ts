@@ -1,7 +1,13 @@
 /**
  * The histories that a waiting server sees, and the choices between them. `doctor` and `etcdutl recover` print both.
  */
+import * as v from "valibot";
+import { count, flag, listOf } from "../../lib/json-schema.ts";
 import { shellWord } from "../../lib/shell-word.ts";
+
+const itemsMax = 64;
+/** The latest time that a `Date` can hold. */
+const timeMsMax = 8.64e15;
 
 /** The data that an operator can keep. `copy` is that of `--as-copy`. */
 export const keeps = ["this", "cluster", "backup", "copy"] as const;
@@ -9,39 +15,44 @@ export const keeps = ["this", "cluster", "backup", "copy"] as const;
 /** The name of one choice. */
 export type Keep = (typeof keeps)[number];
 
-/** One way to end a wait. */
-export interface Choice {
-  readonly keep: Keep;
+const choiceSchema = v.object({
+  keep: v.picklist(keeps),
   /** The writes that the choice gives up; empty if there are none. */
-  readonly loses: string;
+  loses: v.string(),
   /**
    * The state that the operator must bring about first, as a clause after "only if"; empty if the choice can succeed
    * now.
    */
-  readonly condition: string;
+  condition: v.string(),
   /** Whether the choice makes this member the only one, so that the others must join it again. */
-  readonly isAlone: boolean;
-}
+  isAlone: flag,
+});
+
+/** One way to end a wait. */
+export type Choice = Readonly<v.InferOutput<typeof choiceSchema>>;
+
+const historySchema = v.object({
+  /** The names of the members that have it; none if only the backup does. */
+  hosts: listOf(v.string(), itemsMax),
+  /** The newest revision in any of those places. */
+  revision: count,
+  /** Whether a leader serves it. */
+  isServing: flag,
+  /** The time of the last write in Unix milliseconds. It is 0 if that is unknown, as for a member of release 1.2. */
+  lastWriteMs: v.fallback(v.pipe(v.number(), v.maxValue(timeMsMax)), 0),
+});
 
 /** One sequence of writes, and the places that have all or a prefix of it. */
-export interface History {
-  /** The names of the members that have it; none if only the backup does. */
-  readonly hosts: readonly string[];
-  /** The newest revision in any of those places. */
-  readonly revision: number;
-  /** Whether a leader serves it. */
-  readonly isServing: boolean;
-  /** The time of the last write in Unix milliseconds. It is 0 if that is unknown, as for a member of release 1.2. */
-  readonly lastWriteMs: number;
-}
+export type History = Readonly<v.InferOutput<typeof historySchema>>;
+
+/** The JSON form of a `Comparison`. */
+export const comparisonSchema = v.object({
+  histories: listOf(historySchema, itemsMax),
+  choices: listOf(choiceSchema, itemsMax),
+});
 
 /** The result of comparing a data directory with all other copies. Its own history comes first. */
-export interface Comparison {
-  readonly histories: readonly History[];
-  readonly choices: readonly Choice[];
-}
-
-const itemsMax = 64;
+export type Comparison = Readonly<v.InferOutput<typeof comparisonSchema>>;
 
 /** Returns the `etcdutl recover` command that makes a choice, or without `keep` the one that lists the choices. */
 export function recoverCommand(dataDir: string, keep?: string): string {
@@ -69,31 +80,4 @@ export function mergeHistories(left: History, right: History): History {
     isServing: left.isServing || right.isServing,
     lastWriteMs: times.length === 0 ? 0 : Math.min(...times),
   };
-}
-
-/** Validates a comparison from JSON, and leaves out malformed items. Returns undefined if there is none. */
-export function decodeComparison(value: unknown): Comparison | undefined {
-  const { histories, choices } = (value ?? {}) as Record<string, unknown>;
-  if (!Array.isArray(histories) || !Array.isArray(choices)) return undefined;
-
-  return {
-    histories: histories.slice(0, itemsMax).flatMap(decodeHistory),
-    choices: choices.slice(0, itemsMax).flatMap(decodeChoice),
-  };
-}
-
-function decodeHistory(value: unknown): History[] {
-  const { hosts, revision, isServing, lastWriteMs } = (value ?? {}) as Record<string, unknown>;
-  if (!Array.isArray(hosts) || typeof revision !== "number" || !Number.isSafeInteger(revision)) return [];
-
-  const timeMs = typeof lastWriteMs === "number" ? new Date(lastWriteMs).getTime() : 0;
-  const names = hosts.slice(0, itemsMax).filter((name) => typeof name === "string");
-  return [{ hosts: names, revision, isServing: isServing === true, lastWriteMs: timeMs || 0 }];
-}
-
-function decodeChoice(value: unknown): Choice[] {
-  const { keep: name, loses, condition, isAlone } = (value ?? {}) as Record<string, unknown>;
-  const keep = keeps.find((one) => one === name);
-  if (keep === undefined || typeof loses !== "string" || typeof condition !== "string") return [];
-  return [{ keep, loses, condition, isAlone: isAlone === true }];
 }

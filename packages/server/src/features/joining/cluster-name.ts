@@ -5,9 +5,10 @@
  * The name is not replicated, because Go etcd members could not apply such an entry. Each member records it in
  * `join.json` when it bootstraps or joins.
  */
+
 import type { Member, MemberOptions } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
-import { requestStatus } from "./protocol.ts";
+import { surveyPeers } from "./survey.ts";
 
 const defaultToken = "etcd-cluster";
 
@@ -24,7 +25,7 @@ export function clusterNameOf({ initialClusterToken }: Pick<MemberOptions, "init
 export async function agreedClusterName(leader: Member, client: PeerClient): Promise<string> {
   const connected = leader.membership.voters.filter(({ id }) => leader.cluster.connectionOf(id).isConnected);
   const urls = connected.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
-  const responses = await Promise.all(urls.map((url) => requestStatus(client, { url, requester: {} })));
+  const responses = await surveyPeers(client, urls, { isDirect: true });
 
   const names = [clusterNameOf(leader.options), ...responses.map(({ status }) => status?.clusterName ?? "")];
   const [name = "", ...others] = new Set(names.filter((one) => one !== ""));

@@ -3,6 +3,7 @@
  * evidence. A peer, a witness or a backup that does not respond shows nothing, because a restart must not depend on
  * them.
  */
+
 import { judgeRemoval, type OwnHistory } from "../../member/index.ts";
 import { addressHash, formatId } from "../../state/membership/index.ts";
 import type { LastUpload } from "../recovery/index.ts";
@@ -11,6 +12,8 @@ import { reportedCause } from "./after-removal.ts";
 import { areCompatible, type DataCopy, longestOf } from "./data-copy.ts";
 import type { JoinConfig } from "./first-start.ts";
 import { isCopyOf, type Participant, type StatusResponse } from "./protocol.ts";
+import { otherClusterAt } from "./rival-cluster.ts";
+import { isLeader, peerUrlsOf } from "./survey.ts";
 import {
   copyQuarantine,
   leftBehindQuarantine,
@@ -142,7 +145,7 @@ function checkShortLog({ history, acceptsShortLog }: RestartEvidence): RestartDe
  */
 function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
   const { self, members, join, listed, known, wasUnlisted } = evidence;
-  const oldUrls = members.flatMap(({ peerUrls }) => peerUrls);
+  const oldUrls = peerUrlsOf(members);
   const newUrls = join?.urls.filter((url) => !self.peerUrls.includes(url)) ?? [];
   if (!hasLeftPeers(evidence) || newUrls.length === 0 || sharesAddress(newUrls, oldUrls)) return undefined;
 
@@ -163,16 +166,15 @@ function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
  * it leads, and shows its copy before it asks. So of two that start together, at least one waits.
  */
 function checkFormerPeers({ former, clusterId }: RestartEvidence): RestartDecision | undefined {
-  for (const { url, status } of former) {
-    if (status === undefined || status.waiting !== undefined) continue;
-    if (status.state === "recovering") return { kind: "peerRecovers" };
+  for (const response of former) {
+    if (response.status?.state === "recovering") return { kind: "peerRecovers" };
 
-    const rivalId = status.copy?.clusterId ?? status.clusterId;
-    const leads = status.isLeader || status.copy?.members.length === 1;
-    if (leads && rivalId !== clusterId) return wait(rivalQuarantine({ clusterId: rivalId, url }));
+    const rivalId = otherClusterAt(response, [clusterId]);
+    if (rivalId !== undefined) return wait(rivalQuarantine({ clusterId: rivalId, url: response.url }));
   }
   return undefined;
 }
+
 function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | undefined {
   return superseded && wait(superseded);
 }
@@ -188,7 +190,7 @@ function checkBackup({ backup, self, members }: RestartEvidence): RestartDecisio
   // The uploads of a clone say nothing about this cluster's disks.
   const isAt = ({ peerUrls }: Participant) => formatId(addressHash(peerUrls)) === address;
   if (isAt(self) ? uploader !== ownUploader : !members.some(isAt)) return undefined;
-  if (responses.some(({ status }) => status?.isLeader)) return undefined;
+  if (responses.some(isLeader)) return undefined;
 
   const others = responses.flatMap(({ status }) => status?.copy ?? []).filter((copy) => areCompatible(own, copy));
   const copies = [own, ...others];

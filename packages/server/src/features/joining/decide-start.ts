@@ -11,6 +11,7 @@ import { assert } from "../../lib/assert.ts";
 import { compareText, computeClusterId, formatId, parseId } from "../../state/membership/index.ts";
 import type { Caller } from "./callers.ts";
 import { hasSameItems, type Participant, type PeerStatus, type Placement, type StatusResponse } from "./protocol.ts";
+import { isLeader, peerUrlsOf } from "./survey.ts";
 
 /** The next step of a member without data. */
 export type StartDecision =
@@ -59,7 +60,7 @@ export function decideStart(view: StartView): StartDecision {
     };
     return { kind: "bootstrap", placement, reason: `${initial.self?.name} has bootstrapped it with this member` };
   }
-  const leader = responses.find(({ status }) => status?.isLeader);
+  const leader = responses.find(isLeader);
   if (leader !== undefined) return { kind: "join", leaderUrl: directUrlOf(leader) };
   const failures = responses.flatMap(({ url, error }) => (error === undefined ? [] : `${url}: ${error}`));
   return wait([`cluster ${first.clusterId} has no reachable leader`, ...failures].join("; "));
@@ -88,7 +89,7 @@ function decideBootstrap(view: StartView): StartDecision {
   // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap
   // with it. Callers that have since lost their own data are ignored.
   if (callers === undefined) return wait("listening for calls from an existing cluster");
-  const emptyUrls = members.flatMap(({ peerUrls }) => peerUrls);
+  const emptyUrls = peerUrlsOf(members);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));
   if (caller !== undefined) return { kind: "called", caller };
 
@@ -124,7 +125,7 @@ function disagreement({ members, peers, bootstrapExpect }: EmptyMembers): string
     return `--bootstrap-expect is ${bootstrapExpect}, but --join leads to only ${members.length}, counting this member`;
   const name = repeated(members.map((member) => member.name));
   if (name !== undefined) return `two members are named ${name}: give each its own --name`;
-  const url = repeated(members.flatMap(({ peerUrls }) => peerUrls));
+  const url = repeated(peerUrlsOf(members));
   if (url !== undefined) return `two members advertise ${url}: give each its own --initial-advertise-peer-urls`;
   const other = peers.find((peer) => peer.bootstrapExpect !== bootstrapExpect);
   if (other !== undefined)

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type DataCopy, decodeCopy, encodeCopy } from "./data-copy.ts";
+import { validated } from "../../lib/json-schema.ts";
+import { type DataCopy, dataCopySchema, encodeCopy } from "./data-copy.ts";
 import { decideWait, type WaitEvidence } from "./decide-wait.ts";
 import { parseLogSummary } from "./log-summary.ts";
 import { type PeerStatus, type StatusResponse, statusOf } from "./protocol.ts";
@@ -130,8 +131,8 @@ test("keeping the data restarts a majority, and recovers a minority", () => {
 
 test("a copy survives its JSON form, and a malformed one is ignored", () => {
   const data = copy("1", "3:30,3:29,3:21", { samples: [{ term: 3, index: 21, mark: "empty", isFirst: true }] });
-  assert.deepEqual(decodeCopy(JSON.parse(JSON.stringify(encodeCopy(data)))), data);
+  assert.deepEqual(validated(dataCopySchema, JSON.parse(JSON.stringify(encodeCopy(data)))), data);
 
   for (const wrong of [{ log: "x" }, { term: -1 }, { members: [null] }, { memberId: 1 }])
-    assert.equal(decodeCopy({ ...encodeCopy(data), ...wrong }), undefined);
+    assert.equal(validated(dataCopySchema, { ...encodeCopy(data), ...wrong }), undefined);
 });

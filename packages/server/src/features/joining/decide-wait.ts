@@ -8,15 +8,18 @@
  * - A member that may have lost votes or entries serves only with a `Resumption`.
  * - The data of a member that its cluster still lists is set aside only if there is a leader to join.
  */
+
 import { assert } from "../../lib/assert.ts";
 import type { Resumption } from "../../member/index.ts";
-import { generationsBeyond, parseLineage } from "../../state/membership/index.ts";
+import { parseLineage } from "../../state/membership/index.ts";
 import type { BackupEnd } from "../recovery/index.ts";
 import { hasMoved } from "./addresses.ts";
 import { type Choice, type Comparison, type History, type Keep, mergeHistories } from "./choices.ts";
 import { areCompatible, type DataCopy, longestOf } from "./data-copy.ts";
 import { findConflict, isBehind } from "./log-summary.ts";
 import type { StatusResponse } from "./protocol.ts";
+import { missedRecovery } from "./rival-cluster.ts";
+import { isLeader } from "./survey.ts";
 import { causeOf, copyQuarantine, type Quarantine } from "./wait-causes.ts";
 
 /** All that a waiting server knows. */
@@ -134,7 +137,7 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
       "it goes on by itself once it can compare its data " +
       `with ${absent.map((one) => one.name || one.id).join(", ")}`
     );
-  if (responses.some(({ status }) => status?.isLeader)) return undefined;
+  if (responses.some(isLeader)) return undefined;
 
   const isVoter = ({ memberId }: DataCopy) => votersOf(longest).some(({ id }) => id === memberId);
   if (!copies.some((one) => isVoter(one) && !isBehind(one.log.end, longest.log.end)))
@@ -180,7 +183,7 @@ function isRival(copy: DataCopy, { own, quarantine }: { own: DataCopy; quarantin
 
 function wait(evidence: WaitEvidence, detail?: string): Wait {
   const { quarantine, responses } = evidence;
-  const seesLeader = responses.some(({ status }) => status?.isLeader) && !isElsewhere(evidence);
+  const seesLeader = responses.some(isLeader) && !isElsewhere(evidence);
   const isEvident = leaderToJoin(evidence) !== undefined || seesLeader || quarantine.code === "removed";
 
   // The first choice is the one to advise: joining a leader, or else whatever can succeed now and keeps the most.
@@ -206,7 +209,7 @@ function choicesOf(evidence: WaitEvidence): Choice[] {
   if (own === undefined || causeOf(quarantine.code).keptBy === "never") return [cluster];
 
   const choices: Choice[] = [keepingThis(own, evidence), cluster];
-  const hasLeader = responses.some(({ status }) => status?.isLeader);
+  const hasLeader = responses.some(isLeader);
   if (!hasLeader && backup !== undefined && backup.index > longestOwn(own, responses).log.end.index) {
     const loses = "any write that the members have and the backup lacks";
     choices.unshift({ keep: "backup", loses, condition: "", isAlone: true });
@@ -219,7 +222,7 @@ function choicesOf(evidence: WaitEvidence): Choice[] {
 function lossOfJoining({ quarantine, own, responses }: WaitEvidence): string {
   if (quarantine.loses !== "" || quarantine.code === "removed") return quarantine.loses;
 
-  const leaders = responses.filter(({ status }) => status?.isLeader);
+  const leaders = responses.filter(isLeader);
   const hasAll = ({ status }: StatusResponse) =>
     own !== undefined && (status?.copy ? areCompatible(own, status.copy) : status?.clusterId === own.clusterId);
   return leaders.length > 0 && leaders.every(hasAll) ? "" : "any write that only this member has";
@@ -248,7 +251,10 @@ function obstacleToKeeping(
 
   // Beside a leader with another history, the member would only wait again. Beside any leader, a recovery is canceled.
   const leader = responses.find((one) => one.status?.isLeader === true && !(restarts && sharesHistory(one)));
-  const remover = restarts ? responses.find((one) => runsAfterRecovery(one, own)) : undefined;
+
+  // Even without a leader, a member that has been through a later recovery would stop this one.
+  const lineage = { clusterId: own.clusterId, generations: parseLineage(own.generation) ?? [] };
+  const remover = restarts ? responses.find((one) => missedRecovery(one, lineage)) : undefined;
   const other = leader ?? remover;
   if (other !== undefined) return `the cluster at ${other.url} is stopped`;
   if (isOriginalRunning(own, responses)) return "the other process of this member is stopped for good";
@@ -258,21 +264,10 @@ function obstacleToKeeping(
   return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
 }
 
-/**
- * Returns whether a running member descends from a recovery that `own` has missed. Even without a leader, it stops
- * `own`.
- */
-function runsAfterRecovery({ status }: StatusResponse, own: DataCopy): boolean {
-  if (status?.state !== "member" || status.copy?.clusterId !== own.clusterId) return false;
-
-  const theirs = parseLineage(status.copy.generation) ?? [];
-  return generationsBeyond(theirs, parseLineage(own.generation) ?? []).length > 0;
-}
-
 /** A copy at another address always finds its original's leader, but is meant to join it only if `--join` says so. */
 function leaderToJoin(evidence: WaitEvidence): StatusResponse | undefined {
   const responses = evidence.listed ?? (isElsewhere(evidence) ? [] : evidence.responses);
-  return responses.find(({ status }) => status?.isLeader);
+  return responses.find(isLeader);
 }
 
 /** Returns what must change before the member can join; empty if nothing must. */

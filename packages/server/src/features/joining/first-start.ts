@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../lib/assert.ts";
+import { fieldsOf, validated } from "../../lib/json-schema.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -15,8 +16,6 @@ import { pauseMsAfter } from "./joining-timing.ts";
 import { hasOldData } from "./old-data.ts";
 import type { PeerAuth } from "./peer-auth.ts";
 import {
-  decodePlacement,
-  fieldsOf,
   hasSameItems,
   joinPaths,
   joinStatuses,
@@ -24,9 +23,10 @@ import {
   type Participant,
   type PeerStatus,
   type Placement,
+  placementSchema,
   statusOf,
-  surveyPeers,
 } from "./protocol.ts";
+import { surveyPeers } from "./survey.ts";
 import type { WaitCode } from "./wait-causes.ts";
 import type { Waiting } from "./waiting.ts";
 
@@ -123,8 +123,7 @@ export class FirstStart {
   async #round(self: Participant): Promise<Placement | "newId" | undefined> {
     const { peerClient, log } = this.#ports;
     const { bootstrapExpect } = this.#join;
-    const urls = this.#join.urls.filter((url) => !self.peerUrls.includes(url));
-    const responses = await surveyPeers(peerClient, { urls, requester: { id: self.id } });
+    const responses = await surveyPeers(peerClient, this.#join.urls, { id: self.id, except: self.peerUrls });
     const callers = this.#callers.hasListened ? this.#callers.recent : undefined;
     const decision = decideStart({
       self,
@@ -170,7 +169,7 @@ export class FirstStart {
     if (response instanceof Error) return this.#waits(`the request to ${leaderUrl} failed: ${response.message}`);
     const { status } = response;
     const fields = fieldsOf(response.body);
-    const placement = status === joinStatuses.ok ? decodePlacement(fields) : undefined;
+    const placement = status === joinStatuses.ok ? validated(placementSchema, fields) : undefined;
     if (placement?.members.some(({ id }) => id === self.id)) {
       log.info("joining a cluster as a learner", { "cluster-id": placement.clusterId, "local-member-id": self.id });
       return placement;

@@ -2,6 +2,7 @@
  * The second step of a start: asks the peers, the old witnesses and the backup about an inspected data directory. It
  * asks only what can change the decision, so an ordinary restart without `--join` or a backup is immediate.
  */
+
 import { within } from "../../lib/wait.ts";
 import type { MemberPorts } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
@@ -12,9 +13,10 @@ import { copyOfSurvivor } from "./describe-copy.ts";
 import type { JoinConfig } from "./first-start.ts";
 import type { Inspection } from "./inspect-directory.ts";
 import { backupCheckMs } from "./joining-timing.ts";
-import { type Requester, type StatusResponse, surveyPeers } from "./protocol.ts";
+import type { Requester, StatusResponse } from "./protocol.ts";
 import { findRival } from "./rival-cluster.ts";
-import { type Quarantine, rivalQuarantine } from "./wait-causes.ts";
+import { peerUrlsOf, surveyPeers } from "./survey.ts";
+import type { Quarantine } from "./wait-causes.ts";
 
 /** The interfaces of the starting server, and the kind of its start. */
 export interface Gathering {
@@ -37,14 +39,12 @@ export async function gatherEvidence(
 ): Promise<Omit<RestartEvidence, "wasUnlisted">> {
   const { join, start } = gathering;
   const facts = start === "forced" ? { ...inspection, members: [] } : inspection;
-  const ask = (urls: readonly string[], requester: Requester) => {
-    const others = [...new Set(urls)].filter((url) => !facts.self.peerUrls.includes(url));
-    return surveyPeers(gathering.client, { urls: others, requester });
-  };
+  const ask = (urls: readonly string[], requester: Requester) =>
+    surveyPeers(gathering.client, urls, { ...requester, except: facts.self.peerUrls });
 
   // After machines were replaced, `--join` may omit the survivor of a quorum recovery, so ask the member list too.
   const requester = { id: facts.self.id, clusterId: facts.clusterId };
-  const memberUrls = facts.members.flatMap(({ peerUrls }) => peerUrls);
+  const memberUrls = peerUrlsOf(facts.members);
   const unlisted = join === undefined ? [] : memberUrls.filter((url) => !join.urls.includes(url));
   const [listed, known, former, superseded, backup] = await Promise.all([
     ask(join?.urls ?? [], requester),
@@ -78,10 +78,9 @@ async function findOtherHistory(inspection: Inspection, gathering: Gathering): P
 
   await callers.listen();
   const ignoredIds = [clusterId, ...incarnations.ignoredClusters];
-  const urls = [...new Set([...join.urls, ...callers.urlsOutside(ignoredIds)])];
+  const urls = [...join.urls, ...callers.urlsOutside(ignoredIds)];
   const search = { urls, peerUrls: join.urls, voters: [self], ignoredIds, isLoneBootstrap: false };
-  const rival = await findRival(client, search);
-  return rival && rivalQuarantine(rival);
+  return findRival(client, search);
 }
 
 async function findLaterBackup(

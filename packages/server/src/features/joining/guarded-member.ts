@@ -22,7 +22,7 @@ import { LastWrite } from "./last-write.ts";
 import { LogGuard } from "./log-guard.ts";
 import { watchMembership } from "./membership-watch.ts";
 import type { PeerAuth } from "./peer-auth.ts";
-import { decodeId, fieldsOf, type PeerStatus, statusOf } from "./protocol.ts";
+import { type PeerStatus, type Requester, statusOf } from "./protocol.ts";
 import { Registrar } from "./registrar.ts";
 import { copyQuarantine } from "./wait-causes.ts";
 import { WaitingVoters } from "./waiting-voters.ts";
@@ -128,24 +128,22 @@ export class GuardedMember {
     void watchMembership(member, { urls: join.urls, client, network, generation, onRemoved, onCopy });
   }
 
-  /** Returns the member's status, including what it knows about the requester that `body` names. */
-  async status(body: Uint8Array): Promise<PeerStatus> {
+  /** Returns the member's status, including what it knows about the requester. */
+  async status({ wantsCopy = false, ...sender }: Requester): Promise<PeerStatus> {
     const { member } = this;
     const { inspection, auth } = this.#parts;
     assert(member !== undefined, "only a member that was started has a status");
     const { membership, options } = member;
     const { placement, clusterId, self } = inspection;
 
-    const fields = fieldsOf(body);
-    const wantsCopy = fields["wantsCopy"] === true;
     const needsJoinToken = wantsCopy && (await auth.refusal(member, "")) !== undefined;
     const isLeader = await confirmLeadership(member);
 
-    const id = parseId(decodeId(fields["id"]) ?? "0")!;
+    const id = parseId(sender.id ?? "0")!;
     const requester = membership.member(id);
     // A member gets a WAL only after it was added. So if the leader does not know a requester that has one, a quorum
     // recovery has discarded the entry that added it.
-    const isForgotten = isLeader && requester === undefined && fields["clusterId"] === formatId(member.clusterId);
+    const isForgotten = isLeader && requester === undefined && sender.clusterId === formatId(member.clusterId);
 
     return statusOf({
       state: "member",

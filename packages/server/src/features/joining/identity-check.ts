@@ -10,7 +10,7 @@ import { type IncarnationRecord, nextIncarnation, writeIncarnations } from "./in
 import { IncarnationGuard, type Verdict } from "./incarnation-guard.ts";
 import type { Inspection } from "./inspect-directory.ts";
 import { findRival } from "./rival-cluster.ts";
-import { copyQuarantine, type Quarantine, revertedQuarantine, rivalQuarantine } from "./wait-causes.ts";
+import { copyQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 
 /** The server's settings and state, and a callback that stops its member. */
 export interface IdentityCheckParts {
@@ -65,7 +65,7 @@ export class IdentityCheck implements PeerGuard {
     this.token = own.token;
     this.#guard = new IncarnationGuard({
       own: { ...own, peerUrls: options.advertisePeerUrls },
-      known: stored.peers,
+      known: new Map(Object.entries(stored.peers)),
       membership: {
         member: (id) => membership()?.member(id),
         get members() {
@@ -74,7 +74,7 @@ export class IdentityCheck implements PeerGuard {
       },
       client,
       isConnected: (id) => this.#member?.cluster.connectionOf(id).isConnected === true,
-      onKnown: (peers) => this.#saveLater({ ...stored, own, peers }),
+      onKnown: (peers) => this.#saveLater({ ...stored, own, peers: Object.fromEntries(peers) }),
       onRefused: (verdict, peerId) => quarantine(quarantineOf(verdict, formatId(peerId))),
     });
   }
@@ -110,7 +110,7 @@ export class IdentityCheck implements PeerGuard {
 
     const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
     const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap });
-    if (rival !== undefined && !lifetime.isOver) quarantine(rivalQuarantine(rival));
+    if (rival !== undefined && !lifetime.isOver) quarantine(rival);
   }
 
   #saveLater(record: IncarnationRecord): void {

@@ -9,11 +9,13 @@
  * Until then the original member can still return, for example after a clone has won a race or the wrong volume was
  * mounted.
  */
+
 import { assert } from "../../lib/assert.ts";
 import type { LinkHeaders, PeerClient, PeerGuard } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
 import { formatIncarnation, type Incarnation, isOutdated, parseIncarnation } from "./incarnation.ts";
-import { decodeUrls, hasSameItems, requestStatus } from "./protocol.ts";
+import { decodeUrls, hasSameItems } from "./protocol.ts";
+import { surveyPeers } from "./survey.ts";
 
 const verdicts = ["copy", "reverted"] as const;
 
@@ -31,7 +33,7 @@ interface Process extends Incarnation {
 /** This process's incarnation, the known incarnations of its peers, and the callbacks of the guard. */
 export interface IncarnationGuardParts {
   readonly own: Process;
-  readonly known: ReadonlyMap<string, Incarnation>;
+  readonly known: ReadonlyMap<string, Incarnation | undefined>;
   readonly membership: Pick<Membership, "member" | "members">;
   /**
    * The client for status requests. It must have a short timeout, because a peer that has moved is refused until the
@@ -72,7 +74,7 @@ export class IncarnationGuard implements PeerGuard {
   readonly #checking = new Set<bigint>();
   /** Map from the token of a refused incarnation to the reason, oldest first. */
   readonly #refused = new Map<string, Verdict>();
-  #known: ReadonlyMap<string, Incarnation>;
+  #known: ReadonlyMap<string, Incarnation | undefined>;
 
   constructor(parts: IncarnationGuardParts) {
     this.#parts = parts;
@@ -154,11 +156,9 @@ export class IncarnationGuard implements PeerGuard {
     const mustRespond = previous?.ancestors.includes(candidate.token) === true;
     if (!hasNewUrls && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
 
-    const urls = new Set(hasNewUrls ? [...recorded, ...(previous?.peerUrls ?? [])] : recorded);
-    const requests = [...urls].map((url) => requestStatus(this.#parts.client, { url, requester: {} }));
-
+    const urls = hasNewUrls ? [...recorded, ...(previous?.peerUrls ?? [])] : recorded;
     this.#checking.add(id);
-    void Promise.all(requests).then((responses) => {
+    void surveyPeers(this.#parts.client, urls, { isDirect: true }).then((responses) => {
       this.#checking.delete(id);
       const running = responses.flatMap(({ status }) => (status?.self?.id === formatId(id) ? status : []));
       if (running.some(({ incarnation }) => incarnation !== candidate.token)) this.#refuse(candidate, "copy");

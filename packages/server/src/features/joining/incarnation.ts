@@ -4,12 +4,14 @@
  *
  * Invariant: a token is durable in `member/incarnation.json` before any peer sees it.
  */
+import * as v from "valibot";
 import { assert } from "../../lib/assert.ts";
+import { fieldsOf, listOf, maybe, parsedBy } from "../../lib/json-schema.ts";
 import { type MemberOptions, type MemberPorts, memberPaths, type Resumption } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { isBehind } from "./log-summary.ts";
-import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
+import { decodeId } from "./protocol.ts";
 
 /** One run of a data directory, and its lineage. */
 export interface Incarnation {
@@ -23,16 +25,20 @@ export interface Incarnation {
   readonly ancestors: readonly string[];
 }
 
-/** The incarnations that a data directory stores. */
-export interface IncarnationRecord {
-  readonly own: Incarnation | undefined;
+const incarnationSchema = maybe(parsedBy(v.string(), parseIncarnation));
+
+const recordSchema = v.object({
+  own: incarnationSchema,
   /** The newest known incarnation of each peer, by member ID. */
-  readonly peers: ReadonlyMap<string, Incarnation>;
+  peers: v.fallback(v.record(v.string(), incarnationSchema), {}),
   /** The IDs of other clusters that list this server as their member, and that an operator has decided to ignore. */
-  readonly ignoredClusters: readonly string[];
+  ignoredClusters: listOf(v.string()),
   /** The terms on which the member last went on after its data was reverted. They bind every later start. */
-  readonly resumption: Resumption | undefined;
-}
+  resumption: maybe(v.object({ term: v.number(), end: v.object({ index: v.number(), term: v.number() }) })),
+});
+
+/** The incarnations that a data directory stores. */
+export type IncarnationRecord = Readonly<v.InferOutput<typeof recordSchema>>;
 
 const ancestorsMax = 15;
 
@@ -74,9 +80,7 @@ export function formatIncarnation({ count, token, ancestors }: Incarnation): str
 }
 
 /** Parses the text form of an incarnation. Returns undefined if it is malformed. */
-export function parseIncarnation(text: unknown): Incarnation | undefined {
-  if (typeof text !== "string") return undefined;
-
+export function parseIncarnation(text = ""): Incarnation | undefined {
   const [countText, tokenText, ...ancestors] = text.split(",", 2 + ancestorsMax);
   const count = Number(countText);
   const token = decodeId(tokenText);
@@ -85,35 +89,20 @@ export function parseIncarnation(text: unknown): Incarnation | undefined {
 
 /** Returns the stored record. Fields that are missing or malformed are returned as undefined or empty. */
 export async function readIncarnations(disk: Disk, options: MemberOptions): Promise<IncarnationRecord> {
-  const fields = fieldsOf((await readTextFile(disk, pathOf(options))) ?? "");
-
-  const peers = new Map<string, Incarnation>();
-  for (const [id, text] of Object.entries(objectOf(fields["peers"]))) {
-    const incarnation = parseIncarnation(text);
-    if (incarnation !== undefined) peers.set(id, incarnation);
-  }
-
-  return {
-    own: parseIncarnation(fields["own"]),
-    peers,
-    ignoredClusters: textsOf(fields["ignoredClusters"]),
-    resumption: decodeResumption(fields["resumption"]),
-  };
-}
-
-function decodeResumption(value: unknown): Resumption | undefined {
-  const { term, end } = objectOf(value);
-  const { index, term: endTerm } = objectOf(end);
-  const isValid = typeof term === "number" && typeof index === "number" && typeof endTerm === "number";
-  return isValid ? { term, end: { index, term: endTerm } } : undefined;
+  return v.parse(recordSchema, fieldsOf(await readTextFile(disk, memberPaths(options).incarnation)));
 }
 
 /** Stores the record atomically and durably. */
 export function writeIncarnations(disk: Disk, options: MemberOptions, record: IncarnationRecord): Promise<void> {
   const own = record.own && formatIncarnation(record.own);
-  const peers = Object.fromEntries([...record.peers].map(([id, one]) => [id, formatIncarnation(one)]));
+  const peers = Object.fromEntries(
+    Object.entries(record.peers).map(([id, one]) => [id, one && formatIncarnation(one)]),
+  );
 
-  return replaceTextFile(disk, { path: pathOf(options), text: `${JSON.stringify({ ...record, own, peers })}\n` });
+  return replaceTextFile(disk, {
+    path: memberPaths(options).incarnation,
+    text: `${JSON.stringify({ ...record, own, peers })}\n`,
+  });
 }
 
 /**
@@ -133,8 +122,4 @@ export async function supersedeIncarnations(
   const end = earlier && next && isBehind(next.end, earlier.end) ? earlier.end : next?.end;
   const resumption = next && end ? { term: Math.max(next.term, earlier?.term ?? 0), end } : earlier;
   await writeIncarnations(ports.disk, options, { ...record, own, ignoredClusters, resumption });
-}
-
-function pathOf(options: MemberOptions): string {
-  return memberPaths(options).incarnation;
 }

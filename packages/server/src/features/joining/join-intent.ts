@@ -5,43 +5,38 @@
  * Invariant: an ID is used with at most one WAL, because a member that lost its WAL has forgotten its votes and
  * acknowledged entries.
  */
+import * as v from "valibot";
 import { assert } from "../../lib/assert.ts";
+import { fieldsOf, maybe, validated } from "../../lib/json-schema.ts";
 import { type MemberOptions, memberPaths, type StartPlan } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { parseId, parseInitialCluster } from "../../state/membership/index.ts";
-import {
-  decodeParticipant,
-  decodePlacement,
-  fieldsOf,
-  memberOf,
-  type Participant,
-  type Placement,
-} from "./protocol.ts";
+import { memberOf, participantSchema, placementSchema } from "./protocol.ts";
+
+const intentSchema = v.object({
+  self: participantSchema,
+  placement: maybe(placementSchema),
+  /** Whether this ID has been used with a WAL. It is set just before the member first uses its WAL. */
+  hasWal: maybe(v.boolean()),
+});
 
 /**
  * The stored progress of a member's first start: its chosen identity and, once decided, the cluster that it bootstraps
  * or joins.
  */
-export interface JoinIntent {
-  readonly self: Participant;
-  readonly placement?: Placement | undefined;
-  /** Whether this ID has been used with a WAL. It is set just before the member first uses its WAL. */
-  readonly hasWal?: boolean;
-}
+export type JoinIntent = Readonly<v.InferOutput<typeof intentSchema>>;
 
 /**
  * Returns the stored join intent, or undefined if there is none or it is malformed. The caller then picks a new member
  * ID, which is always safe.
  */
 export async function readIntent(disk: Disk, options: MemberOptions): Promise<JoinIntent | undefined> {
-  const fields = fieldsOf((await readTextFile(disk, pathOf(options))) ?? "");
-  const self = decodeParticipant(fields["self"]);
-  return self && { self, placement: decodePlacement(fields["placement"]), hasWal: fields["hasWal"] === true };
+  return validated(intentSchema, fieldsOf(await readTextFile(disk, memberPaths(options).joinIntent)));
 }
 
 /** Stores the intent atomically and durably. The member's directory must exist. */
 export async function writeIntent(disk: Disk, options: MemberOptions, intent: JoinIntent): Promise<void> {
-  await replaceTextFile(disk, { path: pathOf(options), text: `${JSON.stringify(intent)}\n` });
+  await replaceTextFile(disk, { path: memberPaths(options).joinIntent, text: `${JSON.stringify(intent)}\n` });
   await disk.syncDirectory(options.dataDir);
 }
 
@@ -83,8 +78,4 @@ export async function removeJoinRequest(disk: Disk, dataDir: string): Promise<bo
 export function initialUrlsOf({ initialCluster }: MemberOptions): string[] {
   const cluster = parseInitialCluster(initialCluster);
   return cluster.ok ? [...cluster.value.values()].flat().map(({ text }) => text) : [];
-}
-
-function pathOf(options: MemberOptions): string {
-  return memberPaths(options).joinIntent;
 }

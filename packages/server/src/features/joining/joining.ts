@@ -3,8 +3,11 @@
  * backup, lets `decide-restart.ts` decide, and acts. A quarantined directory takes the same steps in
  * `quarantine-wait.ts`. It also serves the peer routes for joining, from before the member starts until it stops.
  */
+
 import { LogMismatchError } from "@etcd-ts/raft";
+import * as v from "valibot";
 import { assert } from "../../lib/assert.ts";
+import { fieldsOf } from "../../lib/json-schema.ts";
 import { waitMs } from "../../lib/wait.ts";
 import {
   closeDirectory,
@@ -34,20 +37,19 @@ import { pauseMsAfter, surveyMs } from "./joining-timing.ts";
 import { finishSettingAside, setAside } from "./old-data.ts";
 import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
 import {
-  fieldsOf,
   joinPaths,
   joinStatuses,
   jsonResponse,
   type PeerStatus,
+  requesterSchema,
   statusOf,
   statusResponse,
-  surveyPeers,
-  withTimeout,
 } from "./protocol.ts";
 import { endQuarantine, writeQuarantine } from "./quarantine.ts";
 import { QuarantineWait } from "./quarantine-wait.ts";
 import { QuorumRecovery } from "./quorum-recovery.ts";
 import { recoveryPath, respondToSurvivor } from "./recovery-peers.ts";
+import { surveyPeers, withTimeout } from "./survey.ts";
 import { mismatchQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 import { Waiting } from "./waiting.ts";
 
@@ -103,11 +105,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#callers = new Callers(ports.clock);
     this.#client = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: surveyMs });
 
-    const survey = (more: readonly string[]) => {
-      const all = new Set([...(options.join?.urls ?? []), ...more]);
-      const urls = [...all].filter((url) => !options.advertisePeerUrls.includes(url));
-      return surveyPeers(this.#client, { urls, requester: {} });
-    };
+    const survey = (more: readonly string[]) =>
+      surveyPeers(this.#client, [...(options.join?.urls ?? []), ...more], { except: options.advertisePeerUrls });
     this.#recovery = new QuorumRecovery({ ports, options, survey, record: (one) => void this.#earlyActions.push(one) });
   }
 
@@ -373,7 +372,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self });
     if (empty !== undefined) return { ...empty, waiting };
     if (waiting !== undefined) return statusOf({ state: "waiting", self, waiting, copy: this.#wait?.own });
-    if (this.#guarded?.registrar !== undefined) return this.#guarded.status(body);
+    if (this.#guarded?.registrar !== undefined) return this.#guarded.status(v.parse(requesterSchema, fieldsOf(body)));
 
     // Of two members that start together, at least one must see the other's copy.
     const { survivor, notes } = this.#inspection ?? {};

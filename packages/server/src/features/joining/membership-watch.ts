@@ -4,13 +4,15 @@
  * or has not confirmed that its URLs are recorded. Otherwise it only looks for a recovered cluster at the listed URLs
  * that belong to no member.
  */
+
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { PeerClient, PeerNetwork } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
-import { findOtherHistory } from "./other-history.ts";
-import { hasSameItems, isCopyOf, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
+import { hasSameItems, isCopyOf, memberOf, type PeerStatus } from "./protocol.ts";
+import { findOtherHistory } from "./rival-cluster.ts";
+import { surveyPeers } from "./survey.ts";
 
 const intervalMs = 1_000;
 /** The interval between searches for a recovered cluster. */
@@ -84,7 +86,7 @@ function hasNewUrls({ membership, memberId, options }: Member): boolean {
 /** Returns the statuses of the listed peers that belong to this member's cluster. */
 async function consultPeers(member: Member, { urls, client }: WatchOptions): Promise<PeerStatus[]> {
   const requester = { id: formatId(member.memberId), clusterId: formatId(member.clusterId) };
-  const responses = await surveyPeers(client, { urls, requester });
+  const responses = await surveyPeers(client, urls, requester);
   return responses.flatMap(({ status }) => (status?.clusterId === requester.clusterId ? status : []));
 }
 
@@ -153,8 +155,7 @@ class UrlUpdate {
   async #propose(recorded: readonly string[]): Promise<string | undefined> {
     const member = this.#member;
     const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
-    const urls = [...new Set([...own.peerUrls, ...recorded])];
-    const responses = await Promise.all(urls.map((url) => requestStatus(this.#options.client, { url, requester: {} })));
+    const responses = await surveyPeers(this.#options.client, [...own.peerUrls, ...recorded], { isDirect: true });
     const copy = responses.find(({ status }) => status !== undefined && isCopyOf(status, own));
     if (copy !== undefined) {
       const evidence = `another process runs this member at ${copy.url}`;

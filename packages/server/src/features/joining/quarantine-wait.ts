@@ -4,6 +4,7 @@
  *
  * The server holds the lock of the directory only for moments, so `etcdutl` can export or recover it meanwhile.
  */
+
 import { AssertionError } from "../../lib/assert.ts";
 import { waitMs, within } from "../../lib/wait.ts";
 import { type MemberOptions, type MemberPorts, whenFree } from "../../member/index.ts";
@@ -29,17 +30,18 @@ import {
 import { copyOfSurvivor, readStoredNotes } from "./describe-copy.ts";
 import { initialUrlsOf } from "./join-intent.ts";
 import { comparisonTiming, surveyMs } from "./joining-timing.ts";
-import { hasSameItems, type StatusResponse, surveyPeers } from "./protocol.ts";
+import { hasSameItems, type StatusResponse } from "./protocol.ts";
 import { readQuarantine, type StoredQuarantine, updateQuarantine } from "./quarantine.ts";
+import { isLeader, peerUrlsOf, surveyPeers } from "./survey.ts";
 import type { Quarantine } from "./wait-causes.ts";
-import type { QuarantinedDirectories, Waiting } from "./waiting.ts";
+import type { Waiting } from "./waiting.ts";
 
 /** The settings and interfaces of the server that waits. */
 export interface WaitParts {
   readonly ports: MemberPorts & ForcedStartPorts;
   readonly options: MemberOptions;
   /** The absolute paths, for printed commands. */
-  readonly directories: QuarantinedDirectories;
+  readonly directories: { readonly dataDir: string; readonly walDir: string };
   /** The URLs of `--join`; undefined without that flag. */
   readonly joinUrls: readonly string[] | undefined;
   readonly hasJoinToken: boolean;
@@ -107,13 +109,13 @@ export class QuarantineWait {
     if (!this.#isInspected) await this.#inspect();
     const { own } = this;
     const initial = joinUrls === undefined ? initialUrlsOf(options) : [];
-    const all = [...urlsOf(own), ...(quarantine.rivalUrls ?? []), ...initial];
+    const all = [...peerUrlsOf(own?.members), ...(quarantine.rivalUrls ?? []), ...initial];
     const unlisted = all.filter((url) => !joinUrls?.includes(url));
     const [listed, known] = await Promise.all([this.#survey(joinUrls ?? []), this.#survey(unlisted.slice(0, urlsMax))]);
 
     // A peer with later data may know members that this one does not.
     const asked = [...(joinUrls ?? []), ...unlisted, ...[...listed, ...known].map(({ url }) => url)];
-    const learned = [...listed, ...known].flatMap(({ status }) => urlsOf(status?.copy));
+    const learned = [...listed, ...known].flatMap(({ status }) => peerUrlsOf(status?.copy?.members));
     const further = await this.#survey(learned.filter((url) => !asked.includes(url)).slice(0, urlsMax));
 
     const responses = [...listed, ...known, ...further];
@@ -146,7 +148,7 @@ export class QuarantineWait {
    */
   async #survey(urls: readonly string[]): Promise<StatusResponse[]> {
     const { client, options } = this.#parts;
-    const responses = await surveyPeers(client, { urls: [...new Set(urls)], requester: { wantsCopy: true } });
+    const responses = await surveyPeers(client, urls, { wantsCopy: true });
 
     const isSelf = ({ status }: StatusResponse) =>
       status?.state === "waiting" && hasSameItems(status.self?.peerUrls ?? [], options.advertisePeerUrls);
@@ -205,12 +207,4 @@ export class QuarantineWait {
     };
     return waiting.set({ code, reason, ...step, directories, comparison: { histories, choices } });
   }
-}
-
-function urlsOf(copy: DataCopy | undefined): string[] {
-  return copy?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
-}
-
-function isLeader({ status }: StatusResponse): boolean {
-  return status?.isLeader === true;
 }

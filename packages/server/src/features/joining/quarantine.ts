@@ -5,13 +5,27 @@
  * decision never applies to a later quarantine. A waiting server adds its latest comparison to the file, for
  * `etcdutl recover`, which has no credentials for the peer port.
  */
+import * as v from "valibot";
+import { fieldsOf, flag, listOf, maybe } from "../../lib/json-schema.ts";
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
-import { type Comparison, decodeComparison } from "./choices.ts";
-import { fieldsOf, textsOf } from "./protocol.ts";
+import { type Comparison, comparisonSchema } from "./choices.ts";
 import { type Quarantine, waitCodeOf } from "./wait-causes.ts";
 
 const decisions = ["rejoin", "keepData"] as const;
+
+const quarantineSchema = v.object({
+  code: maybe(v.string()),
+  reason: maybe(v.string()),
+  loses: v.fallback(v.string(), "any write that only this member has"),
+  mayKeepData: flag,
+  rivalId: maybe(v.string()),
+  rivalUrls: listOf(v.string()),
+  fence: maybe(v.string()),
+  witnessId: maybe(v.string()),
+  comparison: maybe(comparisonSchema),
+  comparedMs: maybe(v.number()),
+});
 
 /** A quarantine as it is stored, with the last comparison of a waiting server and its time in Unix milliseconds. */
 export interface StoredQuarantine extends Quarantine {
@@ -25,20 +39,8 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Store
   const text = await readTextFile(disk, paths.quarantine);
   if (text === undefined) return undefined;
 
-  const { code, reason, loses, mayKeepData, rivalId, rivalUrls, fence, witnessId, ...last } = fieldsOf(text);
-  return {
-    code: waitCodeOf(code),
-    reason: typeof reason === "string" ? reason : `${paths.quarantine} is malformed`,
-    loses: typeof loses === "string" ? loses : "any write that only this member has",
-    mayKeepData: mayKeepData === true,
-    rivalId: typeof rivalId === "string" ? rivalId : undefined,
-    rivalUrls: textsOf(rivalUrls),
-    fence: typeof fence === "string" ? fence : undefined,
-    witnessId: typeof witnessId === "string" ? witnessId : undefined,
-    comparison: decodeComparison(last["comparison"]),
-    comparedMs: typeof last["comparedMs"] === "number" ? last["comparedMs"] : undefined,
-    decision: await readDecision(disk, dataDir),
-  };
+  const { code, reason = `${paths.quarantine} is malformed`, ...rest } = v.parse(quarantineSchema, fieldsOf(text));
+  return { ...rest, code: waitCodeOf(code), reason, decision: await readDecision(disk, dataDir) };
 }
 
 /** Stores a new quarantine atomically and durably. */

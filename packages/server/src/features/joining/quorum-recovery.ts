@@ -4,6 +4,7 @@
  * Invariants: a request takes effect only on the state for which it was made, and no request remains after a start. A
  * canceled recovery has not changed the log, and the member starts as usual.
  */
+
 import { assert } from "../../lib/assert.ts";
 import {
   type AutomaticAction,
@@ -37,6 +38,7 @@ import { recoverCommand } from "./choices.ts";
 import type { StatusResponse } from "./protocol.ts";
 import { readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
+import { peerUrlsOf } from "./survey.ts";
 
 /**
  * How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or
@@ -250,7 +252,7 @@ export class QuorumRecovery {
     const skipsPeers = isDrill || request?.acceptsLoss === true;
     const peers = skipsPeers ? [] : await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs });
 
-    const urls = isDrill ? [] : survivor.membership.members.flatMap(({ peerUrls }) => peerUrls);
+    const urls = isDrill ? [] : peerUrlsOf(survivor.membership.members);
     for (const { url, status } of await survey(urls)) {
       const isOwn = status?.self?.peerUrls.some((one) => options.advertisePeerUrls.includes(one)) === true;
       if (status?.isLeader === true && status.clusterId === formatId(survivor.clusterId))

@@ -3,16 +3,21 @@
  * a peer reports whether it has a client write beyond that position. The request changes nothing. A peer responds as
  * soon as its WAL is open, even while its own startup is waiting for the survivor.
  */
-import { assert } from "../../lib/assert.ts";
+
+import * as v from "valibot";
+import { count, fieldsOf, validated } from "../../lib/json-schema.ts";
 import { waitMs, within } from "../../lib/wait.ts";
 import { hasWritesBeyond, type Identity, type MemberPorts, type OwnHistory } from "../../member/index.ts";
 import type { PeerResponse } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { Survivor } from "../recovery/index.ts";
-import { fieldsOf, joinStatuses, json, jsonResponse } from "./protocol.ts";
+import { isBehind, positionAt } from "./log-summary.ts";
+import { joinStatuses, json, jsonResponse } from "./protocol.ts";
 
 /** The path on the peer port of the request that precedes a quorum recovery. */
 export const recoveryPath = "/cluster/recovery";
+
+const positionSchema = v.object({ index: count, term: count, commit: count });
 
 const pollMs = 500;
 const requestMs = 2_000;
@@ -31,24 +36,17 @@ export function respondToSurvivor(
   body: Uint8Array,
   own: (Omit<OwnHistory, "membership"> & { readonly identity: Identity }) | undefined,
 ): PeerResponse {
-  const { index, term, commit } = fieldsOf(body);
-  if (!isIndex(index) || !isIndex(term) || !isIndex(commit))
+  const position = validated(positionSchema, fieldsOf(body));
+  if (position === undefined)
     return jsonResponse(joinStatuses.malformed, { error: "the request needs an index, a term and a commit index" });
   if (own === undefined) return jsonResponse(joinStatuses.retry, { error: "the member is starting" });
 
   // Compare the logs as a Raft election does, by term and then by index. Otherwise two survivors with different last
   // entries would each defer to the other.
-  const lastIndex = own.raftLog.lastIndex();
-  const lastTerm = own.raftLog.term(lastIndex);
-  assert(typeof lastTerm === "number", "a log knows the term of its last entry");
-  const isAhead = lastTerm === term ? lastIndex > index : lastTerm > term;
+  const isAhead = isBehind(position, positionAt(own.raftLog, own.raftLog.lastIndex()));
 
-  const hasMore = isAhead && hasWritesBeyond(own, { index, term, commit, loss: "unknown" });
+  const hasMore = isAhead && hasWritesBeyond(own, { ...position, loss: "unknown" });
   return jsonResponse(joinStatuses.ok, { id: formatId(own.identity.memberId), hasMore });
-}
-
-function isIndex(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 /**
@@ -65,7 +63,7 @@ export async function findRecoveryPeers(
 
   const ask = async (url: string) => {
     const response = await within(clock, requestMs, peerClient.ask(url, request)).catch(() => undefined);
-    return fieldsOf(response?.body ?? "");
+    return fieldsOf(response?.body);
   };
   const find = async (member: ReadonlyMember): Promise<RecoveryPeer[]> => {
     for (; clock.nowMs() < endMs; await waitMs(clock, pollMs)) {

@@ -6,7 +6,9 @@
  * confirmed this leader. Requests run one at a time, each on the committed member list.
  */
 
+import * as v from "valibot";
 import { assert } from "../../lib/assert.ts";
+import { fieldsOf, maybe, text } from "../../lib/json-schema.ts";
 import { confirmLeadership, type Member, recordAction } from "../../member/index.ts";
 import type { PeerClient, PeerResponse } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
@@ -14,18 +16,18 @@ import { agreedClusterName } from "./cluster-name.ts";
 import { checkGapMsMax, goneAfterMs } from "./joining-timing.ts";
 import type { PeerAuth } from "./peer-auth.ts";
 import {
-  decodeParticipant,
-  fieldsOf,
   joinStatuses,
   jsonResponse,
   memberOf,
   type Participant,
   type Placement,
   participantOf,
-  requestStatus,
+  participantSchema,
   type StatusResponse,
-  textOf,
 } from "./protocol.ts";
+import { surveyPeers } from "./survey.ts";
+
+const requestSchema = v.object({ self: maybe(participantSchema), clusterName: text, token: maybe(v.string()) });
 
 const failure = (status: number, error: string) => jsonResponse(status, { error });
 const retry = (reason: string) => failure(joinStatuses.retry, reason);
@@ -61,18 +63,16 @@ export class Registrar {
   /** Responds to a join request with a `Placement`, or with an error and one of `joinStatuses`. */
   async respond(body: Uint8Array): Promise<PeerResponse> {
     const member = this.#member;
-    const fields = fieldsOf(body);
-    const joiner = decodeParticipant(fields["self"]);
+    const { self: joiner, clusterName: wanted, token } = v.parse(requestSchema, fieldsOf(body));
     if (joiner === undefined || joiner.name === "")
       return failure(joinStatuses.malformed, "a join request needs an ID, a name and peer URLs");
     if (!(await confirmLeadership(member))) return retry("the leader has changed");
-    const refusal = await this.#auth.refusal(member, fields["token"]);
+    const refusal = await this.#auth.refusal(member, token);
     if (refusal !== undefined) {
       recordAction(member, { action: "add-learner", reason: requestOf(joiner), error: new Error(refusal) });
       return failure(joinStatuses.refused, refusal);
     }
 
-    const wanted = textOf(fields["clusterName"]);
     const clusterName = this.#clusterName ?? (await agreedClusterName(member, this.#client));
     if (wanted !== "" && clusterName !== "" && wanted !== clusterName) {
       const mismatch = `--join leads to the cluster "${clusterName}", but --initial-cluster-token is "${wanted}"`;
@@ -95,7 +95,7 @@ export class Registrar {
   }
 
   #ask(urls: readonly string[]): Promise<StatusResponse[]> {
-    return Promise.all(urls.map((url) => requestStatus(this.#client, { url, requester: {} })));
+    return surveyPeers(this.#client, urls, { isDirect: true });
   }
 
   /**
@@ -199,7 +199,7 @@ export class Registrar {
     if (membership.isRemoved(learner.id) || (known?.clientUrls.length ?? 0) > 0)
       return failure(joinStatuses.idUsed, `ID ${joiner.id} has been used`);
     if (known === undefined) {
-      const learners = membership.members.filter(({ isLearner }) => isLearner);
+      const { learners } = membership;
       if (learners.length >= options.maxLearners) {
         await this.#removeDeadLearner(learners, joiner);
         const names = learners.map(({ id, name }) => name || formatId(id)).join(", ");

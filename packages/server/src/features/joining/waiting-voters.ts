@@ -2,12 +2,13 @@
  * Finds the voters that wait as `reverted` while a member starts. They send no Raft traffic, so `LogGuard` would not
  * learn that one of them has the newest copy, and the others would elect a leader before it has gone on.
  */
+
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { areCompatible, type DataCopy } from "./data-copy.ts";
 import type { Position } from "./log-summary.ts";
-import { requestStatus } from "./protocol.ts";
+import { surveyPeers } from "./survey.ts";
 
 /** How many election timeouts after its start a member holds elections back for such a voter. */
 const patienceTimeouts = 10;
@@ -57,7 +58,7 @@ export class WaitingVoters {
 
   async #ask(id: bigint, url: string): Promise<void> {
     this.#dueMs.set(id, Number.POSITIVE_INFINITY);
-    const { status } = await requestStatus(this.#parts.client, { url, requester: { wantsCopy: true } });
+    const [{ status } = {}] = await surveyPeers(this.#parts.client, [url], { wantsCopy: true, isDirect: true });
     if (this.#member.lifetime.isOver) return;
     this.#dueMs.set(id, this.#member.ports.clock.nowMs() + pauseMs);
 

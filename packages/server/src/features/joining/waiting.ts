@@ -2,32 +2,34 @@
  * The state of a server that cannot start its member until an operator acts. It stays up, serves no clients and does
  * not vote: exiting would only make a supervisor start it again.
  */
+import * as v from "valibot";
+import { maybe, validated } from "../../lib/json-schema.ts";
 import type { HttpResponse, Logger } from "../../ports/index.ts";
-import { type Comparison, decodeComparison } from "./choices.ts";
+import { comparisonSchema } from "./choices.ts";
 import type { WaitCode } from "./wait-causes.ts";
 
-/** Explains why a server waits, and how to end the wait. */
-export interface WaitingReport {
+/** The JSON form of a `WaitingReport`. */
+export const waitingReportSchema = v.object({
   /** A stable name for the cause, such as `copy`: a `WaitCode`, unless the report is from a later release. */
-  readonly code: string;
-  readonly reason: string;
+  code: v.string(),
+  reason: v.string(),
   /**
    * The command that the operator should run on the member's host. Empty if `reason` asks to change the flags instead.
    */
-  readonly command: string;
+  command: v.string(),
   /** A description of the data that the suggested command discards; empty if it discards none. */
-  readonly loses: string;
-  /** The directories of a quarantined member. Absent for any other wait, and in the reports of earlier releases. */
-  readonly directories?: QuarantinedDirectories;
+  loses: v.string(),
+  /**
+   * The absolute paths of a quarantined member's directories; `walDir` is empty without `--wal-dir`. Absent for any
+   * other wait, and in the reports of earlier releases.
+   */
+  directories: maybe(v.object({ dataDir: v.string(), walDir: v.string() })),
   /** The histories and choices of a quarantined member. Absent like `directories`, and before release 1.3. */
-  readonly comparison?: Comparison | undefined;
-}
+  comparison: maybe(comparisonSchema),
+});
 
-/** The absolute paths of a quarantined member's directories. `walDir` is empty without `--wal-dir`. */
-export interface QuarantinedDirectories {
-  readonly dataDir: string;
-  readonly walDir: string;
-}
+/** Explains why a server waits, and how to end the wait. */
+export type WaitingReport = Readonly<v.InferOutput<typeof waitingReportSchema>>;
 
 /** Publishes why a server is waiting: in its log, and through `report` to peers and health probes. */
 export class Waiting {
@@ -77,12 +79,5 @@ export function waitingPage(waiting: WaitingReport | undefined, path: string): H
 
 /** Validates a report from JSON. Returns undefined if it is malformed. */
 export function decodeWaitingReport(value: unknown): WaitingReport | undefined {
-  const { code, reason, command, loses, directories, comparison } = (value ?? {}) as Record<string, unknown>;
-  if (typeof code !== "string" || typeof reason !== "string") return undefined;
-  if (typeof command !== "string" || typeof loses !== "string") return undefined;
-
-  const { dataDir, walDir } = (directories ?? {}) as Record<string, unknown>;
-  const hasDirectories = typeof dataDir === "string" && typeof walDir === "string";
-  const quarantined = hasDirectories && { directories: { dataDir, walDir }, comparison: decodeComparison(comparison) };
-  return { code, reason, command, loses, ...quarantined };
+  return validated(waitingReportSchema, value);
 }

@@ -8,53 +8,57 @@
  *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the
  *                            volume
  */
+import * as v from "valibot";
+import { fieldsOf, maybe } from "../../lib/json-schema.ts";
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
-import type { Tokens } from "./consult-witness.ts";
-import { lossLevels, type RecoveryPlan } from "./plan-recovery.ts";
-import type { Rivals } from "./rivals.ts";
+import { lossLevels } from "./plan-recovery.ts";
 
-/** An operator's request for a quorum recovery from one particular state of the member. IDs are hexadecimal. */
-export interface RecoveryRequest {
+const requestSchema = v.object({
   /**
    * The survivor's state (from `stateOf`) for which the possible data loss was reported to the operator. If undefined,
    * the next start binds the request to the state that it finds.
    */
-  readonly state?: string | undefined;
+  state: maybe(v.string()),
   /**
    * The ID of the generation that the recovery begins. A starting member uses the ID to recognize an interrupted
    * recovery.
    */
-  readonly generation?: string | undefined;
+  generation: maybe(v.string()),
   /** The level of possible data loss that was reported to the operator; undefined if there was no report. */
-  readonly loss?: RecoveryPlan["loss"] | undefined;
-  readonly acceptsLoss?: boolean;
+  loss: maybe(v.picklist(lossLevels)),
+  acceptsLoss: maybe(v.boolean()),
   /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
-  readonly isDrill?: boolean;
+  isDrill: maybe(v.boolean()),
   /** Whether a server that waits carries the request out at once, instead of at its next start. */
-  readonly isImmediate?: boolean;
+  isImmediate: maybe(v.boolean()),
   /** Whether the recovered cluster sets a new witness in the place of the one that it fences. */
-  readonly renewsWitness?: boolean;
+  renewsWitness: maybe(v.boolean()),
   /** The index at which the backup ended. If it has grown by the start, the cluster is still serving. */
-  readonly backupIndex?: number | undefined;
+  backupIndex: maybe(v.number()),
   /**
    * The time at which the cluster's other timelines ended. If one has grown by the start, another recovery's cluster is
    * serving.
    */
-  readonly othersEndMs?: number | undefined;
+  othersEndMs: maybe(v.number()),
   /** The witness tokens of the members that were found stopped, if they were watched. */
-  readonly stoppedTokens?: Tokens | undefined;
+  stoppedTokens: maybe(v.record(v.string(), v.string())),
   /** The witnesses that showed another cluster. The start must not forget those just because it cannot read them. */
-  readonly rivals?: Rivals | undefined;
-}
+  rivals: maybe(v.record(v.string(), v.string())),
+});
+
+/** An operator's request for a quorum recovery from one particular state of the member. IDs are hexadecimal. */
+export type RecoveryRequest = Readonly<v.InferOutput<typeof requestSchema>>;
+
+const locationsSchema = v.object({
+  walDir: maybe(v.string()),
+  backupUrl: maybe(v.string()),
+  /** The paths of the backup's key files, separated by commas. */
+  keyFile: maybe(v.string()),
+});
 
 /** The places outside the data directory that a member writes to. */
-export interface Locations {
-  readonly walDir?: string | undefined;
-  readonly backupUrl?: string | undefined;
-  /** The paths of the backup's key files, separated by commas. */
-  readonly keyFile?: string | undefined;
-}
+export type Locations = Readonly<v.InferOutput<typeof locationsSchema>>;
 
 /**
  * Returns the stored recovery request, if any. For a malformed file, it returns a request that matches no survivor
@@ -64,20 +68,9 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
   const text = await readTextFile(disk, requestPath(dataDir));
   if (text === undefined) return undefined;
 
-  const fields = text === "" ? {} : (objectIn(text) ?? { state: "an unreadable state" });
-  return {
-    state: textOf(fields["state"]),
-    generation: textOf(fields["generation"]),
-    loss: lossLevels.find((level) => level === fields["loss"]),
-    acceptsLoss: fields["acceptsLoss"] === true,
-    isDrill: fields["isDrill"] === true,
-    isImmediate: fields["isImmediate"] === true,
-    renewsWitness: fields["renewsWitness"] === true,
-    backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
-    othersEndMs: typeof fields["othersEndMs"] === "number" ? fields["othersEndMs"] : undefined,
-    stoppedTokens: textsByKey(fields["stoppedTokens"]),
-    rivals: textsByKey(fields["rivals"]),
-  };
+  const fields = fieldsOf(text);
+  const isMalformed = text !== "" && !(text.startsWith("{") && Object.keys(fields).length > 0);
+  return isMalformed ? { state: "an unreadable state" } : v.parse(requestSchema, fields);
 }
 
 /** Writes a recovery request to the data directory, atomically and durably. */
@@ -112,19 +105,14 @@ export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: strin
  * release that did not record them.
  */
 export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
-  const fields = objectIn((await readTextFile(disk, locationsPath(dataDir))) ?? "{}") ?? {};
-  const keyFile = textOf(fields["keyFile"]);
-  return { walDir: textOf(fields["walDir"]), backupUrl: textOf(fields["backupUrl"]), keyFile };
+  return v.parse(locationsSchema, fieldsOf(await readTextFile(disk, locationsPath(dataDir))));
 }
 
 /** Records the WAL and backup locations that this start uses, unless they are unchanged. */
 export async function recordLocations(disk: Disk, dataDir: string, locations: Locations): Promise<void> {
-  const { walDir, backupUrl, keyFile } = locations;
-  const known = await readLocations(disk, dataDir);
-  if (known.walDir === walDir && known.backupUrl === backupUrl && known.keyFile === keyFile) return;
-
-  const text = `${JSON.stringify({ walDir, backupUrl, keyFile })}\n`;
-  await replaceTextFile(disk, { path: locationsPath(dataDir), text });
+  const path = locationsPath(dataDir);
+  const text = `${JSON.stringify(locations)}\n`;
+  if (text !== ((await readTextFile(disk, path)) ?? "{}\n")) await replaceTextFile(disk, { path, text });
 }
 
 /** Records durably that the data directory is a drill's copy of a member that has this backup URL. */
@@ -135,24 +123,6 @@ export function markDrill(disk: Disk, dataDir: string, backupUrl: string): Promi
 /** Returns the backup URL that `markDrill` has recorded, if any. */
 export function readDrillMark(disk: Disk, dataDir: string): Promise<string | undefined> {
   return readTextFile(disk, memberPaths({ dataDir }).drillMarker);
-}
-
-/** Returns the fields of the JSON object in a file's text, or undefined if it is malformed. */
-function objectIn(text: string): Record<string, unknown> | undefined {
-  try {
-    return text.startsWith("{") ? (JSON.parse(text) as Record<string, unknown>) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function textOf(value: unknown): string | undefined {
-  return typeof value === "string" ? value : undefined;
-}
-
-function textsByKey(value: unknown): Record<string, string> | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  return Object.fromEntries(Object.entries(value).filter(([, text]) => typeof text === "string"));
 }
 
 function requestPath(dataDir: string): string {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerClient } from "../../ports/index.ts";
-import { jsonResponse, statusOf, surveyPeers } from "./protocol.ts";
+import { jsonResponse, statusOf } from "./protocol.ts";
+import { surveyPeers } from "./survey.ts";
 
 /**
  * Runs surveyPeers() on `http://peers:2380`, and returns each response's member name or "down".
@@ -20,7 +21,7 @@ async function survey(hosts: Readonly<Record<string, string>>): Promise<string[]
     },
   };
 
-  const responses = await surveyPeers(client, { urls: ["http://peers:2380"], requester: {} });
+  const responses = await surveyPeers(client, ["http://peers:2380"]);
   return responses.map(({ status }) => status?.self?.name ?? "down");
 }
 
