@@ -80,10 +80,6 @@ export class History {
     await writes.changeAll();
     await writes.finish();
 
-    // A v2 backup ends at the WAL's commit index, which may lag by one heartbeat interval.
-    const crashMs = source.clock.nowMs() + source.member.options.heartbeatMs;
-    await source.until(() => source.clock.nowMs() > crashMs);
-
     // A Raft snapshot waits for a backend commit, so the store cannot be older than one.
     this.#crashed = { disk: source.host.disk.copy(), store: this.isPromoted ? source.host.store.copy() : store };
     await this.#archived();

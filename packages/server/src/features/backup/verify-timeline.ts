@@ -151,7 +151,8 @@ async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
     });
     if (doubt !== undefined && doubt.safeIndex < checkpoint.index) throw new ArchiveDivergenceError(doubt.reason);
 
-    replay = await Replay.load({ ...parts, timeline }, checkpoint);
+    const warn = (message: string) => void result.faults.push(message);
+    replay = await Replay.load({ ...parts, timeline, warn }, checkpoint);
     if (before?.point.index === checkpoint.index) {
       result.isCompared = true;
       result.faults.push(...differences(checkpoint, { replayed: before.hashes, stored: await hashesOf(replay.state) }));

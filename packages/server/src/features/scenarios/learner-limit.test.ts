@@ -105,11 +105,12 @@ test("in an archive without verdicts, the start of a learner proves that it was 
   assert.equal((await replicaOf(archive)).member.v2.index, member.v2.index);
 });
 
-test("without such proof a restore warns, and a replica that turns out wrong reports it and keeps running", async () => {
+test("without such proof a restore warns, verification fails, and a replica that turns out wrong reports it and keeps running", async () => {
   const { archive, startLearner } = await grownPrimary();
   await removeVerdicts(archive);
   await archive.restore();
   assert.match(archive.warnings.join(), /adds a further learner.*v2 keys and users may be lost/);
+  await assert.rejects(archive.verify(), /adds a further learner/);
 
   const { cluster, member } = await replicaOf(archive);
   await startLearner();

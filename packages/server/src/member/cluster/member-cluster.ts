@@ -88,7 +88,6 @@ export class MemberCluster {
     const { core, raft } = parts;
     const { local, state, leader, requests } = core;
     const { options } = local;
-    const { unknownDeadlines } = options;
     const shared = sharedInputsOf(parts);
 
     this.isolation = new Isolation({ ...shared, appliedIndex: () => requests.appliedIndex });
@@ -120,7 +119,7 @@ export class MemberCluster {
       rankOf: (id) => local.services.rankSuccessor(id),
     });
 
-    this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
+    this.leaders = new LeaderHistory({ ...shared, unknownDeadlines: options.unknownDeadlines });
     this.#versions = new VersionMonitor({
       ...shared,
       version: options.version,

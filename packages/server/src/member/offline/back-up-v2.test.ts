@@ -49,11 +49,11 @@ function addition(id: bigint, { isLearner }: { isLearner: boolean }) {
   return changeEntry({ type, nodeId: id, context: encodeConfigChangeContext({ member, isPromote: false }) });
 }
 
-test("a v2 backup durably has the keys of the snapshot and of the committed writes after it", async () => {
+test("a v2 backup durably has the keys of the snapshot and of all writes after it, even beyond the commit index", async () => {
   const data = treeWith(Request.create({ method: "PUT", path: "/1/a" }));
-  const entries = [write("a"), emptyEntry, write("b"), v3Entry("put"), write("c"), write("uncommitted")];
+  const entries = [write("a"), emptyEntry, write("b"), v3Entry("put"), write("c")];
 
-  const { v2 } = await restored(await hostWithLog(entries, { commit: 5, snapshot: { index: 1, data } }));
+  const { v2 } = await restored(await hostWithLog(entries, { commit: 4, snapshot: { index: 1, data } }));
 
   assert.deepEqual(
     v2

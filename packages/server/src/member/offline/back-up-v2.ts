@@ -1,6 +1,6 @@
 /**
  * Backs up the v2 data of a member for `etcdctl backup`. The copy is one snapshot file with the v2 tree as of the last
- * committed entry. It has no members, and new member and cluster IDs. It must be started with `--force-new-cluster`,
+ * entry of the WAL. It has no members, and new member and cluster IDs. It must be started with `--force-new-cluster`,
  * which makes it a single-member cluster.
  *
  * Go's `etcdctl` copies the v2 entries instead. Their replay then runs at other v2 indexes, and can lose writes.
@@ -120,7 +120,7 @@ async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): ReturnType
 }
 
 /**
- * Brings the v2 tree in `scratch` up to the last committed entry, removes its members, and returns that entry's index.
+ * Brings the v2 tree in `scratch` up to the last entry, removes its members, and returns that entry's index.
  * Throws if the source cannot reproduce the tree.
  */
 async function buildTree(disk: Disk, log: StoredLog, backup: Backup): Promise<number> {
@@ -132,8 +132,8 @@ async function buildTree(disk: Disk, log: StoredLog, backup: Backup): Promise<nu
     ? { state: openClusterState(scratch), index: storeIndex }
     : await rebuildFromSnapshot(disk, log, backup);
 
-  const commit = Math.max(raftLog.initialState().hardState.commit, index, 1);
-  const entries = entriesAfter(raftLog, index).filter((entry) => entry.index <= commit);
+  // Include uncommitted entries, because a write is acknowledged before its commit index is in the WAL.
+  const entries = [...entriesAfter(raftLog, index)];
   const kind = unsupportedExtensionIn(entries, ignoredKinds);
   if (kind === undefined) {
     new LogReplay(state).apply(entries);
@@ -147,7 +147,7 @@ async function buildTree(disk: Disk, log: StoredLog, backup: Backup): Promise<nu
     state.v2.apply(Request.create({ method: v2Methods.delete, path, recursive: true }));
   }
   await scratch.commit();
-  return commit;
+  return Math.max(raftLog.lastIndex(), index, 1);
 }
 
 /** Returns the state of a source without a usable store, such as Go etcd, and the last index that it contains. */

@@ -94,8 +94,8 @@ export class LogReplay {
   /** An added learner advances the v2 index, on which conditional writes and the names of in-order keys depend. */
   #reportDoubt(): void {
     const message =
-      `log entry ${this.#assumedIndex} adds a further learner, and its release did not record whether ` +
-      "--max-learners allowed that. Later changes to v2 keys and users may be lost";
+      `log entry ${this.#assumedIndex} adds a further learner, and Go etcd or a release before 1.4 did not record ` +
+      "whether --max-learners allowed that. v3 data is exact, but later changes to v2 keys and users may be lost";
     this.#assumedIndex = undefined;
 
     const { onDoubt } = this.#assumption;
