@@ -37,6 +37,7 @@ export type {
   MemberPorts,
   RecoveryTerms,
   Resumption,
+  StartTerms,
 } from "./member-options.ts";
 export { requestTimeoutMs } from "./member-options.ts";
 export { memberPaths, pathsInMember } from "./member-paths.ts";

@@ -93,6 +93,18 @@ export interface Resumption {
   readonly end: { readonly index: number; readonly term: number };
 }
 
+/** The terms on which the checks before a start let the member run. */
+export interface StartTerms {
+  /** The parameters of `forceNewCluster`. */
+  readonly recovery?: RecoveryTerms | undefined;
+  /** The last resumption, of this start or an earlier one. */
+  readonly resumption?: Resumption | undefined;
+  /** Whether the `resumption` is of this start, which makes it safe to start in spite of a `ShortWalError`. */
+  readonly isResumed?: boolean;
+  /** Whether an operator has just chosen this member's history, so that it replaces any other in the backup. */
+  readonly isChosen?: boolean;
+}
+
 /** The settings of a member. Names and defaults follow etcd's flags. */
 export interface MemberOptions {
   readonly name: string;
@@ -114,11 +126,8 @@ export interface MemberOptions {
   readonly initialElectionTickAdvance?: boolean;
   /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
-  /** The parameters of `forceNewCluster`, if a check before the start has chosen them. */
-  readonly recovery?: RecoveryTerms | undefined;
-  readonly resumption?: Resumption | undefined;
-  /** Whether to start in spite of a `ShortWalError`. That is safe only with a `resumption`. */
-  readonly acceptsShortWal?: boolean;
+  /** The result of the checks before the start. Absent for an ordinary start. */
+  readonly terms?: StartTerms | undefined;
   readonly strictReconfigCheck: boolean;
   /**
    * This member's priority for leadership. The healthy voter with the highest priority leads; a voter with priority 0
@@ -127,8 +136,6 @@ export interface MemberOptions {
   readonly leaderPriority?: number;
   /** Whether the leader should promote this member, while it is a learner. */
   readonly wantsPromotion?: boolean;
-  /** Whether an operator has just chosen this member's history, so that it replaces any other in the backup. */
-  readonly isChosen?: boolean;
   /**
    * The cluster's initial number of voters, if known. While there are fewer, a learner is promoted without replacing a
    * voter.

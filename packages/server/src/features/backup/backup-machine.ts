@@ -106,7 +106,7 @@ export class BackupMachine {
     const isEmpty = store.appliedIndex === 0 && store.currentRevision === 1 && v2.index === 0;
     this.#emptyAtMs = isEmpty ? Math.floor(ports.clock.wallMs()) : undefined;
     this.#state = { name: "choosing", branch: undefined, sinceMs: ports.clock.nowMs() };
-    if (member.options.forceNewCluster === true || member.options.isChosen === true) this.#leave("forced");
+    if (member.options.forceNewCluster === true || member.options.terms?.isChosen === true) this.#leave("forced");
   }
 
   get isUploading(): boolean {

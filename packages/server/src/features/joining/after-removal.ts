@@ -6,8 +6,8 @@
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
 import { formatId, formatLineage, type RemovalCause } from "../../state/membership/index.ts";
-import type { JoinConfig } from "./first-start.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
+import type { JoinConfig } from "./join-intent.ts";
 import type { StatusResponse } from "./protocol.ts";
 import { peerUrlsOf, surveyPeers } from "./survey.ts";
 import { type Quarantine, removalQuarantine } from "./wait-causes.ts";

@@ -1,7 +1,6 @@
 /**
- * Decides whether a member may run on its data directory, which has no quarantine. It is a pure function of the
- * evidence. A peer, a witness or a backup that does not respond shows nothing, because a restart must not depend on
- * them.
+ * The rules for a data directory without a quarantine. A peer, a witness or a backup that does not respond shows
+ * nothing, because a restart must not depend on them.
  */
 
 import { judgeRemoval, type OwnHistory } from "../../member/index.ts";
@@ -10,7 +9,7 @@ import type { LastUpload } from "../recovery/index.ts";
 import { hasMoved, sharesAddress } from "./addresses.ts";
 import { reportedCause } from "./after-removal.ts";
 import { areCompatible, type DataCopy, longestOf } from "./data-copy.ts";
-import type { JoinConfig } from "./first-start.ts";
+import type { JoinConfig } from "./join-intent.ts";
 import { isCopyOf, type Participant, type StatusResponse } from "./protocol.ts";
 import { otherClusterAt } from "./rival-cluster.ts";
 import { isLeader, peerUrlsOf } from "./survey.ts";
@@ -73,38 +72,18 @@ export type RestartDecision =
   | { readonly kind: "join" | "unlisted"; readonly reason: string }
   | { readonly kind: "wait"; readonly quarantine: Quarantine };
 
-/** The checks in their order. The first that returns a decision ends the search. */
-const checks = [
-  checkFirstStart,
-  checkRemoval,
-  checkCopy,
-  checkShortLog,
-  checkAddress,
-  checkFormerPeers,
-  checkOtherHistory,
-  checkBackup,
-];
-
-/** Returns the next step of a starting server. */
-export function decideRestart(evidence: RestartEvidence): RestartDecision {
-  for (const check of checks) {
-    const decision = check(evidence);
-    if (decision !== undefined) return decision;
-  }
-  return { kind: "serve" };
-}
-
 /** Returns whether a member that has peers starts at a new address. */
 export function hasLeftPeers({ self, members }: Pick<DirectoryFacts, "self" | "members">): boolean {
   return members.length > 1 && hasMoved(recordedUrls({ self, members }), self.peerUrls);
 }
 
-function checkFirstStart({ isInterrupted, self }: RestartEvidence): RestartDecision | undefined {
+/** Sets an empty WAL aside if nothing records the cluster that it was made for. */
+export function checkFirstStart({ isInterrupted, self }: RestartEvidence): RestartDecision | undefined {
   return isInterrupted ? { kind: "join", reason: `the first start of member ${self.id} was interrupted` } : undefined;
 }
 
 /** Only with `--join`: any other member learns of its removal while it runs, and exits as in etcd. */
-function checkRemoval(evidence: RestartEvidence): RestartDecision | undefined {
+export function checkRemoval(evidence: RestartEvidence): RestartDecision | undefined {
   const { join, listed, known, history, overruledIds, self } = evidence;
   const responses = [...listed, ...known];
   if (join === undefined) return undefined;
@@ -124,7 +103,7 @@ function checkRemoval(evidence: RestartEvidence): RestartDecision | undefined {
 }
 
 /** Looks only at the member's former addresses, because a copy that runs anywhere else must not stop the original. */
-function checkCopy(evidence: RestartEvidence): RestartDecision | undefined {
+export function checkCopy(evidence: RestartEvidence): RestartDecision | undefined {
   const { self, known, atRecorded } = evidence;
   const responses = [...atRecorded, ...(hasLeftPeers(evidence) ? inCluster(evidence, known) : [])];
 
@@ -132,7 +111,8 @@ function checkCopy(evidence: RestartEvidence): RestartDecision | undefined {
   return original && wait(copyQuarantine(`member ${self.id} is running at ${original.url}`));
 }
 
-function checkShortLog({ history, acceptsShortLog }: RestartEvidence): RestartDecision | undefined {
+/** Finds files that were copied while the member ran, the WAL before the store. */
+export function checkShortLog({ history, acceptsShortLog }: RestartEvidence): RestartDecision | undefined {
   const { appliedIndex, raftLog } = history;
   if (acceptsShortLog || appliedIndex <= raftLog.lastIndex()) return undefined;
 
@@ -143,7 +123,7 @@ function checkShortLog({ history, acceptsShortLog }: RestartEvidence): RestartDe
 /**
  * A member of a cloned cluster whose original happens to be down has running peers, and `--join` leads to none of them.
  */
-function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
+export function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
   const { self, members, join, listed, known, wasUnlisted } = evidence;
   const oldUrls = peerUrlsOf(members);
   const newUrls = join?.urls.filter((url) => !self.peerUrls.includes(url)) ?? [];
@@ -165,7 +145,7 @@ function checkAddress(evidence: RestartEvidence): RestartDecision | undefined {
  * Finds a history that was chosen on another member, before a restored one first serves. A single member counts before
  * it leads, and shows its copy before it asks. So of two that start together, at least one waits.
  */
-function checkFormerPeers({ former, clusterId }: RestartEvidence): RestartDecision | undefined {
+export function checkFormerPeers({ former, clusterId }: RestartEvidence): RestartDecision | undefined {
   for (const response of former) {
     if (response.status?.state === "recovering") return { kind: "peerRecovers" };
 
@@ -175,7 +155,8 @@ function checkFormerPeers({ former, clusterId }: RestartEvidence): RestartDecisi
   return undefined;
 }
 
-function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | undefined {
+/** Obeys an old witness, or a cluster beside which this member was restored alone. */
+export function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | undefined {
   return superseded && wait(superseded);
 }
 
@@ -183,7 +164,7 @@ function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | u
  * Finds machines that were restored without any other sign. An uploaded entry is committed, so every majority has it.
  * The member that would complete a majority without it waits, which keeps the others from electing a leader.
  */
-function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
+export function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
   if (backup === undefined || hasMoved(recordedUrls({ self, members }), self.peerUrls)) return undefined;
   const { own, responses, index, address, uploader, ownUploader } = backup;
 

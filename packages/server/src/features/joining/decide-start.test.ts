@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decideStart, type StartView } from "./decide-start.ts";
+import { decide } from "./decide.ts";
+import type { StartView } from "./decide-start.ts";
 import { type PeerStatus, type StatusResponse, statusOf } from "./protocol.ts";
 
 const participant = (id: string) => ({ id, name: id, peerUrls: [`http://${id}:2380`] });
@@ -15,7 +16,7 @@ const alone = { self: participant("a"), bootstrapExpect: 3, hasOldData: false, c
 
 function kindOf(last: StatusResponse, view: Partial<StartView> = {}): string {
   const responses = [response("b"), last];
-  return decideStart({ ...alone, responses, ...view }).kind;
+  return decide("empty", { ...alone, responses, ...view }).kind;
 }
 
 test("only the member with the lowest name bootstraps", () => {
@@ -57,5 +58,5 @@ test("an incoming request from a cluster member blocks the bootstrap, unless tha
 
 test("the join request goes to the leader's own URL, and not through a load balancer", () => {
   const balanced = { ...response("c", { state: "member", clusterId: "1", isLeader: true }), url: "http://all:2380" };
-  assert.deepEqual(decideStart({ ...alone, responses: [balanced] }), { kind: "join", leaderUrl: "http://c:2380" });
+  assert.deepEqual(decide("empty", { ...alone, responses: [balanced] }), { kind: "join", leaderUrl: "http://c:2380" });
 });

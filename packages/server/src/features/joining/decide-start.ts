@@ -1,5 +1,5 @@
 /**
- * Decides what a member without data does next, from one round of status requests. The decision is a pure function.
+ * The rules for a member without data, which apply to one round of status requests.
  *
  * Only the member with the lowest name creates a cluster; the others copy its member list. It creates the cluster only
  * after every listed peer has reported that it saw exactly the same member IDs, all without data. IDs are random and
@@ -40,12 +40,12 @@ export interface StartView {
 
 const wait = (reason: string): StartDecision => ({ kind: "wait", reason });
 
-/** Returns the next step of a member without data. */
-export function decideStart(view: StartView): StartDecision {
-  const { self, responses } = view;
+/** Joins the cluster of the listed peers, if any of them is a member of one. */
+export function checkCluster({ self, responses }: StartView): StartDecision | undefined {
   const members = responses.flatMap(({ status }) => (status?.state === "member" ? status : []));
   const [first] = members;
-  if (first === undefined) return decideBootstrap(view);
+  if (first === undefined) return undefined;
+
   const clusterIds = [...new Set(members.map(({ clusterId }) => clusterId))].sort(compareText);
   if (clusterIds.length > 1) return wait(`the listed peers belong to different clusters: ${clusterIds.join(", ")}`);
   if (members.some((status) => status.hasRequesterServed || status.isRequesterRemoved)) return { kind: "newId" };
@@ -72,7 +72,8 @@ function directUrlOf({ url, status }: StatusResponse): string {
   return advertised.includes(url) ? url : (advertised[0] ?? url);
 }
 
-function decideBootstrap(view: StartView): StartDecision {
+/** Bootstraps a cluster once all listed peers are empty and agree. */
+export function bootstrap(view: StartView): StartDecision {
   const { self, bootstrapExpect, hasOldData, responses, callers } = view;
   const obstacles = responses.flatMap(({ url, status, error }) => {
     if (status?.state === "empty" && status.self !== undefined) return [];

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { validated } from "../../lib/json-schema.ts";
 import { type DataCopy, dataCopySchema, encodeCopy } from "./data-copy.ts";
-import { decideWait, type WaitEvidence } from "./decide-wait.ts";
+import { decide } from "./decide.ts";
+import type { WaitEvidence } from "./decide-wait.ts";
 import { parseLogSummary } from "./log-summary.ts";
 import { type PeerStatus, type StatusResponse, statusOf } from "./protocol.ts";
 import { type Quarantine, revertedQuarantine, type WaitCode, waitCauses } from "./wait-causes.ts";
@@ -33,20 +34,20 @@ const second = peer(copy("2", "2:20,2:20,2:5"));
 const third = peer(copy("3", "3:30,3:29,3:21,2:5", { term: 7 }));
 const leader = { ...third, status: { ...third.status!, isLeader: true } };
 
-function decide(more: Partial<WaitEvidence>) {
+function decisionOf(more: Partial<WaitEvidence>) {
   const self = { name: "m1", peerUrls: [urlOf("1")], hasJoinToken: false };
   const base = { quarantine: revertedQuarantine("old"), self, own: copy("1", "2:10,2:10,2:5"), backup: undefined };
-  return decideWait({ ...base, responses: [second, third], listed: [], witnessTerm: 0, ...more });
+  return decide("quarantined", { ...base, responses: [second, third], listed: [], witnessTerm: 0, ...more });
 }
 
 function waitOf(more: Partial<WaitEvidence>) {
-  const decision = decide(more);
+  const decision = decisionOf(more);
   assert.ok(decision.kind === "wait", decision.reason);
   return decision;
 }
 
 test("a reverted member goes on above every known term, and behind the longest log, once all voters have responded", () => {
-  const decision = decide({});
+  const decision = decisionOf({});
   assert.ok(decision.kind === "serve");
   assert.deepEqual(decision.resumption, { term: 8, end: { term: 3, index: 30 } });
 });
@@ -89,7 +90,7 @@ test("joining is suggested and carried out only with a leader, and loses nothing
   const quarantine: Quarantine = { ...revertedQuarantine("old"), decision: "rejoin" };
   assert.equal(waitOf({ responses: [third] }).suggested, undefined);
   assert.match(waitOf({ quarantine }).reason, /once --join leads to a leader/);
-  assert.equal(decide({ quarantine, listed: [leader] }).kind, "join");
+  assert.equal(decisionOf({ quarantine, listed: [leader] }).kind, "join");
 
   const lossWith = (response: StatusResponse) =>
     waitOf({ responses: [response], listed: [response] }).choices[0]!.loses;
@@ -98,13 +99,13 @@ test("joining is suggested and carried out only with a leader, and loses nothing
 });
 
 test("a member resumes above a term that it may have won with the witness alone", () => {
-  const decision = decide({ witnessTerm: 11 });
+  const decision = decisionOf({ witnessTerm: 11 });
   assert.equal(decision.kind === "serve" && decision.resumption?.term, 12);
 });
 
 test("without --join, a member joins the leader among its peers, unless it is a copy or lacks the join token", () => {
   const chosen = { quarantine: { ...revertedQuarantine("old"), decision: "rejoin" }, listed: undefined } as const;
-  const decision = decide({ ...chosen, responses: [leader] });
+  const decision = decisionOf({ ...chosen, responses: [leader] });
   assert.deepEqual(decision.kind === "join" && decision.urls, ["3", "1", "2"].map(urlOf));
 
   const self = { name: "m1", peerUrls: ["http://new:2380"], hasJoinToken: false };

@@ -1,7 +1,6 @@
 /**
- * Decides what a server does with a quarantined data directory: serve, join as a new member, or wait for a choice
- * (ADR 0036). It is a pure function of the evidence. `doctor` and `etcdutl recover` print its result, so advice and
- * behaviour cannot differ.
+ * The rules for a quarantined data directory: serve, join as a new member, or wait for a choice (ADR 0036). `doctor`
+ * and `etcdutl recover` print the result, so advice and behaviour cannot differ.
  *
  * Invariants:
  * - Without an operator's decision, a member serves only if no copy that may have other writes is left.
@@ -53,41 +52,50 @@ export type WaitDecision =
   | { readonly kind: "join"; readonly reason: string; readonly urls: readonly string[] }
   | Wait;
 
-/** Returns the next step of a waiting server. */
-export function decideWait(evidence: WaitEvidence): WaitDecision {
-  const { quarantine, listed, own } = evidence;
-  const { code, decision } = quarantine;
+/** Serves if an operator has chosen this data. */
+export function checkKeepData(evidence: WaitEvidence): WaitDecision | undefined {
+  const { quarantine, own } = evidence;
+  if (quarantine.decision !== "keepData") return undefined;
 
-  if (decision === "keepData") {
-    const resumption = own && mayHaveForgotten(quarantine) ? resumptionOf(own, evidence) : undefined;
-    return { kind: "serve", reason: "an operator has chosen this data", resumption };
-  }
+  const resumption = own && mayHaveForgotten(quarantine) ? resumptionOf(own, evidence) : undefined;
+  return { kind: "serve", reason: "an operator has chosen this data", resumption };
+}
 
-  if (decision === "rejoin") {
-    if (code === "removed" && listed !== undefined) return { kind: "join", reason: quarantine.reason, urls: [] };
-    const condition = joinCondition(evidence);
-    if (condition !== "") return wait(evidence, `it joins as a new member once ${condition}`);
+/** Joins if an operator has chosen the cluster's data, as soon as that can succeed. */
+export function checkRejoin(evidence: WaitEvidence): WaitDecision | undefined {
+  const { code, decision, reason } = evidence.quarantine;
+  if (decision !== "rejoin") return undefined;
+  if (code === "removed" && evidence.listed !== undefined) return { kind: "join", reason, urls: [] };
 
-    const leader = leaderToJoin(evidence);
-    const others = leader?.status?.copy?.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)) ?? [];
-    const urls = [...new Set([...(leader ? [leader.url] : []), ...others])];
-    return { kind: "join", reason: "an operator has chosen the cluster's data", urls };
-  }
+  const condition = joinCondition(evidence);
+  if (condition !== "") return wait(evidence, `it joins as a new member once ${condition}`);
 
-  if (own === undefined) return wait(evidence, code === "removed" ? undefined : "its data cannot be read");
+  const leader = leaderToJoin(evidence);
+  const others = leader?.status?.copy?.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)) ?? [];
+  const urls = [...new Set([...(leader ? [leader.url] : []), ...others])];
+  return { kind: "join", reason: "an operator has chosen the cluster's data", urls };
+}
 
-  const { endsBy } = causeOf(code);
-  if (endsBy === "comparison") {
-    // Remember a running original, or this copy would take its place as soon as it reboots.
-    if (!isSeparate(own, evidence) && isOriginalRunning(own, evidence.responses))
-      return wait({ ...evidence, quarantine: copyQuarantine(`another process runs member ${own.memberId}`) });
+/** Lets a reverted member resume once it has compared its data with that of all voters. */
+export function checkComparison(evidence: WaitEvidence): WaitDecision | undefined {
+  const { quarantine, own } = evidence;
+  if (own === undefined || causeOf(quarantine.code).endsBy !== "comparison") return undefined;
 
-    const doubt = doubtAboutResuming(own, evidence);
-    if (doubt !== undefined) return wait(evidence, doubt);
-    return { kind: "serve", reason: "the voters have one history", resumption: resumptionOf(own, evidence) };
-  }
+  // Remember a running original, or this copy would take its place as soon as it reboots.
+  if (!isSeparate(own, evidence) && isOriginalRunning(own, evidence.responses))
+    return wait({ ...evidence, quarantine: copyQuarantine(`another process runs member ${own.memberId}`) });
 
-  const isOver = endsBy === "otherHistoryGone" && isOtherHistoryGone(own, evidence);
+  const doubt = doubtAboutResuming(own, evidence);
+  if (doubt !== undefined) return wait(evidence, doubt);
+  return { kind: "serve", reason: "the voters have one history", resumption: resumptionOf(own, evidence) };
+}
+
+/** Serves if the history that caused the wait no longer exists, and otherwise waits for a choice. */
+export function awaitChoice(evidence: WaitEvidence): WaitDecision {
+  const { quarantine, own } = evidence;
+  if (own === undefined) return wait(evidence, quarantine.code === "removed" ? undefined : "its data cannot be read");
+
+  const isOver = causeOf(quarantine.code).endsBy === "otherHistoryGone" && isOtherHistoryGone(own, evidence);
   return isOver ? { kind: "serve", reason: "no member has the other history any more" } : wait(evidence);
 }
 

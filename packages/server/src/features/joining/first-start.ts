@@ -10,8 +10,8 @@ import type { MemberOptions, MemberPorts } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import type { Callers } from "./callers.ts";
 import { clusterNameOf } from "./cluster-name.ts";
-import { decideStart } from "./decide-start.ts";
-import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
+import { decide } from "./decide.ts";
+import { type JoinConfig, type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { pauseMsAfter } from "./joining-timing.ts";
 import { hasOldData } from "./old-data.ts";
 import type { PeerAuth } from "./peer-auth.ts";
@@ -29,18 +29,6 @@ import {
 import { surveyPeers } from "./survey.ts";
 import type { WaitCode } from "./wait-causes.ts";
 import type { Waiting } from "./waiting.ts";
-
-/** The values of `--join` and `--bootstrap-expect`. */
-export interface JoinConfig {
-  readonly urls: readonly string[];
-  /** The number of initial members, from `--bootstrap-expect`; 0 if this member never bootstraps a cluster. */
-  readonly bootstrapExpect: number;
-  /**
-   * The number of replicas of the StatefulSet, if this member is one of its pods. If set, a member that left in a
-   * scale-down may join again.
-   */
-  readonly replicas?: number;
-}
 
 interface FirstStartParts {
   readonly options: MemberOptions;
@@ -125,7 +113,7 @@ export class FirstStart {
     const { bootstrapExpect } = this.#join;
     const responses = await surveyPeers(peerClient, this.#join.urls, { id: self.id, except: self.peerUrls });
     const callers = this.#callers.hasListened ? this.#callers.recent : undefined;
-    const decision = decideStart({
+    const decision = decide("empty", {
       self,
       callers,
       clusterName: clusterNameOf(this.#options),

@@ -10,8 +10,8 @@ import { type ForcedStartPorts, findSupersessions, firstInForce, readLastUpload 
 import type { Callers } from "./callers.ts";
 import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "./decide-restart.ts";
 import { copyOfSurvivor } from "./describe-copy.ts";
-import type { JoinConfig } from "./first-start.ts";
 import type { Inspection } from "./inspect-directory.ts";
+import type { JoinConfig } from "./join-intent.ts";
 import { backupCheckMs } from "./joining-timing.ts";
 import type { Requester, StatusResponse } from "./protocol.ts";
 import { findRival } from "./rival-cluster.ts";

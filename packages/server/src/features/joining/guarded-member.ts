@@ -14,10 +14,10 @@ import { formatId, formatLineage, parseId } from "../../state/membership/index.t
 import { clusterNameOf } from "./cluster-name.ts";
 import type { DataCopy } from "./data-copy.ts";
 import { copyOfMember } from "./describe-copy.ts";
-import type { JoinConfig } from "./first-start.ts";
 import { GenerationGuard } from "./generation-guard.ts";
 import { IdentityCheck, type IdentityCheckParts } from "./identity-check.ts";
 import type { Inspection } from "./inspect-directory.ts";
+import type { JoinConfig } from "./join-intent.ts";
 import { LastWrite } from "./last-write.ts";
 import { LogGuard } from "./log-guard.ts";
 import { watchMembership } from "./membership-watch.ts";
@@ -69,7 +69,7 @@ export class GuardedMember {
     if (member === undefined || this.#logGuard === undefined) return undefined;
 
     const { raftLog } = this.#parts.inspection.history;
-    const isChosen = member.options.isChosen === true && !this.hasFollowed;
+    const isChosen = member.options.terms?.isChosen === true && !this.hasFollowed;
     return copyOfMember(member, { ...this.#logGuard.summary, raftLog, isChosen, lastWriteMs });
   }
 
@@ -105,8 +105,8 @@ export class GuardedMember {
     return member;
   }
 
-  /** Starts to accept join requests, and with `join` to watch the membership. `onLeader` is called for each leader. */
-  run({ join, onLeader, onRemoved }: { join: JoinConfig | undefined; onLeader(): void; onRemoved(): void }): void {
+  /** Starts to accept join requests, and with `join` to watch the membership. */
+  run({ join, onRemoved }: { join: JoinConfig | undefined; onRemoved(): void }): void {
     const { member, generation } = this;
     const { ports, auth, inspection, quarantine } = this.#parts;
     const client = ports.peerClient;
@@ -116,9 +116,7 @@ export class GuardedMember {
     this.registrar = new Registrar(member, { client, auth, clusterName: inspection.placement?.clusterName });
 
     const noteLeader = () => {
-      if (member.leaderId === 0n) return;
-      this.hasFollowed = true;
-      onLeader();
+      this.hasFollowed ||= member.leaderId !== 0n;
     };
     noteLeader();
     member.events.leaderChanged.subscribe(noteLeader);

@@ -7,8 +7,8 @@ export {
   withdrawDecision,
 } from "./choose-history.ts";
 export { clusterNameOf } from "./cluster-name.ts";
-export type { JoinConfig } from "./first-start.ts";
 export { recordFormerPeers } from "./former-peers.ts";
+export type { JoinConfig } from "./join-intent.ts";
 export { Joining, type JoiningOptions } from "./joining.ts";
 export { moveAside } from "./old-data.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";

@@ -13,6 +13,18 @@ import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { parseId, parseInitialCluster } from "../../state/membership/index.ts";
 import { memberOf, participantSchema, placementSchema } from "./protocol.ts";
 
+/** The values of `--join` and `--bootstrap-expect`. */
+export interface JoinConfig {
+  readonly urls: readonly string[];
+  /** The number of initial members, from `--bootstrap-expect`; 0 if this member never bootstraps a cluster. */
+  readonly bootstrapExpect: number;
+  /**
+   * The number of replicas of the StatefulSet, if this member is one of its pods. If set, a member that left in a
+   * scale-down may join again.
+   */
+  readonly replicas?: number;
+}
+
 const intentSchema = v.object({
   self: participantSchema,
   placement: maybe(placementSchema),

@@ -1,7 +1,11 @@
 /**
- * Starts a Raft member in four steps: it inspects the data directory, gathers the evidence of peers, witnesses and the
- * backup, lets `decide-restart.ts` decide, and acts. A quarantined directory takes the same steps in
- * `quarantine-wait.ts`. It also serves the peer routes for joining, from before the member starts until it stops.
+ * The state machine that starts a Raft member. In each phase it gathers evidence, lets `decide/decide.ts` decide, and
+ * acts. It also serves the peer routes for joining, from before the member starts until it stops. What it tells its
+ * peers follows from the phase.
+ *
+ *   recovery? ──▶ quarantined? ──▶ empty? ──▶ inspected ──▶ running
+ *                      ▲                          │
+ *                      └── wait, or set aside ────┘
  */
 
 import { LogMismatchError } from "@etcd-ts/raft";
@@ -18,21 +22,25 @@ import {
   memberPaths,
   recordAction,
   type StartPlan,
+  type StartTerms,
   whenFree,
 } from "../../member/index.ts";
 import type { LinkHeaders, PeerClient, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { ShortWalError } from "../../storage/wal/index.ts";
+import { readRequest } from "../recovery/index.ts";
 import { overruleFence } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval } from "./after-removal.ts";
 import { Callers } from "./callers.ts";
-import { decideRestart, type RestartDecision } from "./decide-restart.ts";
+import type { DataCopy } from "./data-copy.ts";
+import { decide } from "./decide.ts";
+import type { RestartDecision } from "./decide-restart.ts";
 import { copyOfSurvivor } from "./describe-copy.ts";
-import { FirstStart, type JoinConfig } from "./first-start.ts";
+import { FirstStart } from "./first-start.ts";
 import { gatherEvidence } from "./gather-evidence.ts";
 import { GuardedMember, type StartMember } from "./guarded-member.ts";
 import { supersedeIncarnations } from "./incarnation.ts";
 import { type Inspection, inspectDirectory } from "./inspect-directory.ts";
-import { planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./join-intent.ts";
+import { type JoinConfig, planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./join-intent.ts";
 import { pauseMsAfter, surveyMs } from "./joining-timing.ts";
 import { finishSettingAside, setAside } from "./old-data.ts";
 import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
@@ -41,15 +49,16 @@ import {
   joinStatuses,
   jsonResponse,
   type PeerStatus,
+  type Requester,
   requesterSchema,
   statusOf,
   statusResponse,
 } from "./protocol.ts";
 import { endQuarantine, writeQuarantine } from "./quarantine.ts";
 import { QuarantineWait } from "./quarantine-wait.ts";
-import { QuorumRecovery } from "./quorum-recovery.ts";
+import { type Forcing, finishRecovery, prepareRecovery, type RecoveryParts } from "./quorum-recovery.ts";
 import { recoveryPath, respondToSurvivor } from "./recovery-peers.ts";
-import { surveyPeers, withTimeout } from "./survey.ts";
+import { withTimeout } from "./survey.ts";
 import { mismatchQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 import { Waiting } from "./waiting.ts";
 
@@ -66,6 +75,20 @@ export interface JoiningOptions extends MemberOptions {
   readonly absoluteWalDir?: string;
 }
 
+/** The step that a start has reached. */
+type Phase =
+  | { readonly kind: "starting" }
+  | { readonly kind: "quarantined"; readonly wait: QuarantineWait }
+  | { readonly kind: "empty"; readonly firstStart: FirstStart }
+  | { readonly kind: "inspected"; readonly inspection: Inspection }
+  | { readonly kind: "running"; readonly inspection: Inspection; readonly guarded: GuardedMember };
+
+/** The decisions of a start so far. The member receives them as its `StartTerms`. */
+interface Intent extends Forcing, StartTerms {
+  /** Whether the member got its ID during this start. */
+  readonly isNew?: boolean;
+}
+
 /**
  * Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run`
  * once each.
@@ -80,7 +103,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly #ports: Ports;
   readonly #startMember: StartMember<Ports, Started>;
   readonly #options: JoiningOptions;
-  readonly #recovery: QuorumRecovery;
+  readonly #recovery: RecoveryParts;
   readonly #auth: PeerAuth;
   readonly #callers: Callers;
   /** A peer client with a short timeout, for the checks that delay a start. */
@@ -88,12 +111,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   /** The automatic actions that were taken before the member and its audit log existed. `run` records them. */
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
   #callbacks: MemberCallbacks | undefined;
-  #wait: QuarantineWait | undefined;
-  #firstStart: FirstStart | undefined;
-  #inspection: Inspection | undefined;
-  #guarded: GuardedMember | undefined;
-  /** How the last wait has ended: whether the data was reverted, and whether an operator has chosen it. */
-  #lastWait = { isResumed: false, isChosen: false };
+  #phase: Phase = { kind: "starting" };
+  #intent: Intent = {};
   #isEnding = false;
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
@@ -104,15 +123,16 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
     this.#callers = new Callers(ports.clock);
     this.#client = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: surveyMs });
-
-    const survey = (more: readonly string[]) =>
-      surveyPeers(this.#client, [...(options.join?.urls ?? []), ...more], { except: options.advertisePeerUrls });
-    this.#recovery = new QuorumRecovery({ ports, options, survey, record: (one) => void this.#earlyActions.push(one) });
+    this.#recovery = { ports, options, client: this.#client, record: (one) => void this.#earlyActions.push(one) };
   }
 
   /** When the running member applied its last write, in Unix milliseconds; 0 if that is unknown. */
   get lastWriteMs(): number {
     return this.#guarded?.lastWriteMs ?? 0;
+  }
+
+  get #guarded(): GuardedMember | undefined {
+    return this.#phase.kind === "running" ? this.#phase.guarded : undefined;
   }
 
   /** Records the sender of a Raft stream request. Call it for every such request, even before the member runs. */
@@ -124,11 +144,13 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   respond({ path, body }: PeerRequest): Promise<PeerResponse> | undefined {
     const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
     if (path === joinPaths.status)
-      return this.#status(body).then((status) => (status ? statusResponse(status) : starting()));
+      return this.#status(v.parse(requesterSchema, fieldsOf(body))).then((status) =>
+        status ? statusResponse(status) : starting(),
+      );
     if (path === joinPaths.join) return this.#guarded?.registrar?.respond(body) ?? Promise.resolve(starting());
     if (path !== recoveryPath) return undefined;
 
-    const storage = this.#inspection?.directory.storage;
+    const storage = "inspection" in this.#phase ? this.#phase.inspection.directory.storage : undefined;
     const appliedIndex = this.#guarded?.member?.appliedIndex ?? 0;
     return Promise.resolve(respondToSurvivor(body, storage && { ...storage, appliedIndex }));
   }
@@ -144,13 +166,13 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     // Report an unusable token file now, and not at the first join.
     await this.#auth.token();
     await finishSettingAside(disk, this.#options);
-    await this.#recovery.decide();
+    await this.#prepareRecovery();
 
     const member = await this.#serve(await this.#awaitUsableDirectory().finally(() => this.waiting.clear()));
     try {
       if (member.options.forceNewCluster === true) await endQuarantine(disk, dataDir);
       await removeJoinRequest(disk, dataDir);
-      await this.#recovery.finish();
+      await finishRecovery(this.#recovery, this.#intent);
     } catch (error) {
       await member.stop();
       throw error;
@@ -166,13 +188,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     assert(this.#guarded !== undefined && this.waiting.report === undefined, "a waiting server runs no member");
     for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
 
-    this.#guarded.run({
-      join: this.#options.join,
-      onRemoved: () => this.#removed(),
-      onLeader: () => {
-        this.#recovery.isRecovering = false;
-      },
-    });
+    this.#guarded.run({ join: this.#options.join, onRemoved: () => this.#removed() });
   }
 
   /**
@@ -188,7 +204,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
    */
   async #awaitUsableDirectory(): Promise<Inspection> {
     // Forcing a new cluster counts as the operator's decision on a quarantine.
-    if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
+    if (this.#intent.forcedBy === undefined) await this.#leaveQuarantine();
 
     for (; ; await this.#leaveQuarantine()) {
       const inspection = await inspectDirectory(this.#ports, this.#memberOptions(), await this.#planner());
@@ -197,33 +213,44 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
         continue;
       }
 
-      this.#inspection = inspection;
+      this.#phase = { kind: "inspected", inspection };
       const decision = await this.#decide(inspection).catch(async (error: Error) => {
         await closeDirectory(inspection.directory);
         throw error;
       });
       if (decision.kind === "serve") return inspection;
 
-      this.#inspection = undefined;
+      this.#phase = { kind: "starting" };
       await closeDirectory(inspection.directory);
       if (decision.kind === "wait") await this.#quarantine(decision.quarantine);
       if (decision.kind === "join") await this.#setAside(inspection.self.id, decision.reason);
     }
   }
 
+  /** Checks a quorum recovery that a request or the flag asks for. Resolves with whether a requested one begins. */
+  async #prepareRecovery(): Promise<boolean> {
+    const { forcedBy, recovery } = await prepareRecovery(this.#recovery, () => this.#intend({ forcedBy: "request" }));
+    this.#intend({ forcedBy, recovery });
+    return forcedBy === "request";
+  }
+
+  #intend(decided: Intent): void {
+    this.#intent = { ...this.#intent, ...decided };
+  }
+
   /** Gathers the evidence and decides, until the decision no longer depends on what the peers do next. */
   async #decide(inspection: Inspection): Promise<RestartDecision> {
     const ports = this.#ports;
-    const { isResumed } = this.#lastWait;
-    const start = this.#recovery.startOptions.forceNewCluster ? "forced" : isResumed ? "resumed" : "plain";
+    const { forcedBy, isResumed, isNew } = this.#intent;
+    const start = forcedBy ? "forced" : isResumed ? "resumed" : "plain";
 
     // A new member has just asked its peers, and so has a requested recovery.
-    const join = this.#firstStart !== undefined || this.#recovery.isRecovering ? undefined : this.#options.join;
+    const join = isNew || forcedBy === "request" ? undefined : this.#options.join;
     const gathering = { ports, client: this.#client, callers: this.#callers, join, start } as const;
 
     for (let round = 0; ; await waitMs(ports.clock, pauseMsAfter(round++))) {
       const wasUnlisted = this.waiting.report !== undefined;
-      const decision = decideRestart({ ...(await gatherEvidence(inspection, gathering)), wasUnlisted });
+      const decision = decide("data", { ...(await gatherEvidence(inspection, gathering)), wasUnlisted });
 
       if (decision.kind === "unlisted")
         await this.waiting.set({ code: "unlisted-cluster", reason: decision.reason, command: "", loses: "" });
@@ -248,8 +275,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const options = this.#options;
     const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
 
-    this.#lastWait = { isResumed: false, isChosen: false };
-    this.#wait = new QuarantineWait({
+    this.#intend({ isResumed: false, isChosen: false });
+    const wait = new QuarantineWait({
       ports,
       options,
       directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
@@ -257,10 +284,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       hasJoinToken: options.peerAuth.tokenFile !== undefined,
       client: this.#client,
       waiting: this.waiting,
-      beginRecovery: () => this.#recovery.decideWhileWaiting(),
+      beginRecovery: async () =>
+        (await readRequest(ports.disk, dataDir))?.isImmediate === true && this.#prepareRecovery(),
     });
-    const outcome = await this.#wait.run();
-    this.#wait = undefined;
+    this.#phase = { kind: "quarantined", wait };
+    const outcome = await wait.run();
+    this.#phase = { kind: "starting" };
     if (outcome === undefined) return;
 
     if (outcome.kind === "join") {
@@ -276,7 +305,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     else if (isChosen || next !== undefined) await supersedeIncarnations(ports, options, { rivalId, next });
     await endQuarantine(ports.disk, dataDir);
 
-    this.#lastWait = { isResumed: next !== undefined, isChosen };
+    this.#intend({ isResumed: next !== undefined, isChosen });
     ports.log.warn("going on with this data", { cause: quarantine.reason, reason: outcome.reason });
     if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${quarantine.reason}; ${outcome.reason}` });
   }
@@ -299,27 +328,28 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
     return async () => {
       const parts = { options, join, auth: this.#auth, callers: this.#callers, waiting: this.waiting };
-      this.#firstStart = new FirstStart(this.#ports, parts);
-      const intent = await this.#firstStart.run();
+      const firstStart = new FirstStart(this.#ports, parts);
+      this.#phase = { kind: "empty", firstStart };
+      this.#intend({ isNew: true });
+      const intent = await firstStart.run();
       assert(intent.hasWal !== true, "an ID is used with at most one WAL");
 
-      const { bootstrapReason: reason } = this.#firstStart;
+      const { bootstrapReason: reason } = firstStart;
       if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
       return planOf(intent);
     };
   }
 
   #memberOptions(): JoiningOptions {
-    const { isResumed, isChosen } = this.#lastWait;
-    return { ...this.#options, ...this.#recovery.startOptions, acceptsShortWal: isResumed, isChosen };
+    return { ...this.#options, forceNewCluster: this.#intent.forcedBy !== undefined, terms: this.#intent };
   }
 
   #serve(inspection: Inspection): Promise<Started> {
     const { join, initialClusterState } = this.#options;
     const joins = join !== undefined || inspection.placement !== undefined;
+    this.#intend({ resumption: inspection.incarnations.resumption });
     const options = {
       ...this.#memberOptions(),
-      resumption: inspection.incarnations.resumption,
       expectedVoters: join?.replicas ?? join?.bootstrapExpect,
       wantsPromotion: joins,
       // Skip the check of the peers' initial data, because no Go member takes part in a bootstrap with --join.
@@ -327,11 +357,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     };
 
     const parts = { options, inspection, client: this.#client, callers: this.#callers, auth: this.#auth };
-    const isNew = this.#firstStart !== undefined;
-    this.#guarded = new GuardedMember({ ...parts, ports: this.#ports, isNew, quarantine: (one) => this.restart(one) });
+    const isNew = this.#intent.isNew === true;
+    const guarded = new GuardedMember({ ...parts, ports: this.#ports, isNew, quarantine: (one) => this.restart(one) });
+    this.#phase = { kind: "running", inspection, guarded };
 
     const callbacks = { onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
-    return this.#guarded.start(this.#startMember, { ports: this.#ports, callbacks });
+    return guarded.start(this.#startMember, { ports: this.#ports, callbacks });
   }
 
   /** Stores the quarantine, if any, and then calls `onRemoved` to stop the server. Later calls do nothing. */
@@ -364,20 +395,34 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     else this.#callbacks?.onFatal(error);
   }
 
-  async #status(body: Uint8Array): Promise<PeerStatus | undefined> {
+  async #status(requester: Requester): Promise<PeerStatus | undefined> {
+    const phase = this.#phase;
+    const { forcedBy, isChosen = false } = this.#intent;
+    const waiting = this.waiting.report;
+
     // Report the placeholder ID "1": the real ID is not known before the WAL is open, and no peer needs it.
     const self = { id: "1", name: this.#options.name, peerUrls: this.#options.advertisePeerUrls };
-    const waiting = this.waiting.report;
-    const empty = this.#firstStart?.status;
-    if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self });
-    if (empty !== undefined) return { ...empty, waiting };
-    if (waiting !== undefined) return statusOf({ state: "waiting", self, waiting, copy: this.#wait?.own });
-    if (this.#guarded?.registrar !== undefined) return this.#guarded.status(v.parse(requesterSchema, fieldsOf(body)));
+    if (forcedBy === "request" && this.#guarded?.hasFollowed !== true) return statusOf({ state: "recovering", self });
 
     // Of two members that start together, at least one must see the other's copy.
-    const { survivor, notes } = this.#inspection ?? {};
-    if (survivor === undefined || notes === undefined || fieldsOf(body)["wantsCopy"] !== true) return undefined;
-    const copy = this.#guarded?.copy ?? { ...copyOfSurvivor(survivor, notes), isChosen: this.#lastWait.isChosen };
-    return statusOf({ state: "waiting", self, copy });
+    const withCopy = ({ survivor, notes }: Inspection, running?: DataCopy) => {
+      if (survivor === undefined || requester.wantsCopy !== true) return undefined;
+      return statusOf({ state: "waiting", self, copy: running ?? { ...copyOfSurvivor(survivor, notes), isChosen } });
+    };
+
+    switch (phase.kind) {
+      case "starting":
+        return undefined;
+      case "quarantined":
+        return waiting && statusOf({ state: "waiting", self, waiting, copy: phase.wait.own });
+      case "empty":
+        return phase.firstStart.status && { ...phase.firstStart.status, waiting };
+      case "inspected":
+        return waiting ? statusOf({ state: "waiting", self, waiting }) : withCopy(phase.inspection);
+      case "running":
+        return phase.guarded.registrar
+          ? phase.guarded.status(requester)
+          : withCopy(phase.inspection, phase.guarded.copy);
+    }
   }
 }

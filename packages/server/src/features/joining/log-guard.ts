@@ -186,7 +186,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     // candidate.
     if (isBehind(candidate, this.#end())) return true;
 
-    const { resumption } = member.options;
+    const resumption = member.options.terms?.resumption;
     if (resumption !== undefined && isBehind(candidate, resumption.end)) return false;
     if (this.#parts.waitingVoters?.ends.some((end) => isBehind(candidate, end))) return false;
 

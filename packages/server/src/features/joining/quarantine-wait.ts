@@ -19,14 +19,8 @@ import {
 } from "../recovery/index.ts";
 import { recoverCommand } from "./choices.ts";
 import type { DataCopy } from "./data-copy.ts";
-import {
-  decideWait,
-  needsEvidence,
-  rivalUrlsIn,
-  type Wait,
-  type WaitDecision,
-  type WaitEvidence,
-} from "./decide-wait.ts";
+import { decide } from "./decide.ts";
+import { needsEvidence, rivalUrlsIn, type Wait, type WaitDecision, type WaitEvidence } from "./decide-wait.ts";
 import { copyOfSurvivor, readStoredNotes } from "./describe-copy.ts";
 import { initialUrlsOf } from "./join-intent.ts";
 import { comparisonTiming, surveyMs } from "./joining-timing.ts";
@@ -84,7 +78,7 @@ export class QuarantineWait {
       if (quarantine === undefined || (await beginRecovery())) return waiting.clear().then(() => undefined);
 
       const evidence = await this.#gather(quarantine);
-      const decision = decideWait(evidence);
+      const decision = decide("quarantined", evidence);
       if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, quarantine }));
 
       await this.#store(quarantine, { decision, evidence });

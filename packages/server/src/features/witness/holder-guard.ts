@@ -129,7 +129,7 @@ export class HolderGuard {
   /** Returns whether this member may lack entries that it acknowledged before its data was reverted. */
   #isCatchingUp(): boolean {
     const { options, store } = this.#member;
-    const end = options.resumption?.end;
+    const end = options.terms?.resumption?.end;
     return end !== undefined && (store.appliedTerm - end.term || store.appliedIndex - end.index) < 0;
   }
 
@@ -168,7 +168,7 @@ export class HolderGuard {
 
     // A member persists its term before it writes the record, so a higher term in the record means that this data
     // directory is outdated. A resumption has given up the writes of any earlier hold that no voter had.
-    const isGivenUp = record.term < (options.resumption?.term ?? 0);
+    const isGivenUp = record.term < (options.terms?.resumption?.term ?? 0);
     const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term) && !isGivenUp;
     this.#standing = isOutdated ? "outdated" : "current";
 

@@ -33,7 +33,7 @@ export class WitnessBootstrap {
   tick(): void {
     const { ports, membership, leaderId, isLeader, options } = this.#member;
     if (this.problem === "") return;
-    const renewed = options.recovery?.renewedWitness;
+    const renewed = options.terms?.recovery?.renewedWitness;
     if (renewed === undefined && membership.hadWitness) return this.#finish();
     if (leaderId === 0n) return;
     if (membership.witness !== undefined && membership.witness.id !== renewed?.id) return this.#finish();

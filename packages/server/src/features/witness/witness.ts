@@ -84,7 +84,7 @@ export class Witness implements Service {
     this.#isForcing = trackForcedReplay(member);
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
-    const renewed = member.options.recovery?.renewedWitness;
+    const renewed = member.options.terms?.recovery?.renewedWitness;
     const firstUrl = renewed?.url ?? url;
     if (firstUrl !== undefined)
       this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(firstUrl), async (setting) => {

@@ -5,7 +5,7 @@ import { type FakeDisk, RecordedLog, RecordedMetrics } from "../../ports/testing
 import { writeApplied } from "../../state/mvcc/index.ts";
 import type { MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import type { MemberOptions } from "../member-options.ts";
+import type { MemberOptions, Resumption } from "../member-options.ts";
 import { BareHost, countOf, put } from "../testing/bare-host.ts";
 import { baseOptions } from "../testing/base-options.ts";
 import { emptyEntry } from "../testing/log-entries.ts";
@@ -116,7 +116,7 @@ async function alignedState(changes: { isShort: boolean; isSameTerm?: boolean; o
 }
 
 test("a log that continues from the store durably keeps its vote, unless the store is of a later term", async () => {
-  for (const options of [{ acceptsShortWal: true }, { forceNewCluster: true }]) {
+  for (const options of [{ terms: { isResumed: true } }, { forceNewCluster: true }]) {
     assert.deepEqual(await alignedState({ isShort: true, options }), { termsAdded: 0, hasVoted: true });
     const later = await alignedState({ isShort: true, isSameTerm: false, options });
     assert.deepEqual(later, { termsAdded: 1, hasVoted: false });
@@ -125,8 +125,8 @@ test("a log that continues from the store durably keeps its vote, unless the sto
 
 test("a resumption durably raises the term of the log and clears its vote, but never lowers the term", async () => {
   const resumed = (term: number) => {
-    const resumption = { term } as NonNullable<MemberOptions["resumption"]>;
-    return alignedState({ isShort: false, options: { resumption } });
+    const resumption = { term } as NonNullable<Resumption | undefined>;
+    return alignedState({ isShort: false, options: { terms: { resumption } } });
   };
 
   assert.deepEqual(await resumed(1), { termsAdded: 0, hasVoted: true });
@@ -142,7 +142,7 @@ async function openedAt(index: number, { commit = 2, members = [memberOf(1n)] } 
   writeApplied(backend, { index, term: 1 });
   const state = openState(ports, baseOptions, { backend, identity: storage.identity, term: () => 0 });
   for (const member of members) state.membership.apply({ type: "add", member });
-  return { host, ports, options: { ...baseOptions, acceptsShortWal: true }, storage, state };
+  return { host, ports, options: { ...baseOptions, terms: { isResumed: true } }, storage, state };
 }
 
 test("the commit index is raised to the store's with an fsync, and nothing is written if it is there already", async (t) => {

@@ -23,7 +23,7 @@ import type { MemberStorage } from "./open-storage.ts";
 /** A member's log and state, opened and not yet running. */
 export interface OpenedMember {
   readonly ports: Pick<MemberPorts, "log">;
-  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "forceNewCluster" | "resumption" | "acceptsShortWal">;
+  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "forceNewCluster" | "terms">;
   readonly storage: MemberStorage;
   readonly state: MemberState;
 }
@@ -38,7 +38,7 @@ export async function alignLog(opened: OpenedMember): Promise<void> {
   const { raftLog, wal } = storage;
   const { appliedIndex } = state.store;
   if (appliedIndex > raftLog.lastIndex()) {
-    if (options.forceNewCluster !== true && options.acceptsShortWal !== true) {
+    if (options.forceNewCluster !== true && options.terms?.isResumed !== true) {
       const expected = `entries up to ${appliedIndex}, which the store holds`;
       const found = `entries up to ${raftLog.lastIndex()}: log segments are missing or truncated`;
       const fault = { file: memberPaths(options).wal, offset: 0, expected, found };
@@ -48,7 +48,7 @@ export async function alignLog(opened: OpenedMember): Promise<void> {
   }
 
   const known = raftLog.initialState().hardState;
-  const term = Math.max(known.term, options.resumption?.term ?? 0);
+  const term = Math.max(known.term, options.terms?.resumption?.term ?? 0);
   if (appliedIndex <= known.commit && term === known.term) return;
 
   const hardState = { term, vote: term > known.term ? 0n : known.vote, commit: Math.max(known.commit, appliedIndex) };

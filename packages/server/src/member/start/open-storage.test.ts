@@ -147,7 +147,7 @@ test("the WAL keeps --max-wals segments or all, and accepts a loss only if the o
   for (const [changes, expected] of [
     [{ maxWals: 1 }, [1, undefined, undefined]],
     [{ maxWals: 0, forceNewCluster: true }, [Infinity, true, undefined]],
-    [{ acceptsShortWal: true }, [5, undefined, true]],
+    [{ terms: { isResumed: true } }, [5, undefined, true]],
   ] as const) {
     await openStorage(toolPortsOf(await hostWithLog([emptyEntry])), { ...baseOptions, ...changes }, refuse);
 

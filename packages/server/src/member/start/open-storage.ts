@@ -18,7 +18,7 @@ import { type Identity, openLog, type StoragePorts, type StoredLog } from "./sto
 /** The settings needed to open a member's storage. */
 export type StorageOptions = Pick<
   MemberOptions,
-  "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster" | "acceptsShortWal"
+  "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster" | "terms"
 >;
 
 /** A member's identity, directory lock, open WAL and snapshot files. */
@@ -54,7 +54,7 @@ export async function openStorage(
     const tuning = {
       segmentsKept: maxWals > 0 ? maxWals : Number.POSITIVE_INFINITY,
       acceptsLostEnd: options.forceNewCluster,
-      acceptsShortWal: options.acceptsShortWal,
+      acceptsShortWal: options.terms?.isResumed,
       ...walTuning,
     };
 

@@ -119,7 +119,7 @@ test("a forced start keeps the whole log only on request, and begins a generatio
     await host.done((done) => storage.wal.append({ hardState, entries, mustSync: true }, done));
     await closeDirectory({ storage });
 
-    const member = await host.start({ forceNewCluster: true, recovery });
+    const member = await host.start({ forceNewCluster: true, terms: { recovery } });
 
     const [generation] = member.membership.generations;
     assert.deepEqual([generation?.index, generation?.loss], recovery ? [4, "accepted"] : [3, "unknown"]);
