@@ -29,21 +29,19 @@ import type { LinkHeaders, PeerClient, PeerRequest, PeerResponse } from "../../p
 import { ShortWalError } from "../../storage/wal/index.ts";
 import { readRequest } from "../recovery/index.ts";
 import { overruleFence } from "../witness/index.ts";
-import { type AfterRemoval, decideAfterRemoval } from "./after-removal.ts";
-import { Callers } from "./callers.ts";
-import type { DataCopy } from "./data-copy.ts";
-import { decide } from "./decide.ts";
-import type { RestartDecision } from "./decide-restart.ts";
-import { copyOfSurvivor } from "./describe-copy.ts";
-import { FirstStart } from "./first-start.ts";
-import { gatherEvidence } from "./gather-evidence.ts";
-import { GuardedMember, type StartMember } from "./guarded-member.ts";
-import { supersedeIncarnations } from "./incarnation.ts";
-import { type Inspection, inspectDirectory } from "./inspect-directory.ts";
-import { type JoinConfig, planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./join-intent.ts";
+import type { DataCopy } from "./copies/data-copy.ts";
+import { copyOfSurvivor } from "./copies/describe-copy.ts";
+import type { RestartDecision } from "./decide/data-rules.ts";
+import { decide } from "./decide/decide.ts";
+import { mismatchQuarantine, type Quarantine, revertedQuarantine } from "./decide/wait-causes.ts";
+import { supersedeIncarnations } from "./files/incarnation.ts";
+import { type JoinConfig, planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./files/join-intent.ts";
+import { finishSettingAside, setAside } from "./files/old-data.ts";
+import { endQuarantine, writeQuarantine } from "./files/quarantine.ts";
+import { type AfterRemoval, decideAfterRemoval } from "./guards/after-removal.ts";
 import { pauseMsAfter, surveyMs } from "./joining-timing.ts";
-import { finishSettingAside, setAside } from "./old-data.ts";
-import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
+import { Callers } from "./peers/callers.ts";
+import { PeerAuth, type PeerAuthConfig } from "./peers/peer-auth.ts";
 import {
   joinPaths,
   joinStatuses,
@@ -53,14 +51,16 @@ import {
   requesterSchema,
   statusOf,
   statusResponse,
-} from "./protocol.ts";
-import { endQuarantine, writeQuarantine } from "./quarantine.ts";
-import { QuarantineWait } from "./quarantine-wait.ts";
-import { type Forcing, finishRecovery, prepareRecovery, type RecoveryParts } from "./quorum-recovery.ts";
-import { recoveryPath, respondToSurvivor } from "./recovery-peers.ts";
-import { withTimeout } from "./survey.ts";
-import { mismatchQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
-import { Waiting } from "./waiting.ts";
+} from "./peers/protocol.ts";
+import { recoveryPath, respondToSurvivor } from "./peers/recovery-peers.ts";
+import { withTimeout } from "./peers/survey.ts";
+import { FirstStart } from "./phases/first-start.ts";
+import { gatherEvidence } from "./phases/gather-evidence.ts";
+import { GuardedMember, type StartMember } from "./phases/guarded-member.ts";
+import { type Inspection, inspectDirectory } from "./phases/inspect-directory.ts";
+import { QuarantineWait } from "./phases/quarantine-wait.ts";
+import { type Forcing, finishRecovery, prepareRecovery, type RecoveryParts } from "./phases/quorum-recovery.ts";
+import { Waiting } from "./phases/waiting.ts";
 
 /** `MemberOptions`, extended with the settings for joining a cluster. */
 export interface JoiningOptions extends MemberOptions {

@@ -1,0 +1,63 @@
+/**
+ * Every decision of a start, as ordered tables of pure rules. The first rule that returns a decision wins, and the last
+ * rule of a table always does. The codes of the waits are those of `wait-causes.ts`.
+ */
+import { assert } from "../../../lib/assert.ts";
+import * as data from "./data-rules.ts";
+import * as empty from "./empty-rules.ts";
+import * as quarantined from "./quarantine-rules.ts";
+import * as recovery from "./recovery-rules.ts";
+
+/** The evidence and the possible decisions in each situation. */
+interface Situations {
+  recovery: [recovery.RecoveryEvidence, recovery.RecoveryDecision];
+  quarantined: [quarantined.WaitEvidence, quarantined.WaitDecision];
+  empty: [empty.StartView, empty.StartDecision];
+  data: [data.RestartEvidence, data.RestartDecision];
+}
+
+type Rule<Name extends keyof Situations> = (evidence: Situations[Name][0]) => Situations[Name][1] | undefined;
+
+/** The tables, in the order in which a start consults them. */
+const tables: { readonly [Name in keyof Situations]: readonly Rule<Name>[] } = {
+  // After `begin`, the plan that `etcdutl recover` has printed is made again, and can still refuse.
+  recovery: [
+    recovery.checkInterrupted, // It has begun before a crash: complete it.
+    recovery.checkRequest, // The request is for another state or address: cancel.
+    recovery.checkFlag, // The flag is left over from the last start: cancel.
+    recovery.checkPeers, // A peer leads, recovers too, or has more writes: cancel. Otherwise begin.
+  ],
+  quarantined: [
+    quarantined.checkKeepData, // An operator has chosen this data: serve.
+    quarantined.checkRejoin, // An operator has chosen the cluster's: join, once it has a leader.
+    quarantined.checkComparison, // All voters have one history, and the backup has no more: resume.
+    quarantined.awaitChoice, // The other history is gone: serve. Otherwise go on waiting.
+  ],
+  empty: [
+    empty.checkCluster, // A listed peer is a member: join, once it has a leader.
+    empty.bootstrap, // A cluster dials this address: wait as `second-cluster`. Otherwise bootstrap, once all agree.
+  ],
+  data: [
+    data.checkFirstStart, // The first start was interrupted: join.
+    data.checkRemoval, // A peer reports its removal: join, or wait as `removed` or `generation`.
+    data.checkCopy, // The same member runs at its old address: wait as `copy`.
+    data.checkShortLog, // The WAL ends before the store: wait as `reverted`.
+    data.checkAddress, // It has moved, and `--join` leads to none of its peers: wait as `unlisted-cluster`.
+    data.checkFormerPeers, // It was restored, and a former peer serves other data: wait as `second-cluster`.
+    data.checkOtherHistory, // Another history was chosen: wait as `fenced`, `abandoned` or `second-cluster`.
+    data.checkBackup, // The backup has entries that a majority lacks: wait as `reverted`.
+    () => ({ kind: "serve" }),
+  ],
+};
+
+/** Returns the next step of a server in one situation. */
+export function decide<Name extends keyof Situations>(
+  situation: Name,
+  evidence: Situations[Name][0],
+): Situations[Name][1] {
+  let decision: Situations[Name][1] | undefined;
+  for (const rule of tables[situation]) decision ??= rule(evidence);
+
+  assert(decision !== undefined, "the last rule of a table always decides");
+  return decision;
+}

@@ -1,0 +1,352 @@
+/**
+ * The rules for a quarantined data directory: serve, join as a new member, or wait for a choice (ADR 0036). `doctor`
+ * and `etcdutl recover` print the result, so advice and behaviour cannot differ.
+ *
+ * Invariants:
+ * - Without an operator's decision, a member serves only if no copy that may have other writes is left.
+ * - A member that may have lost votes or entries serves only with a `Resumption`.
+ * - The data of a member that its cluster still lists is set aside only if there is a leader to join.
+ */
+
+import { assert } from "../../../lib/assert.ts";
+import type { Resumption } from "../../../member/index.ts";
+import { parseLineage } from "../../../state/membership/index.ts";
+import type { BackupEnd } from "../../recovery/index.ts";
+import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
+import { findConflict, isBehind } from "../copies/log-summary.ts";
+import { hasMoved } from "../peers/addresses.ts";
+import type { StatusResponse } from "../peers/protocol.ts";
+import { missedRecovery } from "../peers/rival-cluster.ts";
+import { isLeader } from "../peers/survey.ts";
+import { type Choice, type Comparison, type History, type Keep, mergeHistories } from "./choices.ts";
+import { causeOf, copyQuarantine, type Quarantine } from "./wait-causes.ts";
+
+/** All that a waiting server knows. */
+export interface WaitEvidence {
+  readonly quarantine: Quarantine;
+  readonly self: { readonly name: string; readonly peerUrls: readonly string[]; readonly hasJoinToken: boolean };
+  /** The data in the directory; undefined if it cannot be read. */
+  readonly own: DataCopy | undefined;
+  /** The responses of all other servers that may have a copy. */
+  readonly responses: readonly StatusResponse[];
+  /** Those among them that `--join` has led to; undefined without that flag. */
+  readonly listed: readonly StatusResponse[] | undefined;
+  /** The term in the witness's record, which the member may have won alone; 0 if that is unknown. */
+  readonly witnessTerm: number;
+  /** The end of the backup; undefined if there is none, or it cannot be read. */
+  readonly backup: Omit<BackupEnd, "othersEndMs"> | undefined;
+}
+
+/** The server must go on waiting. `suggested` is the choice to advise, if one is evident. */
+export interface Wait extends Comparison {
+  readonly kind: "wait";
+  /** The quarantine to store. It is a new one if the evidence has shown a worse cause. */
+  readonly quarantine: Quarantine;
+  readonly reason: string;
+  readonly suggested: Keep | undefined;
+}
+
+/** The next step of a server with a quarantined data directory. */
+export type WaitDecision =
+  | { readonly kind: "serve"; readonly reason: string; readonly resumption?: Resumption | undefined }
+  | { readonly kind: "join"; readonly reason: string; readonly urls: readonly string[] }
+  | Wait;
+
+/** Serves if an operator has chosen this data. */
+export function checkKeepData(evidence: WaitEvidence): WaitDecision | undefined {
+  const { quarantine, own } = evidence;
+  if (quarantine.decision !== "keepData") return undefined;
+
+  const resumption = own && mayHaveForgotten(quarantine) ? resumptionOf(own, evidence) : undefined;
+  return { kind: "serve", reason: "an operator has chosen this data", resumption };
+}
+
+/** Joins if an operator has chosen the cluster's data, as soon as that can succeed. */
+export function checkRejoin(evidence: WaitEvidence): WaitDecision | undefined {
+  const { code, decision, reason } = evidence.quarantine;
+  if (decision !== "rejoin") return undefined;
+  if (code === "removed" && evidence.listed !== undefined) return { kind: "join", reason, urls: [] };
+
+  const condition = joinCondition(evidence);
+  if (condition !== "") return wait(evidence, `it joins as a new member once ${condition}`);
+
+  const leader = leaderToJoin(evidence);
+  const others = leader?.status?.copy?.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)) ?? [];
+  const urls = [...new Set([...(leader ? [leader.url] : []), ...others])];
+  return { kind: "join", reason: "an operator has chosen the cluster's data", urls };
+}
+
+/** Lets a reverted member resume once it has compared its data with that of all voters. */
+export function checkComparison(evidence: WaitEvidence): WaitDecision | undefined {
+  const { quarantine, own } = evidence;
+  if (own === undefined || causeOf(quarantine.code).endsBy !== "comparison") return undefined;
+
+  // Remember a running original, or this copy would take its place as soon as it reboots.
+  if (!isSeparate(own, evidence) && isOriginalRunning(own, evidence.responses))
+    return wait({ ...evidence, quarantine: copyQuarantine(`another process runs member ${own.memberId}`) });
+
+  const doubt = doubtAboutResuming(own, evidence);
+  if (doubt !== undefined) return wait(evidence, doubt);
+  return { kind: "serve", reason: "the voters have one history", resumption: resumptionOf(own, evidence) };
+}
+
+/** Serves if the history that caused the wait no longer exists, and otherwise waits for a choice. */
+export function awaitChoice(evidence: WaitEvidence): WaitDecision {
+  const { quarantine, own } = evidence;
+  if (own === undefined) return wait(evidence, quarantine.code === "removed" ? undefined : "its data cannot be read");
+
+  const isOver = causeOf(quarantine.code).endsBy === "otherHistoryGone" && isOtherHistoryGone(own, evidence);
+  return isOver ? { kind: "serve", reason: "no member has the other history any more" } : wait(evidence);
+}
+
+/** Returns whether the decision on a quarantine depends on more than the quarantine itself. */
+export function needsEvidence(quarantine: Quarantine, { hasJoin }: { readonly hasJoin: boolean }): boolean {
+  if (quarantine.decision === "keepData") return mayHaveForgotten(quarantine);
+  return !(quarantine.decision === "rejoin" && quarantine.code === "removed" && hasJoin);
+}
+
+/** Returns the URLs of all members that have had the history which caused the quarantine, with those that show now. */
+export function rivalUrlsIn({ quarantine, self, own, responses }: WaitEvidence): string[] {
+  const rivals = copiesIn(responses).filter((copy) => own !== undefined && isRival(copy, { own, quarantine }));
+  const urls = rivals.flatMap(({ members }) => members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)));
+  return [...new Set([...(quarantine.rivalUrls ?? []), ...urls])].filter((url) => !self.peerUrls.includes(url));
+}
+
+/** Returns whether a later run of the same member may have voted, or acknowledged entries. */
+function mayHaveForgotten({ code }: Quarantine): boolean {
+  return code === "reverted" || code === "reverted-holder" || code === "copy" || code === "replaced";
+}
+
+/**
+ * Returns why a reverted member may not go on by itself; undefined if every write that still exists is within reach.
+ */
+function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | undefined {
+  const { self, backup } = evidence;
+  const isAlone = isSeparate(own, evidence);
+  const responses = isAlone ? [] : evidence.responses.filter((one) => clusterIdIn(one) === own.clusterId);
+  const others = copiesIn(responses);
+  const longest = longestOf(own, others);
+  const copies = [own, ...others];
+
+  const lacksCommit = ({ log }: DataCopy) => findConflict(log, longest.log.end) !== undefined;
+  if (copies.some((one) => lacksCommit(one) || copies.some((other) => !areCompatible(one, other))))
+    return "the members have different histories";
+
+  // The longest copy has the current member list.
+  const recorded = recordedUrls(own, longest);
+  if (recorded.length === 0) return "its cluster no longer lists this member";
+  if (!isAlone && hasMoved(recorded, self.peerUrls)) return "it is not at its member's address";
+  if (longest !== own && votersOf(own).length < 2) return "its cluster has grown since";
+  if (others.some(({ isChosen }) => isChosen)) return undefined;
+
+  const absent = votersOf(longest).filter(({ id }) => !copies.some(({ memberId }) => memberId === id));
+  if (absent.length > 0)
+    return (
+      "it goes on by itself once it can compare its data " +
+      `with ${absent.map((one) => one.name || one.id).join(", ")}`
+    );
+  if (responses.some(isLeader)) return undefined;
+
+  const isVoter = ({ memberId }: DataCopy) => votersOf(longest).some(({ id }) => id === memberId);
+  if (!copies.some((one) => isVoter(one) && !isBehind(one.log.end, longest.log.end)))
+    return "only a learner has the last writes";
+  return backup !== undefined && backup.index > longest.log.end.index ? "the backup has later writes" : undefined;
+}
+
+/** Returns the term and the log that make up for the votes and entries that a member may have lost. */
+function resumptionOf(own: DataCopy, { responses, witnessTerm }: WaitEvidence): Resumption {
+  const others = copiesIn(responses).filter((copy) => areCompatible(own, copy));
+  const longest = longestOf(own, others);
+
+  const term = Math.max(own.term, witnessTerm, ...others.map((copy) => copy.term)) + 1;
+  assert(term > longest.log.end.term, "a member resumes in a term that no log has");
+  return { term, end: longest === own ? { index: 0, term: 0 } : longest.log.end };
+}
+
+/** Returns whether every member that had the other history has responded without it. Silence proves nothing. */
+function isOtherHistoryGone(own: DataCopy, evidence: WaitEvidence): boolean {
+  const { quarantine, responses, backup } = evidence;
+  const isFree = ({ status }: StatusResponse) => {
+    if (status?.copy !== undefined) return !isRival(status.copy, { own, quarantine });
+    return status?.state === "empty" || status?.state === "removed";
+  };
+  const isCleared = (url: string) => {
+    const there = responses.filter((response) => response.url === url);
+    return there.length > 0 && there.every(isFree);
+  };
+
+  // The writes of a recovered cluster outlive its members if it has uploaded them.
+  if (quarantine.rivalId === undefined && backup !== undefined)
+    if (backup.laterTimeline !== undefined || backup.index > longestOwn(own, responses).log.end.index) return false;
+
+  const urls = rivalUrlsIn(evidence);
+  return urls.length > 0 && urls.every(isCleared);
+}
+
+/** Returns whether a copy has the history that caused the quarantine: that of another cluster, or of a recovery. */
+function isRival(copy: DataCopy, { own, quarantine }: { own: DataCopy; quarantine: Quarantine }): boolean {
+  if (quarantine.rivalId !== undefined) return copy.clusterId === quarantine.rivalId;
+  return copy.clusterId === own.clusterId && copy.generation !== own.generation;
+}
+
+function wait(evidence: WaitEvidence, detail?: string): Wait {
+  const { quarantine, responses } = evidence;
+  const seesLeader = responses.some(isLeader) && !isElsewhere(evidence);
+  const isEvident = leaderToJoin(evidence) !== undefined || seesLeader || quarantine.code === "removed";
+
+  // The first choice is the one to advise: joining a leader, or else whatever can succeed now and keeps the most.
+  const rank = ({ keep, condition }: Choice) => {
+    if (keep === "copy") return 2;
+    return isEvident && keep === "cluster" ? -1 : Number(condition !== "");
+  };
+  const choices = choicesOf(evidence).sort((left, right) => rank(left) - rank(right));
+
+  const reason = detail === undefined ? quarantine.reason : `${quarantine.reason}; ${detail}`;
+  const suggested = isEvident ? "cluster" : undefined;
+  return { kind: "wait", quarantine, reason, suggested, choices, histories: historiesOf(evidence) };
+}
+
+function choicesOf(evidence: WaitEvidence): Choice[] {
+  const { quarantine, own, responses, backup } = evidence;
+  const cluster: Choice = {
+    keep: "cluster",
+    loses: lossOfJoining(evidence),
+    condition: joinCondition(evidence),
+    isAlone: false,
+  };
+  if (own === undefined || causeOf(quarantine.code).keptBy === "never") return [cluster];
+
+  const choices: Choice[] = [keepingThis(own, evidence), cluster];
+  const hasLeader = responses.some(isLeader);
+  if (!hasLeader && backup !== undefined && backup.index > longestOwn(own, responses).log.end.index) {
+    const loses = "any write that the members have and the backup lacks";
+    choices.unshift({ keep: "backup", loses, condition: "", isAlone: true });
+  }
+  if (isElsewhere(evidence)) choices.push({ keep: "copy", loses: "", condition: "", isAlone: true });
+  return choices;
+}
+
+/** Describes what the member gives up if it joins. A leader with the same history has all of its committed writes. */
+function lossOfJoining({ quarantine, own, responses }: WaitEvidence): string {
+  if (quarantine.loses !== "" || quarantine.code === "removed") return quarantine.loses;
+
+  const leaders = responses.filter(isLeader);
+  const hasAll = ({ status }: StatusResponse) =>
+    own !== undefined && (status?.copy ? areCompatible(own, status.copy) : status?.clusterId === own.clusterId);
+  return leaders.length > 0 && leaders.every(hasAll) ? "" : "any write that only this member has";
+}
+
+/** Returns the choice of this member's own history. */
+function keepingThis(own: DataCopy, { quarantine, responses }: WaitEvidence): Choice {
+  const { keptBy } = causeOf(quarantine.code);
+  const holders = [own, ...copiesIn(responses).filter((copy) => areCompatible(own, copy))];
+  const voters = votersOf(longestOwn(own, responses));
+  const present = voters.filter(({ id }) => holders.some(({ memberId }) => memberId === id));
+
+  const hasMajority = 2 * present.length > voters.length;
+  const restarts = quarantine.mayKeepData === true && (keptBy === "restart" || (keptBy === "majority" && hasMajority));
+  const loses = restarts ? "every write that the members with this history lack" : "every write that this member lacks";
+
+  return { keep: "this", loses, condition: obstacleToKeeping(own, { responses, restarts }), isAlone: !restarts };
+}
+
+/** Returns what must change before this member can go on with its data; empty if nothing must. */
+function obstacleToKeeping(
+  own: DataCopy,
+  { responses, restarts }: { readonly responses: readonly StatusResponse[]; readonly restarts: boolean },
+): string {
+  const sharesHistory = ({ status }: StatusResponse) => status?.copy !== undefined && areCompatible(own, status.copy);
+
+  // Beside a leader with another history, the member would only wait again. Beside any leader, a recovery is canceled.
+  const leader = responses.find((one) => one.status?.isLeader === true && !(restarts && sharesHistory(one)));
+
+  // Even without a leader, a member that has been through a later recovery would stop this one.
+  const lineage = { clusterId: own.clusterId, generations: parseLineage(own.generation) ?? [] };
+  const remover = restarts ? responses.find((one) => missedRecovery(one, lineage)) : undefined;
+  const other = leader ?? remover;
+  if (other !== undefined) return `the cluster at ${other.url} is stopped`;
+  if (isOriginalRunning(own, responses)) return "the other process of this member is stopped for good";
+
+  const isAhead = (one: StatusResponse) => sharesHistory(one) && (one.status?.copy?.revision ?? 0) > own.revision;
+  const ahead = restarts ? undefined : responses.find(isAhead);
+  return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
+}
+
+/** A copy at another address always finds its original's leader, but is meant to join it only if `--join` says so. */
+function leaderToJoin(evidence: WaitEvidence): StatusResponse | undefined {
+  const responses = evidence.listed ?? (isElsewhere(evidence) ? [] : evidence.responses);
+  return responses.find(isLeader);
+}
+
+/** Returns what must change before the member can join; empty if nothing must. */
+function joinCondition(evidence: WaitEvidence): string {
+  const { listed, self } = evidence;
+  const leader = leaderToJoin(evidence)?.status;
+  if (leader?.needsJoinToken === true && !self.hasJoinToken)
+    return "all members have the same --join-token-file, or peer mTLS";
+  if (leader !== undefined) return "";
+
+  if (listed !== undefined) return "--join leads to a leader";
+  return isElsewhere(evidence) ? "it is restarted with --join" : "the other members have a leader";
+}
+
+/** Groups the copies by their histories. The backup is listed if it has more than the members with this history. */
+function historiesOf({ self, own, responses, backup }: WaitEvidence): History[] {
+  if (own === undefined) return [];
+
+  const groups = [[{ copy: own, name: self.name, isLeader: false }]];
+  for (const { status } of responses) {
+    if (status?.copy === undefined) continue;
+    const holder = { copy: status.copy, name: status.self?.name ?? "", isLeader: status.isLeader };
+    const group = groups.find((one) => one.every(({ copy }) => areCompatible(copy, holder.copy)));
+    if (group === undefined) groups.push([holder]);
+    else group.push(holder);
+  }
+
+  const historyOf = ({ copy: { revision, lastWriteMs }, name, isLeader }: (typeof groups)[number][number]): History => {
+    return { hosts: [name], revision, isServing: isLeader, lastWriteMs };
+  };
+  const histories = groups.map((group) => group.map(historyOf).reduce(mergeHistories));
+  if (backup === undefined || histories.some(({ revision }) => revision >= backup.revision)) return histories;
+  return [...histories, { hosts: [], revision: backup.revision, isServing: false, lastWriteMs: backup.timeMs }];
+}
+
+/** Returns whether the server runs at another address than the member whose data it has. */
+function isElsewhere({ own, self }: WaitEvidence): boolean {
+  return own !== undefined && hasMoved(recordedUrls(own, own), self.peerUrls);
+}
+
+/** Returns whether the data is that of a single member at a new address, where it is a cluster of its own. */
+function isSeparate(own: DataCopy, evidence: WaitEvidence): boolean {
+  return own.members.length === 1 && isElsewhere(evidence);
+}
+
+function isOriginalRunning(own: DataCopy, responses: readonly StatusResponse[]): boolean {
+  return responses.some(
+    ({ status }) =>
+      status?.state === "member" && status.clusterId === own.clusterId && status.self?.id === own.memberId,
+  );
+}
+
+/** Returns the longest copy of the history that `own` has. */
+function longestOwn(own: DataCopy, responses: readonly StatusResponse[]): DataCopy {
+  const compatible = copiesIn(responses).filter((copy) => areCompatible(own, copy));
+  return longestOf(own, compatible);
+}
+
+/** Returns the peer URLs that the member list of `listing` has for the member of `own`. */
+function recordedUrls(own: DataCopy, listing: DataCopy): readonly string[] {
+  return listing.members.find(({ id }) => id === own.memberId)?.peerUrls ?? [];
+}
+
+function votersOf({ members }: DataCopy): DataCopy["members"] {
+  return members.filter(({ isVoter }) => isVoter);
+}
+
+function clusterIdIn({ status }: StatusResponse): string | undefined {
+  return status?.copy?.clusterId ?? status?.clusterId;
+}
+
+function copiesIn(responses: readonly StatusResponse[]): DataCopy[] {
+  return responses.flatMap(({ status }) => status?.copy ?? []);
+}

@@ -1,0 +1,203 @@
+/**
+ * The one table of the causes for which a server waits, and the `Quarantine` records of those that this folder detects.
+ * `decide.ts`, `doctor` and the table in docs/recovery-reference.md all follow it.
+ */
+import type { LogMismatchError } from "@etcd-ts/raft";
+import type { RemovalCause } from "../../../state/membership/index.ts";
+
+/** How one cause of a wait is handled. */
+export interface WaitCause {
+  /** The cause in one sentence, for the manual. */
+  readonly summary: string;
+  /**
+   * The end of the wait without a choice: a comparison with all voters, the loss of the other history, or other flags.
+   */
+  readonly endsBy: "comparison" | "otherHistoryGone" | "flags" | "nothing";
+  /** Whether the member may have acknowledged writes that the serving cluster lacks. */
+  readonly mayHaveOwnWrites: boolean;
+  /**
+   * How the member goes on with its data: by a plain `restart`, by a restart if a `majority` has its history and a
+   * quorum recovery otherwise, only by a `recovery`, or `never`.
+   */
+  readonly keptBy: "restart" | "majority" | "recovery" | "never";
+  /** Whether the witness belongs to the other history, so that a recovery must take it over. */
+  readonly hasLostWitness?: true;
+}
+
+/** The causes by their codes, which appear in logs, in `/readyz` and in `quarantine.json`. */
+export const waitCauses = {
+  reverted: {
+    summary: "Its data is from an earlier time: a restored machine, a disk snapshot, or files copied while it ran.",
+    endsBy: "comparison",
+    mayHaveOwnWrites: false,
+    keptBy: "majority",
+  },
+  "reverted-holder": {
+    summary: "It served alone with the witness's vote, but its data is from before that time.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: false,
+    keptBy: "majority",
+  },
+  copy: {
+    summary: "It is a copy of a member that runs elsewhere. It exits with 1 once, and waits after a restart.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: false,
+    keptBy: "restart",
+  },
+  removed: {
+    summary: "You removed it, or ran `etcd leave`.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: false,
+    keptBy: "never",
+  },
+  replaced: {
+    summary: "You chose `--keep cluster` while it was stopped, and the others have no leader yet.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: false,
+    keptBy: "restart",
+  },
+  "second-cluster": {
+    summary:
+      "It was bootstrapped or restored as a new cluster, but another cluster lists its peer URL, " +
+      "or answers at the URL of a former peer or of `--join`.",
+    endsBy: "otherHistoryGone",
+    mayHaveOwnWrites: false,
+    keptBy: "restart",
+  },
+  diverged: {
+    summary: "It has committed writes that the cluster lost through a reverted disk or a copied witness.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: true,
+    keptBy: "recovery",
+  },
+  generation: {
+    summary: "It has writes that a recovered cluster lacks.",
+    endsBy: "otherHistoryGone",
+    mayHaveOwnWrites: true,
+    keptBy: "majority",
+  },
+  fenced: {
+    summary: "The witness records that another member, or a copy of one, has run a recovery.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: true,
+    keptBy: "majority",
+    hasLostWitness: true,
+  },
+  abandoned: {
+    summary: "It belongs to a recovered cluster, but you then kept the old members' history.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: true,
+    keptBy: "majority",
+    hasLostWitness: true,
+  },
+  "cluster-name": {
+    summary: "`--join` leads to a cluster with another `--initial-cluster-token`.",
+    endsBy: "flags",
+    mayHaveOwnWrites: false,
+    keptBy: "never",
+  },
+  "unlisted-cluster": {
+    summary: "It has a new address, and `--join` leads to none of its running peers.",
+    endsBy: "flags",
+    mayHaveOwnWrites: false,
+    keptBy: "never",
+  },
+  unknown: {
+    summary: "`member/quarantine.json` is malformed, or from a later release.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: false,
+    keptBy: "recovery",
+  },
+} as const satisfies Record<string, WaitCause>;
+
+/** The stable name of a cause of a wait. */
+export type WaitCode = keyof typeof waitCauses;
+
+/** Returns a code that came from a file or a peer, or `unknown` if this release does not have it. */
+export function waitCodeOf(code: unknown): WaitCode {
+  return typeof code === "string" && Object.hasOwn(waitCauses, code) ? (code as WaitCode) : "unknown";
+}
+
+/** Returns the row of the table for a code. */
+export function causeOf(code: string): WaitCause {
+  return waitCauses[waitCodeOf(code)];
+}
+
+/** The reason why a data directory must not be used. */
+export interface Quarantine {
+  readonly code: WaitCode;
+  readonly reason: string;
+  /** A description of the data that is lost if the member joins again; empty if there is none. */
+  readonly loses: string;
+  /** Whether the member may start on this data without a quorum recovery, if an operator says so. */
+  readonly mayKeepData?: boolean;
+  /** The ID of the other cluster that caused the quarantine, if there is one. */
+  readonly rivalId?: string | undefined;
+  /** The peer URLs of the members that are known to have had the other history. */
+  readonly rivalUrls?: readonly string[] | undefined;
+  /** The witness's fence that caused the quarantine, if there is one. Keeping the data overrules only that fence. */
+  readonly fence?: string | undefined;
+  /** The hexadecimal ID of the witness that has that fence. */
+  readonly witnessId?: string | undefined;
+  readonly decision?: "rejoin" | "keepData" | undefined;
+}
+
+/** Returns the `Quarantine` record for a data directory that is a copy: its member is running elsewhere. */
+export function copyQuarantine(evidence: string): Quarantine {
+  const uses =
+    "delete it, join under another --name, or make it a test cluster with --as-copy (recover-quorum --drill)";
+  const reason = `${evidence}: this data directory is a copy, so ${uses}`;
+  return { code: "copy", reason, loses: "", mayKeepData: true };
+}
+
+/** Returns the `Quarantine` record for a data directory from an earlier time, which may have lost votes or entries. */
+export function revertedQuarantine(evidence: string): Quarantine {
+  const reason = `${evidence}: this data directory was reverted to an older state, for example from a machine's backup`;
+  return { code: "reverted", reason, loses: "", mayKeepData: true };
+}
+
+/** Returns the `Quarantine` record for a data directory whose log contradicts the leader's. */
+export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarantine {
+  if (kind === "diverged") return divergedQuarantine(message);
+  return revertedQuarantine(`the WAL lacks entries that this member acknowledged (${message})`);
+}
+
+/** Returns the `Quarantine` record for a data directory with committed entries that the rest of its cluster lacks. */
+export function divergedQuarantine(evidence: string): Quarantine {
+  const reason =
+    `the cluster has gone on without entries that this member has committed (${evidence}): another member has run ` +
+    "on a reverted or copied data directory, or with a copy of the witness";
+  return { code: "diverged", reason, loses: "the acknowledged writes that only this member has" };
+}
+
+/** Returns the `Quarantine` record for a data directory with writes that the cluster of a quorum recovery lacks. */
+export function leftBehindQuarantine(reason: string): Quarantine {
+  const loses = "this member's writes after that index, which are set aside in its data directory";
+  return { code: "generation", reason, loses, mayKeepData: true };
+}
+
+/** Returns the `Quarantine` record for a member of cluster `clusterId` whose data belongs to a second cluster. */
+export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string; readonly url: string }): Quarantine {
+  return {
+    code: "second-cluster",
+    reason:
+      `this server belongs to cluster ${clusterId}, which runs at ${url}, but its data was restored or bootstrapped ` +
+      "as another cluster",
+    loses: "all keys in this data directory",
+    mayKeepData: true,
+    rivalId: clusterId,
+    rivalUrls: [url],
+  };
+}
+
+/**
+ * Returns the `Quarantine` record of a removed member. After an automatic removal or the scale-down of a StatefulSet,
+ * which has `replicas`, `decision` is `rejoin`.
+ */
+export function removalQuarantine(cause: RemovalCause, { replicas }: { readonly replicas?: number }): Quarantine {
+  const how = { operator: "by an operator", leave: "by etcd leave", automatic: "automatically" }[cause];
+  const mayReturn = cause === "automatic" || (cause === "leave" && replicas !== undefined);
+
+  const reason = `this member was removed from its cluster ${how}`;
+  return { code: "removed", reason, loses: "", decision: mayReturn ? "rejoin" : undefined };
+}

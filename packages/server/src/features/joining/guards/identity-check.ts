@@ -1,0 +1,146 @@
+/**
+ * Checks, while a member runs, that its data directory is the one that its cluster expects at this server: not a copy,
+ * not reverted, and not a second cluster. That evidence may have been unreachable at its start.
+ */
+import type { Member, MemberOptions, MemberPorts } from "../../../member/index.ts";
+import { DiskError, type LinkHeaders, type PeerClient, type PeerGuard } from "../../../ports/index.ts";
+import { formatId } from "../../../state/membership/index.ts";
+import { copyQuarantine, type Quarantine, revertedQuarantine } from "../decide/wait-causes.ts";
+import { type IncarnationRecord, nextIncarnation, writeIncarnations } from "../files/incarnation.ts";
+import type { Callers } from "../peers/callers.ts";
+import { findRival } from "../peers/rival-cluster.ts";
+import type { Inspection } from "../phases/inspect-directory.ts";
+import { IncarnationGuard, type Verdict } from "./incarnation-guard.ts";
+
+/** The server's settings and state, and a callback that stops its member. */
+export interface IdentityCheckParts {
+  readonly ports: MemberPorts;
+  readonly options: MemberOptions;
+  readonly inspection: Pick<Inspection, "incarnations" | "clusterId" | "placement" | "survivor">;
+  /**
+   * The client for status requests. It must have a short timeout, because a peer that has moved is refused meanwhile.
+   */
+  readonly client: PeerClient;
+  readonly callers: Callers;
+  quarantine(quarantine: Quarantine): void;
+}
+
+const tickMs = 1_000;
+
+/** Checks the identity of one server's data directory. Use it as a peer guard, and call `begin` and then `watch`. */
+export class IdentityCheck implements PeerGuard {
+  /** The random token of this member's current incarnation; empty until the token has been stored durably. */
+  token = "";
+  readonly #parts: IdentityCheckParts;
+  #guard: IncarnationGuard | undefined;
+  #member: Member | undefined;
+  /** The newest record that has not been written yet. It is written after the write in progress ends. */
+  #unsaved: IncarnationRecord | undefined;
+  #saving: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: IdentityCheckParts) {
+    this.#parts = parts;
+  }
+
+  headers(): Record<string, string> {
+    return this.#guard?.headers() ?? {};
+  }
+
+  refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
+    return this.#guard?.refusal(peerId, headers);
+  }
+
+  /**
+   * Begins the member's next incarnation. Call it before the member runs. A forced start supersedes all earlier ones.
+   */
+  async begin(): Promise<void> {
+    const { ports, options, client, inspection, quarantine } = this.#parts;
+    const stored = inspection.incarnations;
+
+    // On a full disk, the member runs without an incarnation, as earlier releases do.
+    const own = nextIncarnation(ports, { previous: stored.own, supersedes: options.forceNewCluster === true });
+    if (!(await this.#save({ ...stored, own }))) return;
+
+    const membership = () => (this.#member ?? inspection.survivor)?.membership;
+    this.token = own.token;
+    this.#guard = new IncarnationGuard({
+      own: { ...own, peerUrls: options.advertisePeerUrls },
+      known: new Map(Object.entries(stored.peers)),
+      membership: {
+        member: (id) => membership()?.member(id),
+        get members() {
+          return membership()?.members ?? [];
+        },
+      },
+      client,
+      isConnected: (id) => this.#member?.cluster.connectionOf(id).isConnected === true,
+      onKnown: (peers) => this.#saveLater({ ...stored, own, peers: Object.fromEntries(peers) }),
+      onRefused: (verdict, peerId) => quarantine(quarantineOf(verdict, formatId(peerId))),
+    });
+  }
+
+  /**
+   * Until the member stops, periodically records the peers' incarnations and examines any other cluster that connects
+   * to the member.
+   */
+  watch(member: Member): void {
+    const { clock } = this.#parts.ports;
+    this.#member = member;
+
+    let dueMs = clock.nowMs();
+    member.events.ticked.subscribe(() => {
+      // Skip the checks without a leader: the member then commits nothing, and may be the first of several to be
+      // restored.
+      if (clock.nowMs() < dueMs || member.leaderId === 0n || member.lifetime.isOver) return;
+      this.#guard?.tick();
+
+      dueMs = Number.POSITIVE_INFINITY;
+      void this.#checkCallers(member).then(() => {
+        dueMs = clock.nowMs() + tickMs;
+      });
+    });
+  }
+
+  async #checkCallers({ membership: { voters }, lifetime }: Member): Promise<void> {
+    const { client, callers, inspection, quarantine } = this.#parts;
+    const { clusterId, incarnations, placement } = inspection;
+    const ignoredIds = [clusterId, ...incarnations.ignoredClusters];
+    const urls = callers.urlsOutside(ignoredIds);
+    if (urls.length === 0) return;
+
+    const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
+    const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap });
+    if (rival !== undefined && !lifetime.isOver) quarantine(rival);
+  }
+
+  #saveLater(record: IncarnationRecord): void {
+    const isQueued = this.#unsaved !== undefined;
+    this.#unsaved = record;
+    if (isQueued) return;
+
+    this.#saving = this.#saving.then(async () => {
+      const newest = this.#unsaved;
+      this.#unsaved = undefined;
+      if (newest !== undefined && this.#member?.lifetime.isOver !== true) await this.#save(newest);
+    });
+  }
+
+  /** Writes the incarnation record, and returns whether it is durable. A disk error is logged, not thrown. */
+  async #save(record: IncarnationRecord): Promise<boolean> {
+    const { ports, options } = this.#parts;
+    try {
+      await writeIncarnations(ports.disk, options, record);
+      return true;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      ports.log.warn("failed to record an incarnation", { error: error.message });
+      return false;
+    }
+  }
+}
+
+function quarantineOf(verdict: Verdict, peerId: string): Quarantine {
+  return verdict === "copy"
+    ? copyQuarantine(`peer ${peerId} has reached another process with this member's ID`)
+    : revertedQuarantine(`peer ${peerId} knows a later run of this member`);
+}

@@ -1,0 +1,184 @@
+/**
+ * The first start of a member with `--join`: polls the listed peers until it can bootstrap with them or join their
+ * cluster.
+ */
+
+import { assert } from "../../../lib/assert.ts";
+import { fieldsOf, validated } from "../../../lib/json-schema.ts";
+import { waitMs } from "../../../lib/wait.ts";
+import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
+import { formatId } from "../../../state/membership/index.ts";
+import { decide } from "../decide/decide.ts";
+import type { WaitCode } from "../decide/wait-causes.ts";
+import { type JoinConfig, type JoinIntent, readIntent, writeIntent } from "../files/join-intent.ts";
+import { hasOldData } from "../files/old-data.ts";
+import { pauseMsAfter } from "../joining-timing.ts";
+import type { Callers } from "../peers/callers.ts";
+import { clusterNameOf } from "../peers/cluster-name.ts";
+import type { PeerAuth } from "../peers/peer-auth.ts";
+import {
+  hasSameItems,
+  joinPaths,
+  joinStatuses,
+  json,
+  type Participant,
+  type PeerStatus,
+  type Placement,
+  placementSchema,
+  statusOf,
+} from "../peers/protocol.ts";
+import { surveyPeers } from "../peers/survey.ts";
+import type { Waiting } from "./waiting.ts";
+
+interface FirstStartParts {
+  readonly options: MemberOptions;
+  readonly join: JoinConfig;
+  readonly auth: PeerAuth;
+  readonly callers: Callers;
+  readonly waiting: Waiting;
+}
+
+/** Bootstraps or joins a cluster for a member that has no WAL. The caller holds the lock of the data directory. */
+export class FirstStart {
+  /** The response to status requests while this member waits; undefined before and afterwards. */
+  status: PeerStatus | undefined;
+  /** The reason why this member bootstrapped a cluster; undefined unless it decided to do so during this start. */
+  bootstrapReason: string | undefined;
+  readonly #ports: MemberPorts;
+  readonly #options: MemberOptions;
+  readonly #join: JoinConfig;
+  readonly #auth: PeerAuth;
+  readonly #callers: Callers;
+  readonly #waiting: Waiting;
+  #loggedReason = "";
+
+  constructor(ports: MemberPorts, settings: FirstStartParts) {
+    this.#ports = ports;
+    this.#options = settings.options;
+    this.#join = settings.join;
+    this.#auth = settings.auth;
+    this.#callers = settings.callers;
+    this.#waiting = settings.waiting;
+  }
+
+  /**
+   * Polls until this member can bootstrap or join a cluster, and returns the stored `JoinIntent`. Rejects if the
+   * cluster refuses it.
+   */
+  async run(): Promise<JoinIntent> {
+    const { disk, clock } = this.#ports;
+    const { name, advertisePeerUrls, dataDir } = this.#options;
+    const stored = await readIntent(disk, this.#options);
+    const isOwn = stored?.self.name === name && hasSameItems(stored.self.peerUrls, advertisePeerUrls);
+    const resumed = isOwn && !stored.hasWal ? stored : undefined;
+    if (resumed?.placement !== undefined) return resumed;
+    let self = resumed?.self ?? (await this.#chooseId());
+    const state = (await hasOldData(disk, dataDir)) ? "removed" : "empty";
+    this.status = statusOf({
+      state,
+      self,
+      clusterName: clusterNameOf(this.#options),
+      bootstrapExpect: this.#join.bootstrapExpect,
+    });
+    for (let round = 0; ; round++) {
+      const outcome = await this.#round(self);
+      if (typeof outcome === "object") {
+        assert(
+          outcome.members.some(({ id }) => id === self.id),
+          "a placement includes the new member",
+        );
+        await this.#waiting.clear();
+        this.status = undefined;
+        await writeIntent(disk, this.#options, { self, placement: outcome });
+        return { self, placement: outcome };
+      }
+      if (outcome === "newId") {
+        self = await this.#chooseId();
+        this.status = { ...this.status, self };
+      }
+      await waitMs(clock, pauseMsAfter(round));
+    }
+  }
+
+  async #chooseId(): Promise<Participant> {
+    const { disk, random } = this.#ports;
+    const { name, advertisePeerUrls: peerUrls } = this.#options;
+    const self = { id: formatId(random.uint64() || 1n), name, peerUrls };
+    await writeIntent(disk, this.#options, { self });
+    return self;
+  }
+
+  async #round(self: Participant): Promise<Placement | "newId" | undefined> {
+    const { peerClient, log } = this.#ports;
+    const { bootstrapExpect } = this.#join;
+    const responses = await surveyPeers(peerClient, this.#join.urls, { id: self.id, except: self.peerUrls });
+    const callers = this.#callers.hasListened ? this.#callers.recent : undefined;
+    const decision = decide("empty", {
+      self,
+      callers,
+      clusterName: clusterNameOf(this.#options),
+      bootstrapExpect,
+      hasOldData: this.status!.state === "removed",
+      responses,
+    });
+    this.status = { ...this.status!, emptyIds: (decision.kind === "wait" && decision.emptyIds) || [] };
+    switch (decision.kind) {
+      case "wait":
+        return this.#waits(decision.reason);
+      case "called": {
+        // Do not join the caller's cluster automatically: the incoming connection is not authenticated, so this member
+        // must not send its join token to that URL.
+        const { clusterId, peerUrls } = decision.caller;
+        return this.#needsOperator(
+          "second-cluster",
+          `this member has no data, but cluster ${clusterId} dials it: ` +
+            `mount its volume, or add ${peerUrls[0]} to --join`,
+        );
+      }
+      case "newId":
+        return "newId";
+      case "join":
+        return this.#register(self, decision.leaderUrl);
+      case "bootstrap":
+        this.bootstrapReason = decision.reason;
+        log.info("bootstrapping a cluster", { "cluster-id": decision.placement.clusterId, reason: decision.reason });
+        return decision.placement;
+      default:
+        return decision satisfies never;
+    }
+  }
+
+  async #register(self: Participant, leaderUrl: string): Promise<Placement | "newId" | undefined> {
+    const { peerClient, log } = this.#ports;
+    const body = json({ self, clusterName: clusterNameOf(this.#options), token: await this.#auth.token() });
+    const response = await peerClient
+      .ask(leaderUrl, { method: "POST", path: joinPaths.join, body })
+      .catch((error: Error) => error);
+    if (response instanceof Error) return this.#waits(`the request to ${leaderUrl} failed: ${response.message}`);
+    const { status } = response;
+    const fields = fieldsOf(response.body);
+    const placement = status === joinStatuses.ok ? validated(placementSchema, fields) : undefined;
+    if (placement?.members.some(({ id }) => id === self.id)) {
+      log.info("joining a cluster as a learner", { "cluster-id": placement.clusterId, "local-member-id": self.id });
+      return placement;
+    }
+    if (status === joinStatuses.idUsed) return "newId";
+    const reason = typeof fields["error"] === "string" ? fields["error"] : `HTTP ${status}`;
+    if (status === joinStatuses.otherCluster) return this.#needsOperator("cluster-name", reason);
+    if (status === joinStatuses.refused || status === joinStatuses.duplicate || status === joinStatuses.malformed)
+      throw new Error(`${leaderUrl} refused the join request: ${reason}`);
+    return this.#waits(reason);
+  }
+
+  async #needsOperator(code: WaitCode, reason: string): Promise<undefined> {
+    await this.#waiting.set({ code, reason, command: "", loses: "" });
+    return undefined;
+  }
+
+  async #waits(reason: string): Promise<undefined> {
+    await this.#waiting.clear();
+    if (reason !== this.#loggedReason) this.#ports.log.warn("waiting to join a cluster", { reason });
+    this.#loggedReason = reason;
+    return undefined;
+  }
+}

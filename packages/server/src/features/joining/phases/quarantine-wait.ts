@@ -1,0 +1,210 @@
+/**
+ * The wait of a server with a quarantined data directory. It inspects the directory once. Every second it then gathers
+ * the evidence, lets `decide.ts` decide, and publishes the result.
+ *
+ * The server holds the lock of the directory only for moments, so `etcdutl` can export or recover it meanwhile.
+ */
+
+import { AssertionError } from "../../../lib/assert.ts";
+import { waitMs, within } from "../../../lib/wait.ts";
+import { type MemberOptions, type MemberPorts, whenFree } from "../../../member/index.ts";
+import { DiskError, type PeerClient } from "../../../ports/index.ts";
+import {
+  type BackupEnd,
+  consultBackup,
+  type ForcedStartPorts,
+  readSurvivor,
+  readWitnessTerm,
+  type Survivor,
+} from "../../recovery/index.ts";
+import type { DataCopy } from "../copies/data-copy.ts";
+import { copyOfSurvivor, readStoredNotes } from "../copies/describe-copy.ts";
+import { recoverCommand } from "../decide/choices.ts";
+import { decide } from "../decide/decide.ts";
+import {
+  needsEvidence,
+  rivalUrlsIn,
+  type Wait,
+  type WaitDecision,
+  type WaitEvidence,
+} from "../decide/quarantine-rules.ts";
+import type { Quarantine } from "../decide/wait-causes.ts";
+import { initialUrlsOf } from "../files/join-intent.ts";
+import { readQuarantine, type StoredQuarantine, updateQuarantine } from "../files/quarantine.ts";
+import { comparisonTiming, surveyMs } from "../joining-timing.ts";
+import { hasSameItems, type StatusResponse } from "../peers/protocol.ts";
+import { isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
+import type { Waiting } from "./waiting.ts";
+
+/** The settings and interfaces of the server that waits. */
+export interface WaitParts {
+  readonly ports: MemberPorts & ForcedStartPorts;
+  readonly options: MemberOptions;
+  /** The absolute paths, for printed commands. */
+  readonly directories: { readonly dataDir: string; readonly walDir: string };
+  /** The URLs of `--join`; undefined without that flag. */
+  readonly joinUrls: readonly string[] | undefined;
+  readonly hasJoinToken: boolean;
+  /** The client for status requests. It must have a short timeout. */
+  readonly client: PeerClient;
+  readonly waiting: Waiting;
+  /**
+   * Carries out a recovery that `etcdutl recover` has requested, if there is one. Resolves with whether it has begun.
+   */
+  beginRecovery(): Promise<boolean>;
+}
+
+/** The decision that has ended a wait, and the quarantine that it applies to. */
+export type WaitOutcome = Exclude<WaitDecision, Wait> & { readonly quarantine: Quarantine };
+
+const backupPollMs = 30_000;
+/** The maximum number of peer URLs that are asked, apart from those of `--join`. */
+const urlsMax = 64;
+
+/** One wait of one server. Call `run` once. */
+export class QuarantineWait {
+  /** The data in the directory, which the server shows to its peers; undefined unless it has been read. */
+  own: DataCopy | undefined;
+  readonly #parts: WaitParts;
+  #survivor: Survivor | undefined;
+  #isInspected = false;
+  #witnessTerm = 0;
+  #backup: { readonly end: BackupEnd | undefined; readonly dueMs: number } | undefined;
+
+  constructor(parts: WaitParts) {
+    this.#parts = parts;
+  }
+
+  /** Waits without a limit. Resolves with undefined if there is no quarantine, or a quorum recovery has begun. */
+  async run(): Promise<WaitOutcome | undefined> {
+    const { ports, options, waiting, beginRecovery } = this.#parts;
+
+    for (; ; await waitMs(ports.clock, comparisonTiming.pollMs)) {
+      const quarantine = await readQuarantine(ports.disk, options.dataDir);
+      if (quarantine === undefined || (await beginRecovery())) return waiting.clear().then(() => undefined);
+
+      const evidence = await this.#gather(quarantine);
+      const decision = decide("quarantined", evidence);
+      if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, quarantine }));
+
+      await this.#store(quarantine, { decision, evidence });
+      await this.#publish(decision);
+    }
+  }
+
+  async #gather(quarantine: Quarantine): Promise<WaitEvidence> {
+    const { options, joinUrls, hasJoinToken } = this.#parts;
+    const self = { name: options.name, peerUrls: options.advertisePeerUrls, hasJoinToken };
+    if (!needsEvidence(quarantine, { hasJoin: joinUrls !== undefined }))
+      return {
+        quarantine,
+        self,
+        listed: joinUrls && [],
+        own: undefined,
+        responses: [],
+        backup: undefined,
+        witnessTerm: 0,
+      };
+
+    if (!this.#isInspected) await this.#inspect();
+    const { own } = this;
+    const initial = joinUrls === undefined ? initialUrlsOf(options) : [];
+    const all = [...peerUrlsOf(own?.members), ...(quarantine.rivalUrls ?? []), ...initial];
+    const unlisted = all.filter((url) => !joinUrls?.includes(url));
+    const [listed, known] = await Promise.all([this.#survey(joinUrls ?? []), this.#survey(unlisted.slice(0, urlsMax))]);
+
+    // A peer with later data may know members that this one does not.
+    const asked = [...(joinUrls ?? []), ...unlisted, ...[...listed, ...known].map(({ url }) => url)];
+    const learned = [...listed, ...known].flatMap(({ status }) => peerUrlsOf(status?.copy?.members));
+    const further = await this.#survey(learned.filter((url) => !asked.includes(url)).slice(0, urlsMax));
+
+    const responses = [...listed, ...known, ...further];
+    const backup = responses.some(isLeader) ? undefined : await this.#backupEnd();
+    return { quarantine, self, own, responses, backup, listed: joinUrls && listed, witnessTerm: this.#witnessTerm };
+  }
+
+  /** Reads the data directory. If it is corrupt, `own` stays undefined, and the member can only join again. */
+  async #inspect(): Promise<void> {
+    const { ports, options } = this.#parts;
+    this.#isInspected = true;
+
+    const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
+    try {
+      this.#survivor = await readSurvivor(ports, options);
+      this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readStoredNotes(ports.disk, options));
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      ports.log.warn("cannot read the data directory", { error: (error as Error).message });
+    } finally {
+      await lock.release();
+    }
+
+    const term = this.#survivor && within(ports.clock, surveyMs, readWitnessTerm(ports, this.#survivor));
+    this.#witnessTerm = (await term) ?? 0;
+  }
+
+  /**
+   * Asks the servers at `urls` for their copies. It leaves out this server, but not a running member at its address.
+   */
+  async #survey(urls: readonly string[]): Promise<StatusResponse[]> {
+    const { client, options } = this.#parts;
+    const responses = await surveyPeers(client, urls, { wantsCopy: true });
+
+    const isSelf = ({ status }: StatusResponse) =>
+      status?.state === "waiting" && hasSameItems(status.self?.peerUrls ?? [], options.advertisePeerUrls);
+    return responses.filter((response) => !isSelf(response));
+  }
+
+  async #backupEnd(): Promise<BackupEnd | undefined> {
+    const { clock, backup } = this.#parts.ports;
+    const survivor = this.#survivor;
+    if (survivor === undefined) return undefined;
+
+    if (this.#backup === undefined || clock.nowMs() >= this.#backup.dueMs) {
+      const found = await consultBackup(clock, { survivor, store: backup?.store });
+      // Keep what an earlier read has shown: a later failure does not make those writes disappear.
+      const end = found instanceof Error ? this.#backup?.end : found;
+      this.#backup = { end, dueMs: clock.nowMs() + backupPollMs };
+    }
+    return this.#backup.end;
+  }
+
+  /** Stores the comparison and the rival's URLs. It skips that while a tool has the lock, or if the disk is full. */
+  async #store(stored: StoredQuarantine, { decision, evidence }: { decision: Wait; evidence: WaitEvidence }) {
+    const { ports, options } = this.#parts;
+    const { disk, clock } = ports;
+    const comparison = { histories: decision.histories, choices: decision.choices };
+    const rivalUrls = rivalUrlsIn(evidence).slice(0, urlsMax);
+
+    const isRecent = Math.abs(clock.wallMs() - (stored.comparedMs ?? 0)) < comparisonTiming.refreshMs;
+    const isSame = JSON.stringify(comparison.choices) === JSON.stringify(stored.comparison?.choices);
+    if (isRecent && isSame && decision.quarantine === stored && hasSameItems(rivalUrls, stored.rivalUrls ?? [])) return;
+
+    try {
+      const lock = await disk.lockDirectory(options.dataDir);
+      try {
+        // A tool may have replaced the data since the quarantine was read.
+        if ((await readQuarantine(disk, options.dataDir)) === undefined) return;
+        await updateQuarantine(disk, options.dataDir, {
+          ...decision.quarantine,
+          rivalUrls,
+          comparison,
+          comparedMs: clock.wallMs(),
+        });
+      } finally {
+        await lock.release();
+      }
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+    }
+  }
+
+  #publish({ quarantine: { code }, reason, suggested, histories, choices }: Wait): Promise<void> {
+    const { waiting, directories } = this.#parts;
+    const step = {
+      command: recoverCommand(directories.dataDir, suggested),
+      loses: choices.find(({ keep }) => keep === suggested)?.loses ?? "",
+    };
+    return waiting.set({ code, reason, ...step, directories, comparison: { histories, choices } });
+  }
+}
