@@ -28,9 +28,9 @@ import {
   leaveCluster,
   logConfiguration,
   olderMetricNames,
-  RemovedError,
-  RestartError,
+  type Running,
   type RunningServer,
+  runServer,
   StatefulSetPod,
   startGateway,
   startLegacyMachine,
@@ -100,7 +100,7 @@ async function runCommandLine(words: readonly string[], pod?: PodConfig): Promis
   process.exitCode = parsed.exitCode;
 }
 
-/** Starts the server, and resolves once it serves clients. The server then runs until it is stopped. */
+/** Runs the server until it is stopped, its member is removed, or it fails. */
 async function run(parsed: { config: ServerConfig; warnings: readonly string[] }, inPod?: PodConfig): Promise<void> {
   let { config } = parsed;
   const log = openLog(config.log);
@@ -114,7 +114,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   const ports = { clock, random: new NodeRandom(), disk, log, memory: openProcessMemory(config.memoryLimit, log) };
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   const pod = inPod && new StatefulSetPod(inPod, config, { ...ports, metrics });
-  let server: (Pick<RunningServer, "stop"> & Partial<RunningServer>) | undefined;
+  let server: (Running & Partial<RunningServer>) | undefined;
   handleDaemonSignals(() => ({ ...build, ...describeMember(server?.member) }));
   const stop = async ({ graceMs, exitCode }: { graceMs: number; exitCode: number }) => {
     try {
@@ -135,35 +135,40 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
     void stop({ graceMs: failGraceMs, exitCode: 1 });
   };
 
-  const serve = async (): Promise<void> => {
-    const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
-    const callbacks = { onFatal, onRemoved: shutDown, onRestart: () => void restart().catch(failStart) };
+  let startCount = 0;
+  const start = () => {
+    server = undefined;
+    if (startCount++ > 0) metrics = openMetrics(config);
     const versions = { runtime: process.version, ownVersion: build.version };
-    try {
-      server = await start({ config, ports: { ...ports, metrics }, log, metrics, ...versions, ...callbacks });
-    } catch (error) {
-      if (error instanceof RestartError) return restart();
-      throw error;
-    }
+    const parts = { config, ports: { ...ports, metrics }, log, metrics, ...versions, onFatal };
+    return isLegacy(config.compat) ? startLegacyMachine(parts) : startServer(parts);
+  };
+
+  let wasReady = false;
+  const onReady = (started: Running) => {
+    server = started;
     if (server.member !== undefined) void pod?.watch(server.member);
     clock.setTimer(settledMs, () => metrics.observeProcess());
+    if (wasReady) return;
+    wasReady = true;
+    tell("READY=1");
+    tuneProcess(ports);
   };
-  const restart = async () => {
-    await server?.stop(failGraceMs);
-    server = undefined;
-    metrics = openMetrics(config);
-    await serve();
-  };
-  const failStart = (error: unknown) => exitAfterFailedStart(log, error);
 
   try {
     retainInstallation();
     if (pod !== undefined) config = await pod.prepare(shutDown);
-    await serve();
+    // A removed member exits with 0, so that a supervisor does not start it again.
+    if ((await runServer(start, onReady)) === "removed") shutDown();
   } catch (error) {
-    failStart(error);
+    log.error("failed to start etcd", { error: reasonOf(error) });
+    process.exit(1);
   }
-  tell("READY=1");
+}
+
+/** Prepares a process that has begun to serve for a long run. */
+function tuneProcess(ports: { clock: NodeClock; log: PinoLogger; memory: ReturnType<typeof openProcessMemory> }): void {
+  const { clock, log } = ports;
   watchDescriptors({ clock, log });
   fitMemoryToLoad(clock, ports.memory);
   lowerV8ThreadPriority();
@@ -180,14 +185,6 @@ function fitMemoryToLoad(clock: NodeClock, memory: ReturnType<typeof openProcess
 
   releaseMemoryByLoad({ clock, memory });
   sizeYoungGenerationByLoad(memory);
-}
-
-/** Exits with 1, or with 0 for a removed member, which a supervisor should not start again. */
-function exitAfterFailedStart(log: PinoLogger, error: unknown): never {
-  if (error instanceof RemovedError) process.exit(0);
-
-  log.error("failed to start etcd", { error: reasonOf(error) });
-  process.exit(1);
 }
 
 /**

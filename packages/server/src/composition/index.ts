@@ -10,11 +10,10 @@ export { leaveCluster } from "./process/leave-cluster.ts";
 export { startLegacyMachine } from "./process/legacy-machine.ts";
 export { localFacts } from "./process/local-facts.ts";
 export { olderMetricNames } from "./process/older-metric-names.ts";
+export { type Running, runServer } from "./process/run-server.ts";
 export { logConfiguration, type ProcessFacts } from "./process/server-log.ts";
 export { startGateway } from "./process/start-gateway.ts";
 export {
-  RemovedError,
-  RestartError,
   type RunningServer,
   type ServerParts,
   startServer,

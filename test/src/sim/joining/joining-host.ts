@@ -116,7 +116,8 @@ export class JoiningHost {
       return response;
     };
 
-    joining.start({ onFatal: fail, onRemoved: exit }).then((member) => {
+    void joining.ended.then(exit);
+    joining.start({ onFatal: fail }).then((member) => {
       if (clock.isOver) return;
       process.member = member;
       world.started(this, member);

@@ -120,9 +120,10 @@ export class ServerProcess {
     const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, config);
     await trigger.consume();
 
-    const onRemoved = () =>
-      joining.wantsRestart ? this.clock.endOfTurn(() => this.#launch.onRestart()) : this.#exit();
-    const member = await joining.start({ onFatal: (error) => this.#exit(error), onRemoved });
+    void joining.ended.then((ending) =>
+      ending === "restart" ? this.clock.endOfTurn(() => this.#launch.onRestart()) : this.#exit(),
+    );
+    const member = await joining.start({ onFatal: (error) => this.#exit(error) });
     if (this.clock.isOver) return;
     this.member = member;
     joining.run(member);
@@ -140,7 +141,7 @@ export class ServerProcess {
       // A shutdown before the member has found a leader is not a failure. Real failures are reported through `onFatal`.
       if (member.lifetime.isOver && member.lifetime.failure === undefined) return;
       // As in a real server, a member that has stored a quarantine is started again.
-      if (this.#joining?.wantsRestart === true) return;
+      if (joining.isEnding) return;
       throw error;
     }
 

@@ -24,7 +24,8 @@ import type { RamContent } from "../../storage/backend/index.ts";
 import type { AdjustableLogger } from "../client/ops-options.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 import { noPeers } from "../process/journal-server.ts";
-import { type RunningServer, startServer } from "../process/start-server.ts";
+import { endingTexts } from "../process/run-server.ts";
+import { startServer } from "../process/start-server.ts";
 import { withDefaultCompaction } from "./default-compaction.ts";
 import { LockTimeoutDisk } from "./lock-timeout-disk.ts";
 
@@ -129,7 +130,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     dataDir === undefined ? undefined : new LockTimeoutDisk(dataDir, { clock, warn, syncs: !config.unsafeNoFsync });
   const compaction = await withDefaultCompaction(config, { flags, disk });
 
-  const server: RunningServer = await startServer({
+  const server = await startServer({
     config: onEarlierPorts(compaction.config, options.earlierUrls),
     ports: { clock, random, disk: disk ?? memory.disk, log, metrics },
     log: new FixedLevelLog(log),
@@ -142,8 +143,9 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     },
     runtime: runtimeVersion,
     onFatal: (error) => options.onFatal?.(error),
-    onRemoved: () => void server.stop(0),
   });
+  if ("ending" in server) throw new Error(endingTexts[server.ending]);
+  void server.ended.then(() => server.stop(0));
 
   const urls = server.clientAddresses.map((address, at) => `${config.listenClientUrls[at]!.scheme}://${address}`);
   try {

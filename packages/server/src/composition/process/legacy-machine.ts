@@ -14,29 +14,29 @@ import {
   type StandbyInfo,
   writeStandbyFile,
 } from "../../features/discovery/index.ts";
+import type { Ending } from "../../features/joining/index.ts";
 import { memberPaths } from "../../member/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
+import { type EndedStart, endingTexts, type Running } from "./run-server.ts";
 import { StandbyServer } from "./standby-server.ts";
-import { peerUrlsOfOthers, RemovedError, type RunningServer, type ServerParts, startServer } from "./start-server.ts";
-
-/** A running server or standby, which can be stopped. */
-interface Running {
-  stop(graceMs: number): Promise<void>;
-}
+import { peerUrlsOfOthers, type RunningServer, type ServerParts, startServer } from "./start-server.ts";
 
 const removalGraceMs = 500;
 
 /** Starts an etcd 0.x machine (a member or a standby). Rejects if it can run as neither. */
-export async function startLegacyMachine(parts: ServerParts): Promise<Running> {
+export async function startLegacyMachine(parts: ServerParts): Promise<Running | EndedStart> {
   const machine = new LegacyMachine(parts);
-  await machine.start();
-  return machine;
+  return (await machine.start()) ?? machine;
 }
 
 class LegacyMachine implements Running {
+  #resolveEnded: (ending: Ending) => void = () => {};
+  readonly ended = new Promise<Ending>((resolve) => {
+    this.#resolveEnded = resolve;
+  });
   readonly #parts: ServerParts;
   /** The current server or standby. */
-  #running: Running | undefined;
+  #running: Pick<Running, "stop"> | undefined;
   /** Serializes transitions between server and standby; settles when the last one is done. */
   #change: Promise<void> = Promise.resolve();
   #discovery: LegacyDiscovery | undefined;
@@ -46,7 +46,7 @@ class LegacyMachine implements Running {
     this.#parts = parts;
   }
 
-  async start(): Promise<void> {
+  async start(): Promise<EndedStart | undefined> {
     const { config, ports, log } = this.#parts;
     const { dataDir } = config;
     if (config.forgetsData) {
@@ -102,34 +102,40 @@ class LegacyMachine implements Running {
    * Starts a server, so that this machine is a cluster member. A former standby passes the cluster's peer URLs as
    * `known`, and returns to standby mode if the start fails for any reason.
    */
-  async #takePart(config: ServerConfig, known?: readonly string[]): Promise<void> {
+  async #takePart(config: ServerConfig, known?: readonly string[]): Promise<EndedStart | undefined> {
     const { ports, log } = this.#parts;
-    try {
-      // Metrics are reset for each new server, as after a restart.
-      const metrics = this.#running === undefined ? this.#parts.metrics : new PromMetrics({ process: true });
-      const onRemoved = () => this.#next(() => this.#leave(server));
-      const server: RunningServer = await startServer({
-        ...this.#parts,
-        config,
-        metrics,
-        ports: { ...ports, metrics },
-        onRemoved,
-      });
-      this.#running = server;
-      if (this.#canStandBy) await removeStandbyFile(ports.disk, config.dataDir);
-    } catch (error) {
-      if (!this.#canStandBy) throw error;
-      const refused = causeOf(error, ClusterFullError) ?? causeOf(error, RemovedError);
-      const peerUrls = refused?.peerUrls ?? known;
-      if (peerUrls === undefined) throw error;
-      log.warn("entering standby mode", { reason: (refused ?? (error as Error)).message });
-      if (refused instanceof RemovedError) await this.#setAside();
-      await this.#standBy(nothingKnown, peerUrls);
+    // Metrics are reset for each new server, as after a restart.
+    const metrics = this.#running === undefined ? this.#parts.metrics : new PromMetrics({ process: true });
+    const parts = { ...this.#parts, config, metrics, ports: { ...ports, metrics } };
+    const started = await startServer(parts).catch((error: Error) => ({ error }));
+
+    if ("error" in started) {
+      const full = causeOf(started.error, ClusterFullError);
+      const peerUrls = full?.peerUrls ?? known;
+      if (!this.#canStandBy || peerUrls === undefined) throw started.error;
+      log.warn("entering standby mode", { reason: (full ?? started.error).message });
+      return this.#standBy(nothingKnown, peerUrls);
     }
+
+    if ("ending" in started) {
+      const isRemoved = started.ending === "removed";
+      const peerUrls = isRemoved ? started.peerUrls : known;
+      if (!this.#canStandBy || peerUrls === undefined) return started;
+      log.warn("entering standby mode", { reason: endingTexts[started.ending] });
+      if (isRemoved) await this.#setAside();
+      return this.#standBy(nothingKnown, peerUrls);
+    }
+
+    this.#running = started;
+    if (this.#canStandBy) await removeStandbyFile(ports.disk, config.dataDir);
+    void started.ended.then((ending) => {
+      if (ending === "removed" && this.#canStandBy) this.#next(() => this.#leave(started));
+      else this.#resolveEnded(ending);
+    });
+    return undefined;
   }
 
   async #leave(server: RunningServer): Promise<void> {
-    if (!this.#canStandBy) return this.#parts.onRemoved();
     this.#parts.log.info("entering standby mode", { reason: "removed from the cluster" });
     const peerUrls = peerUrlsOfOthers(server.member);
     await server.stop(removalGraceMs);
@@ -137,7 +143,7 @@ class LegacyMachine implements Running {
     await this.#standBy(nothingKnown, peerUrls);
   }
 
-  async #standBy(info: StandbyInfo, peerUrls: readonly string[]): Promise<void> {
+  async #standBy(info: StandbyInfo, peerUrls: readonly string[]): Promise<undefined> {
     const { config, ports } = this.#parts;
     const standbyServer = await StandbyServer.open({ config, ports, leaderUrl: () => standBy.leaderUrl });
     const standBy: StandBy = new StandBy({

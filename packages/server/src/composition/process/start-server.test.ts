@@ -4,7 +4,7 @@ import { PinoLogger, PromMetrics, parseYaml, RamBackend, RamDisk } from "../../a
 import { parseConfig } from "../../config/index.ts";
 import type { Clock, PeerIdentity } from "../../ports/index.ts";
 import { EmbeddedWorld } from "../embedded/start-embedded.ts";
-import { RemovedError, startServer } from "./start-server.ts";
+import { startServer } from "./start-server.ts";
 
 const config = () => {
   const parsed = parseConfig({
@@ -23,7 +23,7 @@ const config = () => {
   return { ...parsed.config, listenPeerUrls: [] };
 };
 
-test("startServer() rejects with RemovedError if the member is removed after publishing itself but before serving clients", async () => {
+test("startServer() returns the removal if the member is removed after publishing itself but before serving clients", async () => {
   const { clock: real, random, network, connectionClock } = new EmbeddedWorld();
   let isWaiting = true;
   // A removed member waits briefly before it stops; here that delay is zero.
@@ -71,7 +71,6 @@ test("startServer() rejects with RemovedError if the member is removed after pub
       walTuning: { segmentSizeBytes: 1e6 },
     },
     onFatal: (error) => assert.fail(error.message),
-    onRemoved: () => assert.fail("the server has not started: nobody could stop it"),
   });
-  await assert.rejects(starting, RemovedError);
+  assert.deepEqual(await starting, { ending: "removed", peerUrls: [] });
 });

@@ -39,6 +39,7 @@ import { type Audit, openAudit } from "./open-audit.ts";
 import { openBackup } from "./open-backup.ts";
 import { openInitialRoot } from "./open-initial-root.ts";
 import { replicaSourceOf } from "./replica-source-of.ts";
+import type { EndedStart, Running } from "./run-server.ts";
 import { logServing } from "./server-log.ts";
 
 /** Configuration, dependencies and lifecycle callbacks of a server. */
@@ -55,10 +56,6 @@ export interface ServerParts {
   readonly ownVersion?: string;
   /** Called on a fatal error. The caller must stop the server and report the error. */
   onFatal(error: Error): void;
-  /** Called when the member is removed from its cluster. The caller must stop the server. */
-  onRemoved(): void;
-  /** Called when the caller must stop the server and start it again. Default: `onRemoved`. */
-  onRestart?(): void;
 }
 
 /** Overrides for a member that is embedded in another program. */
@@ -74,34 +71,12 @@ export interface ServerPlace {
 }
 
 /** A server that serves clients until it is stopped. */
-export interface RunningServer {
+export interface RunningServer extends Running {
   readonly member: FullMember;
   /** Serves an in-process client over this stream. */
   accept(stream: ByteStream): void;
   /** Bound client addresses, in the order of `--listen-client-urls`. */
   readonly clientAddresses: readonly string[];
-  /** Shuts down gracefully, waiting up to `graceMs` for in-flight requests. All data is durable when it resolves. */
-  stop(graceMs: number): Promise<void>;
-}
-
-/** Thrown by `startServer` if the member was removed from its cluster while it was stopped or starting. */
-export class RemovedError extends Error {
-  override readonly name = "RemovedError";
-  /** The last known peer URLs of the other members. */
-  readonly peerUrls: readonly string[];
-
-  constructor(peerUrls: readonly string[]) {
-    super("the member has been permanently removed from the cluster");
-    this.peerUrls = peerUrls;
-  }
-}
-
-/**
- * Thrown by `startServer` if the member stopped during startup and needs a restart. The caller must start the server
- * again.
- */
-export class RestartError extends Error {
-  override readonly name = "RestartError";
 }
 
 /**
@@ -110,8 +85,8 @@ export class RestartError extends Error {
  */
 const v2Line = { runningMax: 2, waitingMax: 64 };
 
-/** Starts a server. If a component fails to start or the member has been removed, closes everything and rejects. */
-export async function startServer(parts: ServerParts): Promise<RunningServer> {
+/** Starts a server. If a component fails to start, closes everything and rejects. */
+export async function startServer(parts: ServerParts): Promise<RunningServer | EndedStart> {
   const audit = openAudit(parts.config, parts.ports);
   try {
     return await startWithAudit(parts, audit);
@@ -122,7 +97,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
 }
 
 /** Starts everything but the audit log, which the running server closes when it stops. */
-async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Promise<RunningServer> {
+async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Promise<RunningServer | EndedStart> {
   const { config, ports, log, metrics } = parts;
   const signer = await openTokenSigner(config, ports);
   const tlsStatus = new TlsStatus(metrics);
@@ -131,11 +106,7 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
     (config.journal === undefined ? await PeerServer.open({ config, tlsStatus, ...ports }) : noPeers);
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), ownVersion: parts.ownVersion, walTuning: parts.place?.walTuning ?? {} };
-  const removal: Removal = new Removal(() =>
-    joining?.wantsRestart && parts.onRestart ? parts.onRestart() : parts.onRemoved(),
-  );
-  const onRemoved = () => removal.happened();
-  const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options, onRemoved });
+  const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options });
   audit?.observe(member);
   joining?.run(member);
 
@@ -168,9 +139,11 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
     log.info("closed etcd server", identity);
   };
   const listeners = new ListenerOpening(member, clients, { becomesStandby: isLegacy(config.compat) });
-  try {
+  const ended = joining?.ended ?? new Promise<never>(() => {});
+  const open = async () => {
     declareVersions(member, parts);
-    await Promise.race([publish(member, parts), removal.asError(member), listeners.openWhenIsolated()]);
+    await Promise.race([publish(member, parts), ended, listeners.openWhenIsolated()]);
+    if (joining?.isEnding) return;
 
     // An operator may need the client port to end a pause of writes.
     const recording = recordLegacyMachine(member, { config, ...ports });
@@ -181,15 +154,17 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
     peers.showPages(createPeerPages(config, pages));
     await listeners.open();
     keeper?.start();
-    removal.endStart(member);
-  } catch (error) {
+  };
+  const failure = await open().catch((error: Error) => error);
+  if (failure !== undefined || joining?.isEnding) {
     await listeners.giveUp();
     await stop(0);
-    throw joining?.wantsRestart ? new RestartError("the member must be started again", { cause: error }) : error;
+    if (!joining?.isEnding) throw failure;
+    return { ending: await ended, peerUrls: peerUrlsOfOthers(member) };
   }
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
   log.info("ready to serve client requests", { "client-urls": clients.addresses });
-  return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), stop };
+  return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), ended, stop };
 }
 
 function declareVersions({ memberId }: FullMember, { config, metrics, runtime }: ServerParts): void {
@@ -227,7 +202,7 @@ async function startMemberBehind(
   peers: PeerSide,
   parts: ServerParts & { readonly passwords: Passwords; readonly options: JoiningOptions },
 ): Promise<{ readonly member: FullMember; readonly joining?: Joining<FullMemberPorts, FullMember> }> {
-  const { config, ports, passwords, options, onFatal, onRemoved } = parts;
+  const { config, ports, passwords, options, onFatal } = parts;
   const memberPorts: FullMemberPorts = {
     ...ports,
     passwords,
@@ -253,45 +228,10 @@ async function startMemberBehind(
     const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
     listenWhileWaiting(joining.waiting, { config, ...ports });
     if (peers instanceof PeerServer) peers.serveEarly(joining);
-    return { member: await joining.start({ onFatal, onRemoved }), joining };
+    return { member: await joining.start({ onFatal }), joining };
   } catch (error) {
     await peers.close();
     throw error;
-  }
-}
-
-/** Reports removal of this member from the cluster: as an error during startup, and through `onRemoved` afterwards. */
-class Removal {
-  readonly #onRemoved: () => void;
-  readonly #whileStarting: Promise<void>;
-  #failStart: () => void = () => {};
-  #isStarting = true;
-  #hasHappened = false;
-
-  constructor(onRemoved: () => void) {
-    this.#onRemoved = onRemoved;
-    this.#whileStarting = new Promise((resolve) => {
-      this.#failStart = resolve;
-    });
-  }
-
-  happened(): void {
-    if (this.#hasHappened) return;
-    this.#hasHappened = true;
-    if (this.#isStarting) this.#failStart();
-    else this.#onRemoved();
-  }
-
-  /** Marks the end of startup. Throws if the member has been removed in the meantime. */
-  endStart(member: FullMember): void {
-    if (this.#hasHappened) throw new RemovedError(peerUrlsOfOthers(member));
-    this.#isStarting = false;
-  }
-
-  /** Rejects once the member is removed while the server starts; stays pending otherwise. */
-  async asError(member: FullMember): Promise<never> {
-    await this.#whileStarting;
-    throw new RemovedError(peerUrlsOfOthers(member));
   }
 }
 

@@ -11,7 +11,7 @@ export { recordFormerPeers } from "./files/former-peers.ts";
 export type { JoinConfig } from "./files/join-intent.ts";
 export { moveAside } from "./files/old-data.ts";
 export { requestRejoin } from "./files/quarantine.ts";
-export { Joining, type JoiningOptions } from "./joining.ts";
+export { type Ending, Joining, type JoiningOptions } from "./joining.ts";
 export { clusterNameOf } from "./peers/cluster-name.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peers/peer-auth.ts";
 export { json, jsonResponse } from "./peers/protocol.ts";

@@ -89,17 +89,20 @@ interface Intent extends Forcing, StartTerms {
   readonly isNew?: boolean;
 }
 
+/** Why a server must stop: to exit with 0, to start again with a new `Joining`, or after a call of `onFatal`. */
+export type Ending = "removed" | "restart" | "failed";
+
 /**
  * Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run`
  * once each.
  */
 export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly waiting: Waiting;
-  /**
-   * Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits
-   * with 0.
-   */
-  wantsRestart = false;
+  #resolveEnded: (ending: Ending) => void = () => {};
+  /** Resolves when the member was removed or needs a restart, once the reason is stored. */
+  readonly ended = new Promise<Ending>((resolve) => {
+    this.#resolveEnded = resolve;
+  });
   readonly #ports: Ports;
   readonly #startMember: StartMember<Ports, Started>;
   readonly #options: JoiningOptions;
@@ -110,7 +113,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly #client: PeerClient;
   /** The automatic actions that were taken before the member and its audit log existed. `run` records them. */
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
-  #callbacks: MemberCallbacks | undefined;
+  #callbacks: Pick<MemberCallbacks, "onFatal"> | undefined;
   #phase: Phase = { kind: "starting" };
   #intent: Intent = {};
   #isEnding = false;
@@ -133,6 +136,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   get #guarded(): GuardedMember | undefined {
     return this.#phase.kind === "running" ? this.#phase.guarded : undefined;
+  }
+
+  /** Whether `ended` has resolved, or is about to. */
+  get isEnding(): boolean {
+    return this.#isEnding;
   }
 
   /** Records the sender of a Raft stream request. Call it for every such request, even before the member runs. */
@@ -158,7 +166,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   /**
    * Starts the member, like `startMember`. It waits without a limit while the member may not run, or has no cluster.
    */
-  async start(callbacks: MemberCallbacks): Promise<Started> {
+  async start(callbacks: Pick<MemberCallbacks, "onFatal">): Promise<Started> {
     const { disk } = this.#ports;
     const { dataDir } = this.#options;
     this.#callbacks = callbacks;
@@ -365,18 +373,20 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return guarded.start(this.#startMember, { ports: this.#ports, callbacks });
   }
 
-  /** Stores the quarantine, if any, and then calls `onRemoved` to stop the server. Later calls do nothing. */
+  /** Stores the quarantine, if any, and then resolves `ended`. Later calls do nothing. */
   #end({ restarts, quarantine }: AfterRemoval): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
-    this.wantsRestart = restarts;
 
     const callbacks = this.#callbacks;
     assert(callbacks !== undefined, "only a member that was started ends");
     const stored = quarantine && writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
     Promise.resolve(stored).then(
-      () => callbacks.onRemoved(),
-      (error: Error) => callbacks.onFatal(error),
+      () => this.#resolveEnded(restarts ? "restart" : "removed"),
+      (error: Error) => {
+        callbacks.onFatal(error);
+        this.#resolveEnded("failed");
+      },
     );
   }
 
