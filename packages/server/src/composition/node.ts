@@ -41,6 +41,7 @@ export {
   defragmentDirectory,
   exportDirectory,
   type JournalRestore,
+  type OfflinePorts,
   type RestoredMember,
   rebuildDirectory,
   recoverDirectory,

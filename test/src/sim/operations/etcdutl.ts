@@ -65,13 +65,13 @@ export async function keepThis(
 export async function keepBackup(world: OperationsWorld, machine: Machine): Promise<void> {
   // The tool waits before it restores, and meanwhile another recovery can change what the backup has.
   let kept: readonly number[] | undefined;
-  const beforeRestore = async () => {
+  const onOpenArchive = async () => {
     const replay = await world.storage.archive.restore().catch(() => undefined);
     kept = replay && historyOf(replay.state);
     replay?.close();
   };
 
-  const report = await world.finish(runRecover(world, { machine, keep: "backup", beforeRestore })).catch(refusalIn);
+  const report = await world.finish(runRecover(world, { machine, keep: "backup", onOpenArchive })).catch(refusalIn);
   if (report instanceof Error) return world.note(`> ${report.message}`);
 
   world.count("choices of the backup");

@@ -1,16 +1,7 @@
 /** Offline operations on a backup archive: list, verify, restore, and export as a snapshot file. */
 
 import { type CopyWay, describeLeftOut } from "@etcd-ts/proto";
-import {
-  type ArchiveAccess,
-  LmdbBackend,
-  NodeClock,
-  NodeDisk,
-  NodeRandom,
-  openArchive,
-  openSha256,
-  withScratchDirectory,
-} from "../../adapters/index.ts";
+import { type ArchiveAccess, LmdbBackend, openSha256, withScratchDirectory } from "../../adapters/index.ts";
 import {
   type ArchivedHistory,
   type ArchivePoint,
@@ -36,8 +27,9 @@ import {
 import { extensions, heldKinds, snapshotPrefixes } from "../../features/index.ts";
 import { atOnce } from "../../lib/slices.ts";
 import { type RestoreOptions, restoreMember, snapshotFileContent } from "../../member/index.ts";
-import { type Backend, type ObjectStore, silentLogger, unreadMetrics } from "../../ports/index.ts";
+import type { Backend, ObjectStore } from "../../ports/index.ts";
 import { databasePieces, writeDatabase } from "../../storage/bolt/index.ts";
+import { type OfflinePorts, offlinePorts } from "./offline-ports.ts";
 
 /**
  * Maximum number of old revisions (about 8 MB of key index) that a restore keeps if `--bump-revision` will compact them
@@ -47,6 +39,8 @@ const restoredHistoryMax = 2 ** 17;
 
 /** The location of a backup archive, the point in time to read from it, and callbacks for progress and warnings. */
 export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
+  /** Default: those of this machine. */
+  readonly ports?: OfflinePorts;
   /** The folder in which scratch stores are created. Default: the system's temporary folder. */
   readonly scratchDir?: string | undefined;
   onProgress?(progress: ReplayProgress): void;
@@ -120,8 +114,7 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
     const { revisionBump } = options;
     const historyMax = revisionBump > 0 ? restoredHistoryMax : undefined;
     let point!: ArchivePoint;
-    const ports = { ...parts.ports, disk: new NodeDisk(), openBackend: (path: string) => LmdbBackend.open(path) };
-    await restoreMember(ports, options, async (backend) => {
+    await restoreMember(parts.ports, options, async (backend) => {
       const replay = await restorePoint({ ...parts, backend, historyMax }, plan, source);
       replay.close();
       warnOfLeftOut(source, "backup", replay.state);
@@ -197,10 +190,10 @@ function restoredPoint(point: ArchivePoint, { timeline, chosen }: RestorePlan): 
 
 /** Opens an archive, and closes it when `use` has finished. */
 export async function withArchive<Result>(
-  access: ArchiveAccess,
+  { ports = offlinePorts(), ...access }: ArchiveSource,
   use: (store: ObjectStore) => Promise<Result>,
 ): Promise<Result> {
-  const store = await openArchive(access);
+  const store = await ports.openArchive(access.url, access);
   return await use(store).finally(() => store.close());
 }
 
@@ -214,10 +207,6 @@ function withScratchStore<Result>(
   });
 }
 
-function partsOf({ onProgress = () => {}, warn = () => {} }: ArchiveSource) {
-  return {
-    ports: { clock: new NodeClock(), random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics, extensions },
-    onProgress,
-    warn,
-  };
+function partsOf({ ports = offlinePorts(), onProgress = () => {}, warn = () => {} }: ArchiveSource) {
+  return { ports: { ...ports, extensions }, onProgress, warn };
 }

@@ -1,18 +1,9 @@
 /** Offline operations on local data directories: snapshot restore, v2 backup and defragmentation. */
 
 import type { BoltFile } from "@etcd-ts/bbolt";
-import {
-  LmdbBackend,
-  NodeClock,
-  NodeDisk,
-  NodeRandom,
-  peekBuckets,
-  RamBackend,
-  rewriteBoltFile,
-} from "../../adapters/index.ts";
+import { LmdbBackend, NodeDisk, peekBuckets, RamBackend, rewriteBoltFile } from "../../adapters/index.ts";
 import { kindsWithoutV2, snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
-
 import {
   backUpV2,
   memberPaths,
@@ -21,7 +12,8 @@ import {
   refuseIncomplete,
   restoreMember,
 } from "../../member/index.ts";
-import { type Bucket, DiskError, diskErrorCodes, type Logger, silentLogger, unreadMetrics } from "../../ports/index.ts";
+import { type Bucket, type Clock, DiskError, diskErrorCodes, type Logger, silentLogger } from "../../ports/index.ts";
+import { type OfflinePorts, offlinePorts } from "./offline-ports.ts";
 
 /** The IDs of a restored member and its cluster. */
 export type RestoredMember = Awaited<ReturnType<typeof restoreMember>>;
@@ -32,10 +24,8 @@ export function restoreDirectory(
   options: RestoreOptions & { readonly dropsV2?: boolean },
   log: Logger = silentLogger,
 ): Promise<RestoredMember> {
-  const ports = { clock: new NodeClock(), disk: new NodeDisk(), log, metrics: unreadMetrics };
-  const openBackend = (path: string) => LmdbBackend.open(path);
   const content = readSnapshotFile(file, { extensionPrefixes: snapshotPrefixes, dropsV2: options.dropsV2 });
-  return restoreMember({ ...ports, openBackend }, options, content);
+  return restoreMember({ ...offlinePorts(), log }, options, content);
 }
 
 /** A data directory, and the WAL directory if it is separate. */
@@ -49,8 +39,7 @@ export interface DirectoryPaths {
  * records the index of the copy, which Go etcd requires.
  */
 export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
-  const disk = new NodeDisk();
-  const ports = { clock: new NodeClock(), disk, random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics };
+  const ports = offlinePorts();
   const scratch = new RamBackend();
   const peekStore = (wanted: readonly Bucket[]) => peekBuckets(memberPaths(from).store, wanted);
   await backUpV2(ports, { from, to, scratch, peekStore, ignoredKinds: kindsWithoutV2 }).finally(() => scratch.close());
@@ -64,24 +53,22 @@ const lockPauseMs = 200;
  * forever.
  */
 export async function whileStopped<T>(
-  dataDir: string,
-  timeoutMs: number,
-  use: (disk: NodeDisk) => Promise<T>,
+  { disk, clock }: OfflinePorts,
+  { dataDir, timeoutMs }: { readonly dataDir: string; readonly timeoutMs: number },
+  use: () => Promise<T>,
 ): Promise<T> {
-  const disk = new NodeDisk();
-  return retryWhileLocked(timeoutMs, async () => {
+  return retryWhileLocked(clock, timeoutMs, async () => {
     const lock = await disk.lockDirectory(dataDir);
     try {
       await refuseIncomplete(disk, dataDir);
-      return await use(disk);
+      return await use();
     } finally {
       await lock.release();
     }
   });
 }
 
-async function retryWhileLocked<T>(timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
-  const clock = new NodeClock();
+async function retryWhileLocked<T>(clock: Clock, timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
   const endMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : clock.nowMs() + timeoutMs;
   for (;;) {
     try {
@@ -101,16 +88,17 @@ async function retryWhileLocked<T>(timeoutMs: number, attempt: () => Promise<T>)
  * `timeoutMs`; 0 waits forever.
  */
 export async function defragmentDirectory(dataDir: string, timeoutMs: number): Promise<void> {
+  const ports = offlinePorts();
   const disk = new NodeDisk();
   const { store, snapshots } = memberPaths({ dataDir, walDir: undefined });
 
   if ((await disk.stat(store)) === undefined) {
     const database = `${snapshots}/db`;
     if ((await disk.stat(database)) === undefined) throw new Error(`stat ${store}: no such file or directory`);
-    return retryWhileLocked(timeoutMs, () => rewriteBoltFile(disk, database));
+    return retryWhileLocked(ports.clock, timeoutMs, () => rewriteBoltFile(disk, database));
   }
 
-  await whileStopped(dataDir, timeoutMs, async () => {
+  await whileStopped(ports, { dataDir, timeoutMs }, async () => {
     const backend = LmdbBackend.open(store);
     await backend.defragment();
     await backend.close();

@@ -1,7 +1,7 @@
 /** Exports a local data directory: for migration back to the Go etcd, or as a snapshot. */
 
 import type { CopyWay, OptionalKind } from "@etcd-ts/proto";
-import { BcryptPasswords, LmdbBackend, NodeClock, NodeRandom, openSha256 } from "../../adapters/index.ts";
+import { BcryptPasswords, openSha256 } from "../../adapters/index.ts";
 import { extensions, heldKinds } from "../../features/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { atOnce } from "../../lib/slices.ts";
@@ -13,12 +13,12 @@ import {
   isJournalDirectory,
   memberPaths,
 } from "../../member/index.ts";
-import { silentLogger, unreadMetrics } from "../../ports/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import type { QuotaRules } from "../../state/quota/index.ts";
 import { readQuotaRules } from "../../state/quota/index.ts";
 import { firstReleaseWithoutTree, surveyV2 } from "../../state/v2/index.ts";
 import { whileStopped } from "./data-directory.ts";
+import { offlinePorts } from "./offline-ports.ts";
 
 /**
  * The bcrypt cost for hashing the passwords that a member of etcd 3.4 wrote to the WAL in plain text. It is the default
@@ -48,12 +48,13 @@ export interface ExportedDirectory extends ExportedStore {
  * by default `member/snap/db`. Rejects if the member is still running after `timeoutMs`; 0 waits forever.
  */
 export function exportDirectory(options: DirectoryExport, timeoutMs: number): Promise<ExportedDirectory> {
-  return whileStopped(options.dataDir, timeoutMs, async (disk) => {
+  const ports = { ...offlinePorts(), extensions };
+  const { disk, openBackend } = ports;
+
+  return whileStopped(ports, { ...options, timeoutMs }, async () => {
     const { store, snapshots } = memberPaths(options);
-    const openBackend = (path: string) => LmdbBackend.open(path);
     const backend = openBackend(store);
     try {
-      const ports = { clock: new NodeClock(), disk, log: silentLogger, metrics: unreadMetrics, extensions };
       const membership = new Membership({ backend });
       const held = heldKinds({ backend, membership, v2: atOnce(surveyV2(backend)) });
 
@@ -69,7 +70,7 @@ export function exportDirectory(options: DirectoryExport, timeoutMs: number): Pr
       const { snapshotPath: path = `${snapshots}/db`, skipsWal = false } = options;
       const passwords = new BcryptPasswords({ cost: bcryptCost });
       const walEntryCount = await exportSnapshot(
-        { ...ports, passwords, openBackend, random: new NodeRandom(), openDigest: openSha256 },
+        { ...ports, passwords, openDigest: openSha256 },
         { options: { ...options, path, skipsWal }, backend },
       );
       const dropped = { quotas: [], rateLimits: [] };

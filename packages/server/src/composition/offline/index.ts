@@ -2,6 +2,7 @@
 
 export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirectory } from "./data-directory.ts";
 export { exportDirectory } from "./export-directory.ts";
+export type { OfflinePorts } from "./offline-ports.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
 export { cancelDirectoryRecovery, chooseInDirectory, recoverDirectory, rejoinDirectory } from "./recover-directory.ts";
 export { type JournalRestore, restoreToJournal } from "./restore-to-journal.ts";

@@ -1,5 +1,6 @@
 /** Implements `etcdutl recover`, `recover-quorum` and `rejoin` for a local data directory. */
-import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, openArchive, openWitnessStore } from "../../adapters/index.ts";
+
+import { NodeDisk } from "../../adapters/index.ts";
 import {
   type ChoiceOptions,
   chooseHistory,
@@ -10,13 +11,12 @@ import {
 import {
   type RecoveryOptions,
   type RecoveryResult,
-  type RequestPorts,
   removeRequest,
   requestRecovery,
 } from "../../features/recovery/index.ts";
 import { isJournalDirectory } from "../../member/index.ts";
-import { silentLogger } from "../../ports/index.ts";
 import { whileStopped } from "./data-directory.ts";
+import { type OfflinePorts, offlinePorts } from "./offline-ports.ts";
 import { type BackupChoice, restoreInPlace } from "./restore-in-place.ts";
 
 /** The arguments of a recovery, and the time to wait for the member to stop; 0 waits forever. */
@@ -32,16 +32,19 @@ export type DirectoryChoice = Omit<ChoiceOptions, "dataDir"> & BackupChoice & Pi
 /**
  * Lists the choices for a data directory, or carries one out. Rejects if that is refused, or if the member is running.
  */
-export async function chooseInDirectory(dataDir: string, choice: DirectoryChoice): Promise<void> {
-  const ports = requestPortsFor(dataDir);
+export async function chooseInDirectory(
+  dataDir: string,
+  choice: DirectoryChoice,
+  ports = offlinePorts(dataDir),
+): Promise<void> {
   if ((await ports.disk.stat(dataDir)) === undefined)
     throw new Error(`${dataDir} does not exist: check --data-dir, or on a new disk create it for the member's user`);
-  await refuseJournal(dataDir);
+  await refuseJournal(ports, dataDir);
 
   await chooseHistory(
     {
       ...ports,
-      whileStopped: (use) => whileStopped(dataDir, choice.timeoutMs, use),
+      whileStopped: (use) => whileStopped(ports, { ...choice, dataDir }, use),
       restoreBackup: () => restoreInPlace(ports, { ...choice, dataDir }),
     },
     { ...choice, dataDir },
@@ -64,13 +67,14 @@ export async function recoverDirectory(
   dataDir: string,
   { timeoutMs, onReport, ...options }: DirectoryRecovery,
 ): Promise<Exclude<RecoveryResult["outcome"], "refused">> {
-  const disk = new NodeDisk();
+  const ports = offlinePorts(dataDir);
+  const { disk } = ports;
   if (options.once !== undefined && options.isDryRun !== true) await disk.mkdir(dataDir);
   else if ((await disk.stat(dataDir)) === undefined) return "noData";
-  await refuseJournal(dataDir);
+  await refuseJournal(ports, dataDir);
 
-  const { outcome, plan, lines } = await whileStopped(dataDir, timeoutMs, () =>
-    requestRecovery(requestPortsFor(dataDir), { ...options, dataDir }),
+  const { outcome, plan, lines } = await whileStopped(ports, { dataDir, timeoutMs }, () =>
+    requestRecovery(ports, { ...options, dataDir }),
   );
 
   onReport?.(lines);
@@ -83,27 +87,17 @@ export async function recoverDirectory(
  * one.
  */
 export function cancelDirectoryRecovery(dataDir: string, timeoutMs: number): Promise<boolean> {
-  return whileStopped(dataDir, timeoutMs, async (disk) => {
+  const ports = offlinePorts();
+  const { disk } = ports;
+
+  return whileStopped(ports, { dataDir, timeoutMs }, async () => {
     const wasDecided = await withdrawDecision(disk, dataDir);
     return (await removeRequest(disk, dataDir)) || wasDecided;
   });
 }
 
 /** Rejects if a data directory is the cache of a journal. */
-async function refuseJournal(dataDir: string): Promise<void> {
-  if (await isJournalDirectory(new NodeDisk(), { dataDir, walDir: undefined }))
+async function refuseJournal({ disk }: OfflinePorts, dataDir: string): Promise<void> {
+  if (await isJournalDirectory(disk, { dataDir, walDir: undefined }))
     throw new Error(`${dataDir} belongs to a journal server, which has no quorum`);
-}
-
-/** Returns the real I/O interfaces for a recovery in a data directory. */
-function requestPortsFor(dataDir: string): RequestPorts {
-  return {
-    disk: new NodeDisk(),
-    clock: new NodeClock(),
-    random: new NodeRandom(),
-    log: silentLogger,
-    openBackend: (path) => LmdbBackend.open(path),
-    witness: { open: (url) => openWitnessStore(url, { ownDirs: [dataDir] }) },
-    openArchive: (url) => openArchive({ url }),
-  };
 }

@@ -2,13 +2,15 @@
  * Implements `etcdutl recover --keep backup`: replaces a member's data with the newest point of its continuous backup.
  * The restore goes to a scratch folder first, so a failure leaves the member as it was. The old data is set aside.
  */
+
 import { moveAside, recordFormerPeers } from "../../features/joining/index.ts";
-import { type Locations, locationsOf, type RequestPorts, readSurvivor } from "../../features/recovery/index.ts";
+import { type Locations, locationsOf, readSurvivor } from "../../features/recovery/index.ts";
 import { memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { restoreArchive } from "./archive-tools.ts";
 import { setArchiveDefault } from "./archive-upkeep.ts";
+import type { OfflinePorts } from "./offline-ports.ts";
 
 /**
  * The backup to restore. The locations default to those of the member's last start, and the timeline to the default
@@ -25,7 +27,7 @@ const revisionBump = 1_000_000_000;
  * Makes a member the only one of a restored cluster, and returns the lines for the operator. The caller has the lock.
  */
 export async function restoreInPlace(
-  ports: RequestPorts,
+  ports: OfflinePorts,
   choice: BackupChoice & { readonly dataDir: string },
 ): Promise<string[]> {
   const { disk, clock, random } = ports;
@@ -47,7 +49,7 @@ export async function restoreInPlace(
   const lines: string[] = [];
   const warn = (message: string) => void lines.push(`Warning: ${message}`);
   const point = await restoreArchive(
-    { url, keyFile, timeline, warn },
+    { ports, url, keyFile, timeline, warn },
     {
       ...scratch,
       name: self.name,
@@ -63,7 +65,7 @@ export async function restoreInPlace(
 
   // The restored cluster replaces only the timeline that it continues, so that one must first replace all others.
   if (timeline !== undefined)
-    await setArchiveDefault({ url, timeline }).catch(({ message }: Error) =>
+    await setArchiveDefault({ ports, url, timeline }).catch(({ message }: Error) =>
       warn(`cannot make timeline ${timeline} the backup's default (${message}). Run etcdctl doctor later`),
     );
 

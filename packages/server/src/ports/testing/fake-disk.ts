@@ -162,7 +162,11 @@ export class FakeDisk implements Disk {
       if (node === undefined) throw failure("notFound", "rename", from);
       const source = this.#makeParents(from);
       const target = this.#makeParents(to);
-      assert(source.parent === target.parent, "the fake disk renames within one directory");
+      if (source.parent !== target.parent) {
+        // Each directory is synced by itself, so a power cut can leave both names, or neither.
+        target.parent.change([[target.name, node]]);
+        return source.parent.change([[source.name, undefined]]);
+      }
       source.parent.change([
         [source.name, undefined],
         [target.name, node],
