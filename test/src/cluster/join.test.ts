@@ -61,7 +61,7 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   await returning.logged("starting local member");
   const recover = ["recover-quorum", "--data-dir", nodes[0].dataDir, "--once", "1"];
   const report = await runProgram(bin("etcdutl"), [...recover, "--dry-run"]);
-  assert.match(report.stdout, /Loses: any write .* after index \d+.*Nothing was changed/s);
+  assert.match(report.stdout, /Loses: any write .* after revision \d+.*Nothing was changed/s);
   await runProgram(bin("etcdutl"), recover.slice(0, 3));
   assert.match((await runProgram(bin("etcdutl"), [...recover, "--cancel"])).stdout, /Canceled/);
   assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /only member/);

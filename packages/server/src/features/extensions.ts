@@ -6,6 +6,7 @@
 import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../state/apply/index.ts";
 import { autopilotExtension } from "./autopilot/index.ts";
 import { quotaExtension } from "./limits/index.ts";
+import { revisionExtension } from "./recovery/index.ts";
 import { replicaExtension } from "./replica/index.ts";
 import { witnessExtension } from "./witness/index.ts";
 
@@ -14,6 +15,7 @@ const byName = {
   quota: quotaExtension,
   witness: witnessExtension,
   autopilot: autopilotExtension,
+  revision: revisionExtension,
 } as const satisfies Record<string, Extension>;
 
 /** The descriptors of all extensions of this release. */

@@ -23,7 +23,15 @@ import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
-import { noticeCancellation, OldWitnesses, OldWitnessRepair, WritePause } from "./recovery/index.ts";
+import {
+  type BumpRequest,
+  noticeCancellation,
+  OldWitnesses,
+  OldWitnessRepair,
+  RevisionBump,
+  readBumpRequest,
+  WritePause,
+} from "./recovery/index.ts";
 import { Replica, type ReplicaSource } from "./replica/index.ts";
 import { type FenceAddress, readTakeovers, Witness, type WitnessOptions } from "./witness/index.ts";
 
@@ -73,6 +81,7 @@ export type FullMember = Member & Features;
 interface CreatingPorts extends FeaturePorts, Partial<Pick<MemberPorts, "peerClient">> {
   /** The takeovers of the data directory, which pause writes from the start. */
   readonly takeovers?: readonly FenceAddress[];
+  readonly bump?: BumpRequest | undefined;
 }
 
 /** Creates the features of a fully constructed member, and adds their services to it. */
@@ -93,6 +102,7 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const witness = new Witness(member, oldWitnesses, ports.witness);
   const repair = new OldWitnessRepair(member);
   const pause = new WritePause(member, { takeovers: ports.takeovers ?? [], oldWitnesses });
+  const bump = ports.bump && new RevisionBump(member, ports.bump);
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
 
   const rejoin = ports.peerClient && new RejoinCheck(member, ports.peerClient);
@@ -104,7 +114,19 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   doctor.addCheck("members", async () => ({ problems: await oldWitnesses.problems() }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
-  local.services.add([witness, oldWitnesses, repair, pause, autopilot, memory, replica, backup, rejoin, initialAuth]);
+  local.services.add([
+    witness,
+    oldWitnesses,
+    repair,
+    pause,
+    autopilot,
+    memory,
+    replica,
+    backup,
+    rejoin,
+    initialAuth,
+    bump,
+  ]);
   return { extensions, overload, traffic, replica, autopilot, doctor, witness, backupStatus: () => backup?.status() };
 }
 
@@ -123,7 +145,7 @@ export async function startMember(
   callbacks: RaftStart,
 ): Promise<FullMember> {
   const takeovers = await readTakeovers({ disk: ports.disk, memberDir: memberPaths(options).member });
-  const create = withFeatures({ ...ports, takeovers });
+  const create = withFeatures({ ...ports, takeovers, bump: await readBumpRequest(ports.disk, options.dataDir) });
   return await startRaftMember({ extensions, ...ports }, options, { ...callbacks, create });
 }
 

@@ -41,5 +41,11 @@ export type StoredKinds = Complete<{
     auth: "auth";
     quotas: "quotas";
   };
-  extensions: { replica: "promotion"; quota: "quotas"; witness: "witness"; autopilot: "autopilot" };
+  extensions: {
+    replica: "promotion";
+    quota: "quotas";
+    witness: "witness";
+    autopilot: "autopilot";
+    revision: "revisions";
+  };
 }>;

@@ -64,6 +64,8 @@ export function pathsInMember(member: string) {
     locations: `${member}/locations.json`,
     /** A request for a quorum recovery, which the next start carries out or cancels. */
     recoveryRequest: `${member}/RECOVER_QUORUM`,
+    /** A request to raise the revision, after a start that may have lost acknowledged writes. */
+    revisionBump: `${member}/revision-bump.json`,
     /** Marks a start with `--force-new-cluster`. */
     forcedMarker: `${member}/FORCED`,
     /** Marks the copy of a drill, and holds its original's backup URL. */

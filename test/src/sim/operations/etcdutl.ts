@@ -122,7 +122,7 @@ async function announceRecovery(
   if (report.includes("Loses: none") && !acceptsLoss) return;
 
   const [, lastKept = Number.POSITIVE_INFINITY] =
-    /Loses: [^.]*after index (\d+)/.exec(report) ?? /Survivor: .* at index (\d+)/.exec(report) ?? [];
+    /committed up to index (\d+)\..*Loses: (?!none)/s.exec(report) ?? /Survivor: .* at index (\d+)/.exec(report) ?? [];
   const { ledger } = world;
   const wal = await volume.walText();
 

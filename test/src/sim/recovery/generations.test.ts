@@ -276,7 +276,7 @@ test("recovering a former leader reports that writes after its commit index are 
 
   const { plan, lines } = await site.recover(leader);
   assert.ok(plan!.index > follower.member!.appliedIndex);
-  assert.match(lines.join("\n"), new RegExp(`Loses: .* after index ${commit},`));
+  assert.match(lines.join("\n"), new RegExp(`committed up to index ${commit}\\.`));
 
   await site.startAlone(leader);
   site.isolate();

@@ -52,6 +52,10 @@ for (const method of ["stopped", "walBeforeMark", "walBeforeStore"] as const) {
 
       await site.put(machines[0], "later");
       assert.ok(site.has(machines[0], "last"));
+
+      // Only a WAL that ends early shows the loss. All members then share one bump.
+      const bumps = machines.map(({ member }) => Math.floor(member!.store.compactRevision / 1e9));
+      if (method !== "stopped") assert.deepEqual(new Set(bumps), new Set([1]));
     });
   }
 }
@@ -120,6 +124,7 @@ test("a restored member takes part only in terms in which it cannot have voted",
 
   await site.startAll();
   assert.ok(site.has(follower, "new"));
+  assert.ok(follower.member!.store.currentRevision < 1e9, "nothing was lost");
 });
 
 test("if one machine is lost for good, --keep this on one of the two others is enough", async () => {
@@ -143,6 +148,7 @@ test("--keep this on the only machine that is left makes it the only member, wit
   await site.put(last, "later");
   assert.ok(site.has(last, "last"));
   assert.equal(last.process, process);
+  assert.ok(last.member!.store.compactRevision > 1e9);
 });
 
 test("restored machines wait if the backup has more, and doctor lists both histories once", async () => {

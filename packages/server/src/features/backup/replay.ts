@@ -1,5 +1,6 @@
 /** Loads a checkpoint into a store, and applies archived entries to it through the member's own state machine. */
 
+import { ExtensionRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { endOfTurn } from "../../lib/wait.ts";
 import {
@@ -12,7 +13,7 @@ import {
   StoreContentError,
 } from "../../member/index.ts";
 import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
-import { tryReadLogRequest, UnknownRequestError } from "../../state/apply/index.ts";
+import { revisionBumpKind, tryReadLogRequest, UnknownRequestError } from "../../state/apply/index.ts";
 import { BoundedIndexBuilder, type HistoryDropper } from "../../state/mvcc/index.ts";
 import {
   ArchiveError,
@@ -65,7 +66,13 @@ interface LoadedCheckpoint {
 }
 
 /** The requests that can increase the revision. */
-const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteRange", "txn", "leaseRevoke"]);
+const revisionFields: ReadonlySet<string | undefined> = new Set([
+  "put",
+  "deleteRange",
+  "txn",
+  "leaseRevoke",
+  revisionBumpKind,
+]);
 /**
  * The number of staged bytes that triggers a backend commit. With small commits and no record cache, most objects die
  * in V8's young generation.
@@ -265,7 +272,8 @@ export class Replay {
 
 /** Returns the kind of an entry's request, if it has a known one. */
 function fieldOf({ type, data }: Entry): string | undefined {
-  return type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data)?.field : undefined;
+  const request = type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data) : undefined;
+  return request?.field === "extension" ? ExtensionRequest.decode(request.raw).kind : request?.field;
 }
 
 /** Passes the slices of a checkpoint through, and adds its keys to `index`, which saves reading the store again. */

@@ -95,6 +95,9 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     const doubt = await assessPoint(plan.chosen, { base, throughIndex });
     if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
+    if (replay.point.revision > (target.toRevision ?? Number.POSITIVE_INFINITY))
+      throw new ArchiveError(`revision ${target.toRevision} is not in this timeline, because a recovery skipped it`);
+
     if (shortfall !== undefined) warnings.push(shortfall);
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     for (const warning of warnings) parts.warn(warning);

@@ -8,7 +8,7 @@ import { type Access, type Action, inspect, recoveryLoss, type Step } from "./ad
 import { availabilityOf, witnessOf } from "./availability.ts";
 import { type ClusterView, endpointsOf, givenEndpointOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
-import { historiesIn } from "./waiting-advice.ts";
+import { historiesIn, rejoinSteps } from "./waiting-advice.ts";
 
 const critical = { check: "quorum", severity: "critical", stopsWrites: true } as const;
 const fencedRisk =
@@ -158,7 +158,11 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
 
   if (isBackupAhead(view)) {
     const condition = "all members are stopped or wait. The backup has later writes than they do";
-    return [plan, { action: { kind: "restoreBackup", dataDir, loses: restoreLoss, flags: [] }, host, condition }];
+    return [
+      plan,
+      { action: { kind: "restoreBackup", dataDir, loses: restoreLoss, flags: [] }, host, condition },
+      ...rejoinSteps(view, survivor),
+    ];
   }
 
   const backup = survivor.report.backupUrl ? "the previous command shows no later writes in the backup, " : "";

@@ -1,4 +1,5 @@
 /** The doctor's checks of storage: alarms, space, fsync latency and the backup. */
+
 import { formatGoDuration } from "@etcd-ts/proto";
 import { shellWord } from "../../lib/shell-word.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -6,6 +7,7 @@ import { advisesDefault, timelineToRestore } from "../backup/archive/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
+import { rejoinSteps } from "./waiting-advice.ts";
 
 const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
@@ -117,7 +119,14 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
   const failing = backups.filter(({ error }) => error !== "");
   const severity = isWorking ? "warning" : "critical";
   const begunEmpty = failing.filter(({ error, member }) => member.report.dataDir && timelineToRestore(error));
-  if (begunEmpty.length > 0) yield { ...emptyStartFault(begunEmpty.map(({ member }) => member)), severity };
+  if (begunEmpty.length > 0)
+    yield {
+      ...emptyStartFault(
+        view,
+        begunEmpty.map(({ member }) => member),
+      ),
+      severity,
+    };
 
   const others = failing.filter((backup) => !begunEmpty.includes(backup));
   for (const error of new Set(others.map((backup) => backup.error))) {
@@ -164,7 +173,7 @@ function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] 
  * Returns the fault of members whose cluster began empty beside a history in its backup. It does not quote their error,
  * which has a restore command of its own.
  */
-function emptyStartFault(members: readonly Reporting[]): Omit<Fault, "severity"> {
+function emptyStartFault(view: ClusterView, members: readonly Reporting[]): Omit<Fault, "severity"> {
   const member = members[0]!;
   const { backup, dataDir, backupKeyFile, podNamespace } = member.report;
   const { timeline, end } = timelineToRestore(backup!.error)!;
@@ -186,7 +195,11 @@ function emptyStartFault(members: readonly Reporting[]): Omit<Fault, "severity">
   const flags = ["--timeline", timeline, ...(backupKeyFile ? ["--backup-key-file", backupKeyFile] : [])];
   const action = { kind: "restoreBackup", dataDir, flags, loses: "every write of this new cluster" } as const;
   const condition = "this cluster is to replace the one in the backup, and all its members are stopped";
-  return { ...fault, message: situation, steps: [{ action, host: nameOf(member), condition }] };
+  return {
+    ...fault,
+    message: situation,
+    steps: [{ action, host: nameOf(member), condition }, ...rejoinSteps(view, member)],
+  };
 }
 
 /** Returns the step that makes a cluster's timeline the default, if another one is in the way. */

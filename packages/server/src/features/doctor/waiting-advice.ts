@@ -9,7 +9,7 @@ import type { doctorpb } from "@etcd-ts/proto";
 import { causeOf, type History, mergeHistories } from "../joining/index.ts";
 import type { Action, Step } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
-import type { Fault } from "./finding.ts";
+import { type Fault, nameOf, type Reporting } from "./finding.ts";
 
 /** A server that waits for an operator, and the step that it suggests. */
 interface WaitingServer {
@@ -41,6 +41,21 @@ export function waitingAdvice(
   const chosen = choices.find(({ isSuggested }) => isSuggested);
   const condition = joined([chosen?.loses && "you keep the history of the other members", chosen?.condition]);
   return { steps: [...saving, condition === "" ? suggested : { ...suggested, condition }], alternatives };
+}
+
+/**
+ * Returns the steps that follow a restore on one member. Every other member must give up its data before it starts
+ * again, or a majority of them would go on as the old cluster.
+ */
+export function rejoinSteps({ members }: ClusterView, restored: Reporting): Step[] {
+  return members
+    .filter(({ id }) => id !== restored.id)
+    .map((member) => {
+      const known = member.report?.dataDir || member.quarantine?.dataDir;
+      const action = { kind: "rejoin", dataDir: known || "DIR", loses: "the writes that the backup lacks" } as const;
+      const condition = joined(["the restore has succeeded", !known && "you replace DIR with its data directory"]);
+      return { action, host: nameOf(member), condition: `${condition}. Start the members after the last command` };
+    });
 }
 
 function joined(conditions: readonly (string | false | undefined)[]): string {

@@ -27,7 +27,7 @@ import {
 } from "../../member/index.ts";
 import type { LinkHeaders, PeerClient, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { ShortWalError } from "../../storage/wal/index.ts";
-import { readRequest } from "../recovery/index.ts";
+import { readRequest, requestBump } from "../recovery/index.ts";
 import { overruleFence } from "../witness/index.ts";
 import type { DataCopy } from "./copies/data-copy.ts";
 import { copyOfSurvivor } from "./copies/describe-copy.ts";
@@ -305,12 +305,13 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       return this.#setAside("member", outcome.reason);
     }
 
-    const { quarantine, resumption: next } = outcome;
+    const { quarantine, resumption: next, bump } = outcome;
     const { fence, witnessId, rivalId } = quarantine;
     const isChosen = quarantine.decision === "keepData";
     if (fence !== undefined)
       await overruleFence({ disk: ports.disk, memberDir: memberPaths(options).member }, { witnessId, fence });
     else if (isChosen || next !== undefined) await supersedeIncarnations(ports, options, { rivalId, next });
+    if (bump !== undefined) await requestBump(ports.disk, dataDir, bump);
     await endQuarantine(ports.disk, dataDir);
 
     this.#intend({ isResumed: next !== undefined, isChosen });

@@ -4,7 +4,7 @@ export { type BackupEnd, consultBackup, type LastUpload, readLastUpload } from "
 export { readWitnessTerm } from "./consult-witness.ts";
 export { OldWitnessRepair } from "./old-witness-repair.ts";
 export { OldWitnesses } from "./old-witnesses.ts";
-export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
+export { type RecoveryPlan, raisesRevision, stateOf } from "./plan-recovery.ts";
 export {
   type Locations,
   markDrill,
@@ -24,6 +24,15 @@ export {
   type RequestPorts,
   requestRecovery,
 } from "./request-recovery.ts";
+export {
+  type BumpRequest,
+  bumpNotice,
+  RevisionBump,
+  readBumpRequest,
+  requestBump,
+  revisionBump,
+  revisionExtension,
+} from "./revision-bump.ts";
 export { findSupersessions, firstInForce } from "./supersession.ts";
 export { currentTimelineIn, readSurvivor, type Survivor, survivorIn } from "./survivor.ts";
 export { WritePause } from "./write-pause.ts";

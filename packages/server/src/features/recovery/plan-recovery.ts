@@ -52,20 +52,28 @@ export function stateOf({ memberId, clusterId, index, term }: Survivor): string 
   return `member ${formatId(memberId)} of cluster ${formatId(clusterId)} at index ${index}, term ${term}`;
 }
 
+/** Returns whether a requested recovery raises the revision, given the loss of its plan or its generation. */
+export function raisesRevision(
+  loss: string,
+  { isDrill, acceptsLoss }: { readonly isDrill?: boolean | undefined; readonly acceptsLoss?: boolean | undefined },
+): boolean {
+  return isDrill !== true && (loss !== "none" || acceptsLoss === true);
+}
+
 /** Returns the plan of a recovery from this survivor. */
 export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPlan {
-  const { index, term, commit, membership, memberId } = survivor;
+  const { index, term, commit, revision, membership, memberId } = survivor;
   const loss = lossOf(survivor, findings);
   const others = membership.members.filter(({ id }) => id !== memberId).map(({ id }) => nameOf(survivor, id));
 
-  const missing = `the writes after index ${commit} that are not in this member's WAL`;
+  const missing = `the writes after revision ${revision} that this member has not received`;
   const lossTexts = {
-    none: "none. This member was part of every commit quorum, unless its disk was reverted.",
-    possible: `any write that other members acknowledged after index ${commit}, unless it is in this member's WAL.`,
+    none: "none. This member has confirmed every write, unless its disk was reverted.",
+    possible: `any write that other members acknowledged after revision ${revision}, unless this member has received it.`,
     likely: `${missing}. The cluster went on without this data.`,
   };
   const lines = [
-    `Survivor: ${stateOf(survivor)}.`,
+    `Survivor: ${stateOf(survivor)}, committed up to index ${commit}.`,
     `Removes: ${others.join(", ") || "no member"}.`,
     `Loses: ${lossTexts[loss]}`,
   ];

@@ -2,13 +2,14 @@
  * Implements `etcdutl recover-quorum`: reports what a recovery would lose, and asks the member's next start to carry it
  * out.
  */
+
 import { memberPaths } from "../../member/index.ts";
 import type { Disk, ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
-import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
+import { planRecovery, type RecoveryPlan, raisesRevision, stateOf } from "./plan-recovery.ts";
 import {
   isTokenUsed,
   type Locations,
@@ -18,6 +19,7 @@ import {
   spendToken,
   writeRequest,
 } from "./recovery-files.ts";
+import { bumpNotice } from "./revision-bump.ts";
 import { rivalsOfRequest } from "./rivals.ts";
 import { findSupersessions } from "./supersession.ts";
 import { readSurvivor, type Survivor } from "./survivor.ts";
@@ -120,7 +122,8 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
   ]);
 
   const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
-  const found = { plan, survivor, backup, lines: plan.lines };
+  const lines = [...plan.lines, ...(raisesRevision(plan.loss, { isDrill, acceptsLoss }) ? [bumpNotice] : [])];
+  const found = { plan, survivor, backup, lines };
   if (plan.refusal !== undefined) return { outcome: "refused", ...found };
 
   // An earlier request may have seen a cluster that an outage of the witness hides now.

@@ -7,7 +7,7 @@
 import { ExtensionRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
-import { decodeCommittedChange, isV2ClientWrite, readLogRequest } from "../../state/apply/index.ts";
+import { decodeCommittedChange, isV2ClientWrite, readLogRequest, revisionBumpKind } from "../../state/apply/index.ts";
 import { compareLineage, type Generation, generationName, parseLineage } from "../../state/membership/index.ts";
 
 /** A member's log, and the state that it has applied. */
@@ -123,6 +123,8 @@ export function isClientWrite(entry: Entry): boolean {
 
   const found = readLogRequest(data);
   if ("request" in found) return isV2ClientWrite(entry);
-  if (found.field === "extension") return !ExtensionRequest.decode(found.raw).kind.startsWith("autopilot");
-  return !housekeeping.has(found.field);
+  if (found.field !== "extension") return !housekeeping.has(found.field);
+
+  const { kind } = ExtensionRequest.decode(found.raw);
+  return !kind.startsWith("autopilot") && kind !== revisionBumpKind;
 }

@@ -4,7 +4,7 @@ export { drainMicrotasks } from "./adapters/drain-microtasks.ts";
 export { BareCluster, type BareClusterHost, ClusterFixture, type HostOf } from "./bare-cluster.ts";
 export { BareHost, countOf, HostFixture, put, text } from "./bare-host.ts";
 export { baseOptions } from "./base-options.ts";
-export { changeEntry } from "./log-entries.ts";
+export { changeEntry, raftLogOf } from "./log-entries.ts";
 export { memberOf, membershipOf } from "./scripted-peers.ts";
 export type { StartMember } from "./start-bare-member.ts";
 export { StoreVersions } from "./store-versions.ts";

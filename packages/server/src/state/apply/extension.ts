@@ -192,3 +192,6 @@ export function snapshotPrefixesOf(extensions: readonly Extension[]): readonly s
 export function encodeExtension(kind: string, payload: Uint8Array): Uint8Array {
   return ExtensionRequest.encode({ kind, payload });
 }
+
+/** The kind of the entry that raises the revision after a possible loss of writes. */
+export const revisionBumpKind = "revision";

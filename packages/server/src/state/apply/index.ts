@@ -16,6 +16,7 @@ export {
   Extensions,
   encodeExtension,
   kindsOf,
+  revisionBumpKind,
   snapshotPrefixesOf,
 } from "./extension.ts";
 export { learnerWithoutLimit, withLearnerLimit, withLearnerVerdict } from "./learner-limit.ts";

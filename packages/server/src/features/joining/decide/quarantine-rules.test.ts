@@ -52,6 +52,27 @@ test("a reverted member goes on above every known term, and behind the longest l
   assert.deepEqual(decision.resumption, { term: 8, end: { term: 3, index: 30 } });
 });
 
+test("a member that goes on raises the revision above all copies, unless a leader has its history", () => {
+  const chosen = (code: WaitCode): Quarantine => ({ code, reason: "", loses: "", decision: "keepData" });
+
+  for (const [evidence, bump] of [
+    [{}, { knownRevision: 29, hasRival: false }],
+    [{ responses: [second, leader] }, undefined],
+    [
+      { quarantine: chosen("reverted"), backup: { index: 90, revision: 80, timeMs: 0 } },
+      { knownRevision: 80, hasRival: false },
+    ],
+    [
+      { quarantine: chosen("generation"), responses: [] },
+      { knownRevision: 0, hasRival: true },
+    ],
+    [{ quarantine: chosen("replaced") }, undefined],
+  ] as const) {
+    const decision = decisionOf(evidence);
+    assert.deepEqual(decision.kind === "serve" && decision.bump, bump);
+  }
+});
+
 const withMembers = (members: DataCopy["members"]) => peer({ ...third.status!.copy!, members });
 const doubts: [string, Partial<WaitEvidence>, RegExp][] = [
   ["a voter is silent", { responses: [leader] }, /compare its data with m2$/],

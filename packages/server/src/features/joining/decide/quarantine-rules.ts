@@ -11,7 +11,7 @@
 import { assert } from "../../../lib/assert.ts";
 import type { Resumption } from "../../../member/index.ts";
 import { parseLineage } from "../../../state/membership/index.ts";
-import type { BackupEnd } from "../../recovery/index.ts";
+import type { BackupEnd, BumpRequest } from "../../recovery/index.ts";
 import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
 import { findConflict, isBehind } from "../copies/log-summary.ts";
 import { hasMoved } from "../peers/addresses.ts";
@@ -48,7 +48,12 @@ export interface Wait extends Comparison {
 
 /** The next step of a server with a quarantined data directory. */
 export type WaitDecision =
-  | { readonly kind: "serve"; readonly reason: string; readonly resumption?: Resumption | undefined }
+  | {
+      readonly kind: "serve";
+      readonly reason: string;
+      readonly resumption?: Resumption | undefined;
+      readonly bump: BumpRequest | undefined;
+    }
   | { readonly kind: "join"; readonly reason: string; readonly urls: readonly string[] }
   | Wait;
 
@@ -58,7 +63,7 @@ export function checkKeepData(evidence: WaitEvidence): WaitDecision | undefined 
   if (quarantine.decision !== "keepData") return undefined;
 
   const resumption = own && mayHaveForgotten(quarantine) ? resumptionOf(own, evidence) : undefined;
-  return { kind: "serve", reason: "an operator has chosen this data", resumption };
+  return { kind: "serve", reason: "an operator has chosen this data", resumption, bump: bumpOf(evidence) };
 }
 
 /** Joins if an operator has chosen the cluster's data, as soon as that can succeed. */
@@ -87,7 +92,12 @@ export function checkComparison(evidence: WaitEvidence): WaitDecision | undefine
 
   const doubt = doubtAboutResuming(own, evidence);
   if (doubt !== undefined) return wait(evidence, doubt);
-  return { kind: "serve", reason: "the voters have one history", resumption: resumptionOf(own, evidence) };
+  return {
+    kind: "serve",
+    reason: "the voters have one history",
+    resumption: resumptionOf(own, evidence),
+    bump: bumpOf(evidence),
+  };
 }
 
 /** Serves if the history that caused the wait no longer exists, and otherwise waits for a choice. */
@@ -96,7 +106,11 @@ export function awaitChoice(evidence: WaitEvidence): WaitDecision {
   if (own === undefined) return wait(evidence, quarantine.code === "removed" ? undefined : "its data cannot be read");
 
   const isOver = causeOf(quarantine.code).endsBy === "otherHistoryGone" && isOtherHistoryGone(own, evidence);
-  return isOver ? { kind: "serve", reason: "no member has the other history any more" } : wait(evidence);
+  if (!isOver) return wait(evidence);
+
+  // The cluster of a plain `snapshot restore` keeps its revision, as in etcd.
+  const bump = quarantine.code === "second-cluster" ? undefined : bumpOf(evidence);
+  return { kind: "serve", reason: "no member has the other history any more", bump };
 }
 
 /** Returns whether the decision on a quarantine depends on more than the quarantine itself. */
@@ -161,6 +175,20 @@ function resumptionOf(own: DataCopy, { responses, witnessTerm }: WaitEvidence): 
   const term = Math.max(own.term, witnessTerm, ...others.map((copy) => copy.term)) + 1;
   assert(term > longest.log.end.term, "a member resumes in a term that no log has");
   return { term, end: longest === own ? { index: 0, term: 0 } : longest.log.end };
+}
+
+/** Returns the request to raise the revision, unless a leader shows that the cluster has gone on with this history. */
+function bumpOf({ quarantine, own, responses, backup }: WaitEvidence): BumpRequest | undefined {
+  if (quarantine.code === "replaced" || responses.some((one) => isLeader(one) && sharesHistory(one, own)))
+    return undefined;
+
+  const revisions = [...copiesIn(responses), backup].map((copy) => copy?.revision ?? 0);
+  return { knownRevision: Math.max(...revisions), hasRival: !mayHaveForgotten(quarantine) };
+}
+
+/** Returns whether a responder has this history. A release before 1.3 shows only its cluster ID. */
+function sharesHistory({ status }: StatusResponse, own: DataCopy | undefined): boolean {
+  return own !== undefined && (status?.copy ? areCompatible(own, status.copy) : status?.clusterId === own.clusterId);
 }
 
 /** Returns whether every member that had the other history has responded without it. Silence proves nothing. */
@@ -231,9 +259,9 @@ function lossOfJoining({ quarantine, own, responses }: WaitEvidence): string {
   if (quarantine.loses !== "" || quarantine.code === "removed") return quarantine.loses;
 
   const leaders = responses.filter(isLeader);
-  const hasAll = ({ status }: StatusResponse) =>
-    own !== undefined && (status?.copy ? areCompatible(own, status.copy) : status?.clusterId === own.clusterId);
-  return leaders.length > 0 && leaders.every(hasAll) ? "" : "any write that only this member has";
+  return leaders.length > 0 && leaders.every((one) => sharesHistory(one, own))
+    ? ""
+    : "any write that only this member has";
 }
 
 /** Returns the choice of this member's own history. */
@@ -255,10 +283,10 @@ function obstacleToKeeping(
   own: DataCopy,
   { responses, restarts }: { readonly responses: readonly StatusResponse[]; readonly restarts: boolean },
 ): string {
-  const sharesHistory = ({ status }: StatusResponse) => status?.copy !== undefined && areCompatible(own, status.copy);
+  const showsHistory = (one: StatusResponse) => one.status?.copy !== undefined && sharesHistory(one, own);
 
   // Beside a leader with another history, the member would only wait again. Beside any leader, a recovery is canceled.
-  const leader = responses.find((one) => one.status?.isLeader === true && !(restarts && sharesHistory(one)));
+  const leader = responses.find((one) => one.status?.isLeader === true && !(restarts && showsHistory(one)));
 
   // Even without a leader, a member that has been through a later recovery would stop this one.
   const lineage = { clusterId: own.clusterId, generations: parseLineage(own.generation) ?? [] };
@@ -267,7 +295,7 @@ function obstacleToKeeping(
   if (other !== undefined) return `the cluster at ${other.url} is stopped`;
   if (isOriginalRunning(own, responses)) return "the other process of this member is stopped for good";
 
-  const isAhead = (one: StatusResponse) => sharesHistory(one) && (one.status?.copy?.revision ?? 0) > own.revision;
+  const isAhead = (one: StatusResponse) => showsHistory(one) && (one.status?.copy?.revision ?? 0) > own.revision;
   const ahead = restarts ? undefined : responses.find(isAhead);
   return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
 }

@@ -172,7 +172,7 @@ export function divergedQuarantine(evidence: string): Quarantine {
 
 /** Returns the `Quarantine` record for a data directory with writes that the cluster of a quorum recovery lacks. */
 export function leftBehindQuarantine(reason: string): Quarantine {
-  const loses = "this member's writes after that index, which are set aside in its data directory";
+  const loses = "this member's writes that the recovered cluster lacks, which are set aside in its data directory";
   return { code: "generation", reason, loses, mayKeepData: true };
 }
 
@@ -181,8 +181,8 @@ export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string
   return {
     code: "second-cluster",
     reason:
-      `this server belongs to cluster ${clusterId}, which runs at ${url}, but its data was restored or bootstrapped ` +
-      "as another cluster",
+      `this server belongs to cluster ${clusterId}, which was seen at ${url}, but its data was restored or ` +
+      "bootstrapped as another cluster",
     loses: "all keys in this data directory",
     mayKeepData: true,
     rivalId: clusterId,

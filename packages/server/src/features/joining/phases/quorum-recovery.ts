@@ -23,12 +23,14 @@ import {
   type ForcedStartPorts,
   markDrill,
   type RecoveryRequest,
+  raisesRevision,
   readDrillMark,
   readLocations,
   readRequest,
   readSurvivor,
   recordLocations,
   removeRequest,
+  requestBump,
   type Survivor,
   stateOf,
   writeRequest,
@@ -170,6 +172,13 @@ async function check(
 
   const { backupUrl } = await readLocations(disk, dataDir);
   if (request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
+
+  // `--force-new-cluster` keeps the revision, as in etcd. An interrupted recovery has made its request already.
+  if (decision.kind === "begin" && request !== undefined && raisesRevision(clearance.loss, request))
+    await requestBump(disk, dataDir, {
+      knownRevision: 0,
+      hasRival: survivor.isQuarantined || clearance.loss === "accepted",
+    });
 
   const keepsWholeLog = request !== undefined || clearance.loss === "none";
   return { id, ...clearance, keepsWholeLog, hasNewAddress: request !== undefined && evidence.hasMoved };

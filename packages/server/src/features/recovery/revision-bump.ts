@@ -1,0 +1,126 @@
+/**
+ * Raises the revision of a cluster that may have lost acknowledged writes (ADR 0036). New writes would otherwise reuse
+ * revisions that clients have seen, and watchers would miss them. The new revision is marked compacted, so every
+ * watcher and cache has to reload.
+ *
+ * A start that accepts such a loss leaves a request in `member/revision-bump.json`, until the cluster has applied it.
+ */
+import { CompactionRequest, etcdError } from "@etcd-ts/proto";
+import * as v from "valibot";
+import { ended } from "../../lib/ended.ts";
+import { count, fieldsOf, flag } from "../../lib/json-schema.ts";
+import { type Member, memberPaths, type Service } from "../../member/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { type Extension, encodeExtension, revisionBumpKind } from "../../state/apply/index.ts";
+import { bumpedRevisionMax } from "../../state/mvcc/index.ts";
+
+/** The number of revisions that a recovery or a restore skips. */
+export const revisionBump = 1_000_000_000;
+
+/** The consequence of a bump, for the operator. */
+export const bumpNotice =
+  `Revisions continue at least ${revisionBump} higher, so that watchers and caches reload. ` +
+  "Earlier revisions of keys can no longer be read.";
+
+const retryMs = 1_000;
+
+const requestSchema = v.object({
+  /** The highest revision that any other copy is known to have. */
+  knownRevision: v.fallback(count, 0),
+  /** Whether the history that is given up may have had a bump of its own. */
+  hasRival: flag,
+});
+
+/** The facts from which a member derives the highest revision that clients may have seen. */
+export type BumpRequest = Readonly<v.InferOutput<typeof requestSchema>>;
+
+/** Makes the member of a data directory raise its cluster's revision. */
+export function requestBump(disk: Disk, dataDir: string, request: BumpRequest): Promise<void> {
+  return replaceTextFile(disk, { path: memberPaths({ dataDir }).revisionBump, text: `${JSON.stringify(request)}\n` });
+}
+
+/** Returns the request that `requestBump` has stored, if it is still open. */
+export async function readBumpRequest(disk: Disk, dataDir: string): Promise<BumpRequest | undefined> {
+  const text = await readTextFile(disk, memberPaths({ dataDir }).revisionBump);
+  return text === undefined ? undefined : v.parse(requestSchema, fieldsOf(text));
+}
+
+/** The descriptor of the entry that raises the revision. Its payload names the new one. It keeps no records. */
+export const revisionExtension: Extension = {
+  kinds: [revisionBumpKind],
+  keyPrefix: "revision/",
+  scope: "data",
+  authorizesItself: true,
+  open: ({ store, watchHub, log }) => ({
+    reload() {},
+    apply(payload) {
+      const { revision } = CompactionRequest.decode(payload);
+      if (revision > bumpedRevisionMax) throw etcdError("invalidRevisionBump");
+
+      // Several members can request a bump for the same loss, each from its own last revision.
+      if (revision - store.currentRevision < revisionBump / 2) return;
+
+      log.warn("raised the revision, because acknowledged writes may be lost", {
+        from: store.currentRevision,
+        revision,
+      });
+      watchHub.flush();
+      store.bumpRevision(revision - store.currentRevision);
+      watchHub.restored();
+    },
+  }),
+};
+
+/** Proposes a requested bump before the member reports itself ready, and again until it is applied. */
+export class RevisionBump implements Service {
+  readonly #member: Member;
+  readonly #entry: Uint8Array;
+  #retryAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(member: Member, { knownRevision, hasRival }: BumpRequest) {
+    const seen = Math.max(knownRevision, member.store.currentRevision + (hasRival ? revisionBump : 0));
+    const revision = Math.min(seen + revisionBump, bumpedRevisionMax);
+
+    this.#member = member;
+    this.#entry = encodeExtension(revisionBumpKind, CompactionRequest.encode({ revision, physical: false }));
+  }
+
+  ready(): Promise<void> {
+    return this.#attempt();
+  }
+
+  tick(): void {
+    if (this.#member.ports.clock.nowMs() >= this.#retryAtMs) void this.#attempt();
+  }
+
+  async #attempt(): Promise<void> {
+    const member = this.#member;
+    const { disk, clock, log } = member.ports;
+    const paths = memberPaths(member.options);
+    this.#retryAtMs = Number.POSITIVE_INFINITY;
+
+    try {
+      const obstacle = this.#obstacle();
+      if (obstacle === undefined)
+        await ended((done) => member.propose("extension", this.#entry, (error) => done(error)));
+      else log.error("cannot raise the revision: restart all clients that watch or cache keys", { reason: obstacle });
+
+      await disk.remove(paths.revisionBump);
+      await disk.syncDirectory(paths.member);
+    } catch {
+      this.#retryAtMs = clock.nowMs() + retryMs;
+    }
+  }
+
+  /** Returns why the cluster cannot apply the entry. An older member that is down gets a snapshot later. */
+  #obstacle(): string | undefined {
+    const { membership, log, local } = this.#member;
+    if (local.services.isReadOnly) return "a replica has the revisions of its primary";
+
+    const older = membership.members.find(({ id }) => {
+      const release = log.network.releaseOf(id);
+      return release !== undefined && release.extensions?.includes(revisionBumpKind) !== true;
+    });
+    return older && `member ${older.name} runs Go etcd or a release before 1.4`;
+  }
+}
