@@ -24,6 +24,13 @@ async function has({ client }: ClusterMember, key: string): Promise<boolean> {
   return Number(count) === 1;
 }
 
+function uploaded(url: string, revision: number) {
+  return eventually(`the backup has revision ${revision}`, async () => {
+    const { stdout } = await runProgram(bin("etcdutl"), ["snapshot", "list", url]);
+    return stdout.includes(`up to revision ${revision} `) || undefined;
+  });
+}
+
 async function recover({ dataDir }: Pick<ClusterMember, "dataDir">, ...flags: string[]): Promise<string> {
   const args = ["recover", "--data-dir", dataDir, ...flags];
   const { code, stdout, stderr } = await runProgram(bin("etcdutl"), args, { timeout: 120_000 });
@@ -80,6 +87,7 @@ test("doctor prints the one command that replaces a cluster which began empty wi
   const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`] });
   const [member] = members;
   const etcdctl = (...words: string[]) => runProgram(bin("etcdctl"), ["--endpoints", member.endpoint, ...words]);
+  await uploaded(url, 2);
   await member.process!.stop();
   rmSync(member.dataDir, { recursive: true });
   await cluster.run(member);
@@ -121,6 +129,30 @@ test("--keep cluster replaces a member with a corrupt WAL, and --keep this recov
   assert.ok(await has(first, "old"));
 });
 
+test("a rollback takes a time, and so does --keep backup, even on a corrupt store", async (t) => {
+  const url = `file://${freshDirectory(t)}`;
+  const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`] });
+  const [member] = members;
+
+  await uploaded(url, 2);
+  const time = new Date().toISOString();
+  await eventually("that time has passed", async () => Date.now() > Date.parse(time) + 10 || undefined);
+  await put(member, "new");
+  await uploaded(url, 3);
+  const rollback = ["--endpoints", member.process!.endpoint, "rollback", "", "--dry-run", "--to-time", time];
+  assert.match((await runProgram(bin("etcdctl"), rollback)).stdout, /^- "new"/);
+
+  await member.process!.stop();
+  writeFileSync(join(member.dataDir, "member/store/format2.1/data.mdb"), new Uint8Array(8192));
+  assert.match(
+    await recover(member),
+    /cannot be used.*--keep backup\n[^\n]*\n +Only if all other members are stopped\./s,
+  );
+  await recover(member, "--keep", "backup", "--to-time", time);
+  await cluster.run(member);
+  assert.deepEqual([await has(member, "old"), await has(member, "new")], [true, false]);
+});
+
 test("recover refuses contradictory flags and a directory without data", async (t) => {
   const dataDir = freshDirectory(t);
   for (const [flags, error] of [
@@ -129,6 +161,8 @@ test("recover refuses contradictory flags and a directory without data", async (
     [["--keep=backup", "--timeline=a", "--timeline=b"], /--timeline is given twice, as "a" and "b"/],
     [["--keep=cluster", "--keep=this"], /--keep is given twice/],
     [["--keep=this", "--keep=this"], /holds no member's data/],
+    [["--keep=backup"], /only if you name the backup/],
+    [["--keep=backup", "--backup-url=file:///backup"], /only if you pass the member's --config-file/],
     [["--keep=this"], /holds no member's data/],
   ] as const) {
     const { code, stderr } = await runProgram(bin("etcdutl"), ["recover", "--data-dir", dataDir, ...flags]);

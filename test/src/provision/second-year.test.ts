@@ -191,24 +191,29 @@ async function replacesFolder({ cluster, layout }: Site): Promise<void> {
   await expectCheck(cluster, 0, /^OK/);
 }
 
-async function restoresCluster({ cluster, dir, ports }: Site): Promise<void> {
+async function restoresCluster({ cluster, dir }: Site): Promise<void> {
   const snapshot = join(dir, "backup.db");
   await cluster.etcdctl("put a kept");
   await cluster.etcdctl(`snapshot save ${snapshot}`);
   assert.match((await cluster.tryEtcdctl("--endpoints a:1 get a")).stderr, /use --override-endpoints/);
   await cluster.kill();
 
-  await cluster.etcdutl("init DIR --cluster-name restored");
   await cluster.etcdutl("cert renew DIR m2=localhost");
   cluster.install(...members, "admin");
-  for (const name of members) rmSync(join(cluster.copyOf(name), "data/member"), { recursive: true });
+  rmSync(join(cluster.copyOf("m1"), "data"), { recursive: true });
 
-  const url = `https://127.0.0.1:${ports.peer[0]}`;
-  const identity = `--name m1 --initial-cluster m1=${url} --initial-advertise-peer-urls ${url}`;
-  const dataDir = join(cluster.copyOf("m1"), "data");
-  const restore = `snapshot restore ${snapshot} ${identity} --initial-cluster-token restored`;
-  const { code, stderr } = await runProgram(bin("etcdutl"), [...restore.split(" "), "--data-dir", dataDir]);
-  assert.equal(code, 0, stderr);
+  for (const name of members) {
+    const choice = name === "m1" ? ["backup", "--snapshot", snapshot] : ["cluster"];
+    const config = join(cluster.copyOf(name), "etcd.yaml");
+    const { code, stderr } = await runProgram(bin("etcdutl"), [
+      "recover",
+      "--config-file",
+      config,
+      "--keep",
+      ...choice,
+    ]);
+    assert.equal(code, 0, stderr);
+  }
   for (const name of members) cluster.start(name);
 
   const isOk = async () => (await cluster.tryEtcdutl("cert check DIR")).code === 0 || undefined;

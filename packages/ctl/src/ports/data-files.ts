@@ -28,6 +28,8 @@ export interface DataFiles {
   readonly recoverQuorum: typeof server.recoverDirectory;
   readonly cancelRecovery: typeof server.cancelDirectoryRecovery;
   readonly rejoin: typeof server.rejoinDirectory;
+  /** Reads a member's settings from its config file. */
+  readMemberConfig(path: string): Promise<ReturnType<typeof server.memberInConfig>>;
   readonly chooseHistory: typeof server.chooseInDirectory;
   readonly exportStore: typeof server.exportDirectory;
   readonly backUp: typeof server.backUpDirectory;

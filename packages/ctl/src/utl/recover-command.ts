@@ -1,27 +1,41 @@
 /** `etcdutl recover`: lists the data that a member can go on with, and carries out the operator's choice. */
-import type { Command } from "../cli/index.ts";
+
+import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
-import { archiveFlags } from "./archive-source.ts";
+import { archiveFlags, pointFlags, pointOf } from "./archive-source.ts";
 import { cancelRecovery, locationFlags } from "./recover-quorum-command.ts";
+import { restoreSnapshotFile } from "./utl-commands.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 const keeps = ["this", "cluster", "backup"] as const;
 
+const textFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage, isSingle: true });
+
+/** The flags that only `--keep backup` takes. */
+const restoreFlags: readonly Flag[] = [
+  textFlag("snapshot", "Snapshot file to restore instead of the continuous backup"),
+  { name: "skip-hash-check", kind: "bool", preset: "false", usage: "Accept a --snapshot without a valid checksum" },
+  textFlag("name", "Name of the restored member (default: that of the last start)"),
+  textFlag("initial-advertise-peer-urls", "Peer URLs of the restored member (default: those of the last start)"),
+  ...pointFlags.map((flag) => ({ ...flag, isSingle: true })),
+];
+
 /** Defines the command `etcdutl recover`. */
 export const recoverCommand: Command<UtlSession> = {
-  use: "recover --data-dir {dir} [--keep this|cluster|backup | --as-copy]",
+  use: "recover --data-dir {dir} | --config-file {file} [--keep this|cluster|backup | --as-copy]",
   short: "Shows which data a stopped or waiting member can go on with, and carries out your choice",
   long: `Without a choice, it lists the histories and what each choice loses, and changes nothing. No choice deletes a file.
 
   --keep this     Go on with this member's data. Unless a majority has the same history, it becomes the only member.
   --keep cluster  Set this member's data aside, and join as a new member. The others must have a leader.
-  --keep backup   Set this member's data aside, and restore the continuous backup. It becomes the only member.
+  --keep backup   Set this member's data aside, and restore the continuous backup or --snapshot. It becomes the only member.
   --as-copy       Make a copy of a data directory a separate cluster, at other URLs, and leave the original alone.
 
 A server that logs "waiting for an operator" may keep running, and acts on the choice by itself. Stop any other first.`,
   example: "  etcdutl recover --data-dir /var/lib/etcd\n  etcdutl recover --data-dir /var/lib/etcd --keep this",
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
+    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory" },
+    textFlag("config-file", "The member's config file, for its directories, name, peer URLs and backup"),
     {
       name: "keep",
       kind: "string",
@@ -39,23 +53,35 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
       usage: "With --keep this: go on although other members run or have more, and let them set their writes aside",
     },
     ...locationFlags,
+    ...restoreFlags,
     ...archiveFlags.map((flag) => ({ ...flag, isSingle: true })),
   ],
   async run(session) {
     const { flags, files, shell } = session;
     const keep = keepOf(session);
+    const point = pointOf(session);
     const print = (lines: readonly string[]) =>
       shell.out(lines.map((line) => `${line.replace(/\p{Cc}/gu, " ")}\n`).join(""));
 
     try {
-      if (flags.isOn("cancel")) return print([await cancelRecovery(session)]);
+      const config = flags.isSet("config-file") ? await files.readMemberConfig(flags.text("config-file")) : undefined;
+      const dataDir = flags.text("data-dir") || (config?.dataDir ?? "");
+      if (flags.isOn("cancel")) return print([await cancelRecovery(session, dataDir)]);
 
-      await files.chooseHistory(flags.text("data-dir"), {
+      const path = flags.text("snapshot");
+      const peerUrls = flags.text("initial-advertise-peer-urls");
+      await files.chooseHistory(dataDir, {
+        ...point,
         keep,
         timeoutMs: flags.durationMs("timeout"),
-        walDir: flags.text("wal-dir") || undefined,
-        backupUrl: flags.text("backup-url") || undefined,
-        keyFile: flags.text("backup-key-file") || undefined,
+        walDir: flags.text("wal-dir") || config?.walDir,
+        backupUrl: flags.text("backup-url") || config?.backupUrl,
+        keyFile: flags.text("backup-key-file") || config?.keyFile,
+        name: flags.text("name") || config?.name,
+        peerUrls: peerUrls === "" ? config?.peerUrls : peerUrls.split(","),
+        restoreFile: flags.isSet("snapshot")
+          ? (member) => restoreSnapshotFile(session, path, member).then(() => print([`Restored ${path}.`]))
+          : undefined,
         timeline: flags.text("timeline") || undefined,
         acceptsLoss: flags.isOn("accept-data-loss"),
         onReport: print,
@@ -77,7 +103,16 @@ function keepOf({ flags, args }: UtlSession): (typeof keeps)[number] | "copy" | 
   if ([keep !== undefined, flags.isOn("as-copy"), flags.isOn("cancel")].filter(Boolean).length > 1)
     throw refuse("--keep, --as-copy and --cancel cannot be combined");
   if (flags.isOn("accept-data-loss") && keep !== "this") throw refuse("--accept-data-loss needs --keep this");
-  if (flags.isSet("timeline") && keep !== "backup") throw refuse("--timeline needs --keep backup");
+
+  const ofBackup = ["timeline", ...restoreFlags.map(({ name }) => name)].filter((name) => flags.isSet(name));
+  const ofArchive = ofBackup.find((name) => name === "timeline" || name.startsWith("to-"));
+  if (ofBackup.length > 0 && keep !== "backup") throw refuse(`--${ofBackup[0]} needs --keep backup`);
+  if (flags.isSet("snapshot") && ofArchive !== undefined) throw refuse(`--${ofArchive} does not apply to --snapshot`);
+
+  // The config file of a copy usually still names the original's directories.
+  if (flags.isOn("as-copy") && flags.isSet("config-file"))
+    throw refuse("--as-copy takes --data-dir, not --config-file");
+  if (flags.text("data-dir") === "" && !flags.isSet("config-file")) throw refuse("pass --data-dir or --config-file");
 
   return flags.isOn("as-copy") ? "copy" : keep;
 }

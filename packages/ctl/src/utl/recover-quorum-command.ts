@@ -100,7 +100,7 @@ async function request({ flags, files, shell }: UtlSession): Promise<string> {
 }
 
 /** Withdraws a choice that the member has not acted on, and returns the line for the operator. */
-export async function cancelRecovery({ flags, files }: UtlSession): Promise<string> {
-  const wasRequested = await files.cancelRecovery(flags.text("data-dir"), flags.durationMs("timeout"));
+export async function cancelRecovery({ flags, files }: UtlSession, dataDir = flags.text("data-dir")): Promise<string> {
+  const wasRequested = await files.cancelRecovery(dataDir, flags.durationMs("timeout"));
   return wasRequested ? "Canceled the recovery." : "Nothing to do: no recovery is requested.";
 }

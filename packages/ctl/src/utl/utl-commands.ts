@@ -1,7 +1,7 @@
 /** `etcdutl snapshot`, `hashkv`, `defrag`, `export`, `backup` and `migrate`. */
 
 import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { ExitError, exitCodes, type RestoreOptions } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
 import { checkV2Data, warnOfLeftOut } from "../v3/index.ts";
 import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromArchive } from "./archive-commands.ts";
@@ -119,7 +119,7 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
     ...archiveRestoreFlags,
   ],
   async run(session) {
-    const { args, flags, files, shell } = session;
+    const { args, flags, shell } = session;
     const [path] = args;
     if (path === undefined || args.length !== 1) throw refuse("snapshot restore requires exactly one argument");
 
@@ -143,24 +143,26 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
       throw refuse("--mark-compacted required if --revision-bump > 0");
     if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
 
-    await readingDatabase(files, path, async (database, file) => {
-      const restoring = {
-        ...member,
-        revisionBump,
-        dropsV2,
-        verify: () => verifyForRestore(session, { database, file }),
-      };
-      await files.restore(database, restoring).catch((error) => {
-        throw isDamage(error) ? error : failed(error);
-      });
-
-      const v2Data = await checkV2Data(shell, database);
-      if (v2Data !== undefined)
-        shell.err(dropsV2 ? `dropped: ${v2Data}\n` : `restored: ${v2Data}. ${sameToolAdvice}\n`);
-    });
+    const v2Data = await restoreSnapshotFile(session, path, { ...member, revisionBump, dropsV2 });
+    if (v2Data !== undefined) shell.err(dropsV2 ? `dropped: ${v2Data}\n` : `restored: ${v2Data}. ${sameToolAdvice}\n`);
     shell.err(`restored snapshot ${path} to ${dataDir}\n`);
   },
 };
+
+/** Verifies a snapshot file, and restores it into a new data directory. Describes its v2 data, if any. */
+export function restoreSnapshotFile(
+  session: UtlSession,
+  path: string,
+  member: RestoreOptions & { readonly dropsV2?: boolean },
+): Promise<string | undefined> {
+  return readingDatabase(session.files, path, async (database, file) => {
+    const verify = () => verifyForRestore(session, { database, file });
+    await session.files.restore(database, { ...member, verify }).catch((error: Error) => {
+      throw isDamage(error) ? error : failed(error);
+    });
+    return checkV2Data(session.shell, database);
+  });
+}
 
 /** Defines `etcdutl snapshot` and its subcommands. */
 export const snapshotCommand: Command<UtlSession> = {

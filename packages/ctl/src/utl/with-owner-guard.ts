@@ -1,5 +1,5 @@
 /** Makes every command of `etcdutl` safe to run as root on the files of a member that runs as another user. */
-import type { Command, FlagValues } from "../cli/index.ts";
+import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -21,7 +21,7 @@ async function runGuarded({ files, flags }: UtlSession, run: () => Promise<void>
 
   let hasStarted = false;
   try {
-    await files.guardingOwners(directoriesOf(flags), () => {
+    await files.guardingOwners(await directoriesOf({ files, flags }), () => {
       hasStarted = true;
       return run();
     });
@@ -30,9 +30,14 @@ async function runGuarded({ files, flags }: UtlSession, run: () => Promise<void>
   }
 }
 
-function directoriesOf(flags: FlagValues): string[] {
+async function directoriesOf({ files, flags }: Pick<UtlSession, "files" | "flags">): Promise<string[]> {
   const textOf = (name: string) => (flags.flag(name) === undefined ? "" : flags.text(name));
   const named = directoryFlags.map(textOf).filter((directory) => directory !== "");
+
+  if (textOf("config-file") !== "") {
+    const { dataDir, walDir = dataDir } = await files.readMemberConfig(textOf("config-file"));
+    return [...named, dataDir, walDir];
+  }
 
   // As for a server, the data directory of a restore defaults to `<name>.etcd`.
   return textOf("data-dir") === "" && textOf("name") !== "" ? [...named, `${textOf("name")}.etcd`] : named;

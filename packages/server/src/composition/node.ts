@@ -41,6 +41,7 @@ export {
   defragmentDirectory,
   exportDirectory,
   type JournalRestore,
+  memberInConfig,
   type OfflinePorts,
   type RestoredMember,
   rebuildDirectory,

@@ -95,7 +95,7 @@ export interface Resumption {
 
 /** The terms on which the checks before a start let the member run. */
 export interface StartTerms {
-  /** The parameters of `forceNewCluster`. */
+  /** The terms on which `forceNewCluster` takes effect. */
   readonly recovery?: RecoveryTerms | undefined;
   /** The last resumption, of this start or an earlier one. */
   readonly resumption?: Resumption | undefined;

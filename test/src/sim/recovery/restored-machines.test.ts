@@ -55,7 +55,9 @@ for (const method of ["stopped", "walBeforeMark", "walBeforeStore"] as const) {
 
       // Only a WAL that ends early shows the loss. All members then share one bump.
       const bumps = machines.map(({ member }) => Math.floor(member!.store.compactRevision / 1e9));
-      if (method !== "stopped") assert.deepEqual(new Set(bumps), new Set([1]));
+      const hasResumed = machines.some(({ member }) => member!.options.terms?.isResumed);
+      assert.ok(hasResumed || method !== "walBeforeMark");
+      assert.deepEqual(new Set(bumps), new Set([Number(hasResumed)]));
     });
   }
 }

@@ -2,7 +2,7 @@
  * Accesses snapshots and data directories on disk. It is in a separate folder, so that the `etcdctl` bundle excludes
  * the storage engine.
  */
-import { open, stat } from "node:fs/promises";
+import { open, readFile, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -13,6 +13,7 @@ import {
   defragmentDirectory,
   exportDirectory,
   guardingOwners,
+  memberInConfig,
   rebuildDirectory,
   recoverDirectory,
   rejoinDirectory,
@@ -60,6 +61,7 @@ export const nodeDataFiles: DataFiles = {
   recoverQuorum: recoverDirectory,
   cancelRecovery: cancelDirectoryRecovery,
   rejoin: rejoinDirectory,
+  readMemberConfig: async (path) => memberInConfig(path, await readFile(path)),
   chooseHistory: chooseInDirectory,
   exportStore: exportDirectory,
   backUp: backUpDirectory,

@@ -8,9 +8,9 @@ import { batchChanges, compareBytes, hasPrefix, type KeyChange, type KeyRecord }
 import type { quotapb } from "@etcd-ts/proto";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
-import { bytesOf, goQuote } from "../../text/index.ts";
+import { bytesOf, goQuote, parseTime } from "../../text/index.ts";
 import { GuardedWriter, type WriteOutcome } from "../data/guarded-writer.ts";
-import { numberFlag, switchFlag } from "../flag.ts";
+import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import { helpTitles } from "../help-titles.ts";
 import { warnOfLeftOut } from "../left-out.ts";
 import { ProgressLine } from "../progress-line.ts";
@@ -22,6 +22,7 @@ import { fromFlags, type SourceName, sourceHelp } from "../sources/source-name.t
 import { planRollback, type RollbackPlan } from "./plan-rollback.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
 
+const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
 const sizeOf = (kv: KeyRecord | undefined): number => (kv === undefined ? 0 : kv.key.length + kv.value.length);
 const growthOf = {
   keys: ({ current, target }: KeyChange) => Number(target !== undefined) - Number(current !== undefined),
@@ -40,7 +41,8 @@ ${sourceHelp}`,
   isWhole: true,
   group: helpTitles.keys,
   flags: [
-    numberFlag("to-revision", "Revision to go back to (required, unless --from names a file or a point)"),
+    numberFlag("to-revision", "Revision to go back to (required, unless a time or a file is given)"),
+    textFlag("to-time", "Time to go back to, such as 2026-01-31T09:30:00Z; needs a continuous backup"),
     ...fromFlags,
     switchFlag("allow-unrelated", "With --from: accept a source that is not this cluster's history"),
     switchFlag("dry-run", "Show the difference, and change nothing"),
@@ -52,7 +54,7 @@ ${sourceHelp}`,
     switchFlag("all", 'Confirm that the empty prefix "" is meant: it covers every key'),
   ],
   async run(session) {
-    const { prefix, past, isDryRun } = readArguments(session);
+    const { prefix, past, isDryRun } = await readArguments(session);
     const plan = await readPlan(session, { prefix, past }).catch((error: Error) => {
       throw error.name === "UnrelatedArchiveError" ? unrelated(error.message) : session.failure(error);
     });
@@ -67,14 +69,14 @@ ${sourceHelp}`,
   },
 };
 
-function readArguments(session: Session): Comparison & { isDryRun: boolean } {
+async function readArguments(session: Session): Promise<Comparison & { isDryRun: boolean }> {
   const { args, flags, format } = session;
-  const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
   const [prefix] = args;
   const isDryRun = flags.isOn("dry-run");
   if (prefix === undefined || args.length !== 1) throw refuse("rollback command needs one argument as prefix");
 
-  const past = sourceOfFlags(session, "to-revision");
+  const source = sourceOfFlags(session, "to-revision");
+  const past = flags.isSet("to-time") ? await backupAtTime(session, source) : source;
   if (past.kind !== "file" && (past.revision ?? past.timeMs) === undefined)
     throw refuse('rollback command needs --to-revision, 1 or higher; "etcdctl history KEY" shows revisions');
   if (prefix === "" && !isDryRun && !flags.isOn("all"))
@@ -84,6 +86,20 @@ function readArguments(session: Session): Comparison & { isDryRun: boolean } {
   if (format !== "simple" && format !== "json")
     throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
   return { prefix: bytesOf(prefix), past, isDryRun };
+}
+
+/** Returns the backup at the time of `--to-time`: that in `--from`, or else the cluster's own if it is a folder. */
+async function backupAtTime(session: Session, source: SourceName): Promise<SourceName> {
+  const { flags, timeoutMs } = session;
+  const timeMs = parseTime(flags.text("to-time"));
+  if (timeMs === undefined) throw refuse("invalid --to-time: use RFC 3339 with a zone, such as 2026-01-31T09:30:00Z");
+  if ((source.revision ?? source.timeMs) !== undefined) throw refuse("use only one of --to-time, --to-revision and @");
+  if (source.kind === "backup") return { ...source, timeMs };
+
+  // The status omits the options of an S3 URL, such as its endpoint, so only a folder can be taken from there.
+  const status = await ifServed(session, (await session.client()).call(services.Backup.Status, {}, { timeoutMs }));
+  if (!flags.isSet("from") && status?.url.startsWith("file:")) return { kind: "backup", location: status.url, timeMs };
+  throw refuse("only a continuous backup records times: pass its URL as --from, or use --to-revision");
 }
 
 interface Comparison {
@@ -109,7 +125,7 @@ async function readPlan(session: Session, { prefix, past }: Comparison): Promise
   const { flags, timeoutMs } = session;
   const choice = { ...past, readableKey: prefix };
   const compare = (target: Source) => compareWithCluster(session, { prefix, target });
-  if (!flags.isSet("from")) return withSource(session, choice, compare);
+  if (past.location === "" && !flags.isSet("from")) return withSource(session, choice, compare);
 
   // Connect to the cluster first, so that a wrong endpoint or password fails before the backup is restored, which can
   // take minutes.

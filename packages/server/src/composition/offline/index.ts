@@ -4,5 +4,11 @@ export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirec
 export { exportDirectory } from "./export-directory.ts";
 export type { OfflinePorts } from "./offline-ports.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
-export { cancelDirectoryRecovery, chooseInDirectory, recoverDirectory, rejoinDirectory } from "./recover-directory.ts";
+export {
+  cancelDirectoryRecovery,
+  chooseInDirectory,
+  memberInConfig,
+  recoverDirectory,
+  rejoinDirectory,
+} from "./recover-directory.ts";
 export { type JournalRestore, restoreToJournal } from "./restore-to-journal.ts";

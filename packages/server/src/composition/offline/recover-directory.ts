@@ -1,6 +1,7 @@
 /** Implements `etcdutl recover`, `recover-quorum` and `rejoin` for a local data directory. */
 
-import { NodeDisk } from "../../adapters/index.ts";
+import { NodeDisk, parseYaml } from "../../adapters/index.ts";
+import { parseConfig } from "../../config/index.ts";
 import {
   type ChoiceOptions,
   chooseHistory,
@@ -17,7 +18,7 @@ import {
 import { isJournalDirectory } from "../../member/index.ts";
 import { whileStopped } from "./data-directory.ts";
 import { type OfflinePorts, offlinePorts } from "./offline-ports.ts";
-import { type BackupChoice, restoreInPlace } from "./restore-in-place.ts";
+import { type BackupChoice, planRestore } from "./restore-in-place.ts";
 
 /** The arguments of a recovery, and the time to wait for the member to stop; 0 waits forever. */
 export interface DirectoryRecovery extends Omit<RecoveryOptions, "dataDir"> {
@@ -37,6 +38,8 @@ export async function chooseInDirectory(
   choice: DirectoryChoice,
   ports = offlinePorts(dataDir),
 ): Promise<void> {
+  // A member that is named in full can be on a new machine. Otherwise a missing directory is probably a typing error.
+  if (choice.keep !== undefined && choice.name !== undefined) await ports.disk.mkdir(dataDir);
   if ((await ports.disk.stat(dataDir)) === undefined)
     throw new Error(`${dataDir} does not exist: check --data-dir, or on a new disk create it for the member's user`);
   await refuseJournal(ports, dataDir);
@@ -45,10 +48,20 @@ export async function chooseInDirectory(
     {
       ...ports,
       whileStopped: (use) => whileStopped(ports, { ...choice, dataDir }, use),
-      restoreBackup: () => restoreInPlace(ports, { ...choice, dataDir }),
+      planRestore: () => planRestore(ports, { ...choice, dataDir }),
     },
     { ...choice, dataDir },
   );
+}
+
+/** Returns the directories, the identity and the backup in a server's config file. Throws if the file is invalid. */
+export function memberInConfig(path: string, content: Uint8Array): RecoveryOptions {
+  const build = { version: "", gitSha: "", nodeVersion: "", os: "", arch: "" };
+  const parsed = parseConfig({ argv: ["--config-file", path], env: {}, readFile: () => content, parseYaml, build });
+  if (!("config" in parsed)) throw new Error("error" in parsed ? parsed.error : `${path} configures no member`);
+
+  const { dataDir, walDir, name, advertisePeerUrls: peerUrls, backup } = parsed.config;
+  return { dataDir, walDir, name, peerUrls, backupUrl: backup?.url, keyFile: backup?.keyFile };
 }
 
 /**

@@ -1,79 +1,93 @@
 /**
- * Implements `etcdutl recover --keep backup`: replaces a member's data with the newest point of its continuous backup.
+ * Implements `etcdutl recover --keep backup`: replaces a member's data with its continuous backup or a snapshot file.
  * The restore goes to a scratch folder first, so a failure leaves the member as it was. The old data is set aside.
  */
 
-import { moveAside, recordFormerPeers } from "../../features/joining/index.ts";
-import { type Locations, locationsOf, readSurvivor } from "../../features/recovery/index.ts";
-import { memberPaths } from "../../member/index.ts";
+import { moveAside, type RestorePlan, recordFormerPeers } from "../../features/joining/index.ts";
+import { bumpNotice, type Locations, locationsOf, readSurvivor, revisionBump } from "../../features/recovery/index.ts";
+import { memberPaths, type RestoreOptions } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { restoreArchive } from "./archive-tools.ts";
+import { Wal } from "../../storage/wal/index.ts";
+import { type ArchiveSource, restoreArchive } from "./archive-tools.ts";
 import { setArchiveDefault } from "./archive-upkeep.ts";
 import type { OfflinePorts } from "./offline-ports.ts";
 
 /**
- * The backup to restore. The locations default to those of the member's last start, and the timeline to the default
- * one.
+ * The backup to restore. The locations default to those of the member's last start, the timeline to the default one,
+ * and the point to the newest.
  */
-export interface BackupChoice extends Locations {
-  readonly timeline?: string | undefined;
+export interface BackupChoice
+  extends Locations,
+    Pick<ArchiveSource, "timeline" | "toTimeMs" | "toRevision" | "toIndex"> {
+  /** Restores a snapshot file, to use instead of the continuous backup. */
+  readonly restoreFile?: ((member: RestoreOptions) => Promise<void>) | undefined;
 }
 
-/** The same bump as that of `etcdutl snapshot restore`, so that clients notice the restore. */
-const revisionBump = 1_000_000_000;
+type Restoring = BackupChoice & { readonly dataDir: string };
 
 /**
- * Makes a member the only one of a restored cluster, and returns the lines for the operator. The caller has the lock.
+ * Returns the function that makes a member the only one of a restored cluster, or the condition that is not met. The
+ * directory may be empty or corrupt. The caller has its lock.
  */
-export async function restoreInPlace(
-  ports: OfflinePorts,
-  choice: BackupChoice & { readonly dataDir: string },
-): Promise<string[]> {
+export async function planRestore(ports: OfflinePorts, choice: Restoring): Promise<RestorePlan> {
   const { disk, clock, random } = ports;
-  const { dataDir, timeline } = choice;
-  const { walDir, backupUrl: url, keyFile } = await locationsOf(disk, choice);
+  const { dataDir, restoreFile } = choice;
+  const { walDir, backupUrl: url, keyFile, ...known } = await locationsOf(disk, choice);
 
   const survivor = await readSurvivor(ports, { dataDir, walDir }).catch(() => undefined);
   const self = survivor?.membership.member(survivor.memberId);
-  if (survivor === undefined || !self?.name)
-    throw new Error(
-      `cannot read the member's name and URLs: move ${dataDir} away, and run etcdutl snapshot restore BACKUP-URL ` +
-        "with its --data-dir, --name, --initial-advertise-peer-urls and --initial-cluster (docs/backup.md)",
-    );
-  if (url === undefined) throw new Error("this member has recorded no continuous backup: pass --backup-url");
+  const { name = self?.name, peerUrls = self?.peerUrls } = known;
+  if (url === undefined && restoreFile === undefined)
+    return "you name the backup with --backup-url or --snapshot, or pass the member's --config-file";
+  if (!name || peerUrls === undefined)
+    return "you pass the member's --config-file, or its --name and --initial-advertise-peer-urls";
 
-  const scratch = { dataDir: memberPaths({ dataDir }).restoring, walDir: walDir && `${walDir}/restoring` };
-  await removeScratch(disk, scratch);
-
-  const lines: string[] = [];
-  const warn = (message: string) => void lines.push(`Warning: ${message}`);
-  const point = await restoreArchive(
-    { ports, url, keyFile, timeline, warn },
-    {
+  return async () => {
+    const scratch = { dataDir: memberPaths({ dataDir }).restoring, walDir: walDir && `${walDir}/restoring` };
+    const member = {
       ...scratch,
-      name: self.name,
-      advertisePeerUrls: self.peerUrls,
-      initialCluster: self.peerUrls.map((peerUrl) => `${self.name}=${peerUrl}`).join(","),
+      name,
+      advertisePeerUrls: peerUrls,
+      initialCluster: peerUrls.map((peerUrl) => `${name}=${peerUrl}`).join(","),
       // The cluster ID must differ from that of the members which still have the old data.
       initialClusterToken: formatId(random.uint64()),
       revisionBump,
-    },
-  );
+    };
 
-  await recordFormerPeers(disk, scratch.dataDir, survivor);
+    await removeScratch(disk, scratch);
+    await restoreFile?.(member);
+    const lines =
+      restoreFile || url === undefined ? [] : await restoreTimeline({ ...choice, ports, url, keyFile }, member);
+    if (survivor !== undefined) await recordFormerPeers(disk, scratch.dataDir, survivor);
+
+    // A separate WAL may have outlived the data directory, and is set aside together with the folder `member`.
+    const paths = memberPaths({ dataDir, walDir });
+    if (await Wal.exists(disk, paths.wal)) await disk.mkdir(paths.member);
+    if ((await disk.stat(paths.member)) !== undefined)
+      lines.push(
+        `The old data is in ${await moveAside(disk, { dataDir, walDir }, `member-${Math.floor(clock.wallMs())}`)}.`,
+      );
+
+    await install(disk, { scratch, dataDir, walDir });
+    return [...lines, bumpNotice];
+  };
+}
+
+/** Restores a point of the continuous backup, and returns the lines for the operator. */
+async function restoreTimeline(source: ArchiveSource, member: RestoreOptions): Promise<string[]> {
+  const { timeline } = source;
+  const lines: string[] = [];
+  const warn = (message: string) => void lines.push(`Warning: ${message}`);
+  const point = await restoreArchive({ ...source, warn }, member);
 
   // The restored cluster replaces only the timeline that it continues, so that one must first replace all others.
   if (timeline !== undefined)
-    await setArchiveDefault({ ports, url, timeline }).catch(({ message }: Error) =>
+    await setArchiveDefault({ ...source, timeline }).catch(({ message }: Error) =>
       warn(`cannot make timeline ${timeline} the backup's default (${message}). Run etcdctl doctor later`),
     );
 
-  const aside = await moveAside(disk, { dataDir, walDir }, `member-${Math.floor(clock.wallMs())}`);
-  await install(disk, { scratch, dataDir, walDir });
-  const restored = `Restored revision ${point.revision} (${new Date(point.timeMs).toISOString()}).`;
-  const bump = `Revisions continue ${revisionBump} higher, so that clients notice the restore.`;
-  return [...lines, `${restored} ${bump} The old data is in ${aside}.`];
+  return [...lines, `Restored revision ${point.revision} (${new Date(point.timeMs).toISOString()}).`];
 }
 
 interface Directories {

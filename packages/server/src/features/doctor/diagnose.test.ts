@@ -224,7 +224,7 @@ function begunEmpty(id: number, report: Partial<doctorpb.MemberReport> = { dataD
   return member(id, { backup, ...report });
 }
 
-test("a cluster that began empty beside its backup has one finding, with one command and one timeline", () => {
+test("a cluster that began empty beside its backup has one finding, with one timeline and a command for each host", () => {
   const { summary, findings } = examine(...[1, 2, 3].map((id) => begunEmpty(id)));
   assert.match(summary, /^The cluster began empty, but its backup has data\. /);
   assert.equal(findings.length, 1);
@@ -232,7 +232,10 @@ test("a cluster that began empty beside its backup has one finding, with one com
   const { message, commands } = findings[0]!;
   assert.match(message, /^The backup fails on m1, m2, m3: .*timeline 1\/2 has data up to revision 7 \(\S+Z\)\. /);
   assert.doesNotMatch(message, /etcdutl/);
-  assert.equal(commands.length, 1);
+  assert.deepEqual(
+    commands.slice(1).map((command) => /--keep cluster {2}# on (m\d)/.exec(command)?.[1]),
+    ["m2", "m3"],
+  );
   assert.match(commands[0]!, /^etcdutl recover --data-dir \/data --keep backup --timeline 1\/2 {2}# on m1/);
 });
 

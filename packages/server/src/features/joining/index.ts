@@ -17,10 +17,8 @@ export { PeerAuth, type PeerAuthConfig } from "./peers/peer-auth.ts";
 export { json, jsonResponse } from "./peers/protocol.ts";
 export { surveyPeers } from "./peers/survey.ts";
 export { decodeWaitingReport, type Waiting, type WaitingReport, waitingPage } from "./phases/waiting.ts";
+export { type ChoiceOptions, type ChoicePorts, type RestorePlan, requestReplacement } from "./recover/choice-table.ts";
 export {
-  type ChoiceOptions,
-  type ChoicePorts,
   chooseHistory,
-  requestReplacement,
   withdrawDecision,
 } from "./recover/choose-history.ts";

@@ -55,6 +55,9 @@ const locationsSchema = v.object({
   backupUrl: maybe(v.string()),
   /** The paths of the backup's key files, separated by commas. */
   keyFile: maybe(v.string()),
+  /** The name and peer URLs of a member with a backup, for a restore after its store has become unreadable. */
+  name: maybe(v.string()),
+  peerUrls: maybe(v.pipe(v.array(v.string()), v.readonly())),
 });
 
 /** The places outside the data directory that a member writes to. */

@@ -84,7 +84,8 @@ export async function locationsOf(disk: Disk, { dataDir, isDrill, ...given }: Re
   // The WAL directory that a drill's copy has recorded is that of its original.
   const hasOwnWal = isDrill === true || (await Wal.exists(disk, memberPaths({ dataDir }).wal));
   const walDir = given.walDir ?? (hasOwnWal ? undefined : known.walDir);
-  return { walDir, backupUrl: given.backupUrl ?? known.backupUrl, keyFile: given.keyFile ?? known.keyFile };
+  const { backupUrl = known.backupUrl, keyFile = known.keyFile, name = known.name, peerUrls = known.peerUrls } = given;
+  return { walDir, backupUrl, keyFile, name, peerUrls };
 }
 
 type Prepared = RecoveryResult & { readonly request?: RecoveryRequest };

@@ -84,7 +84,7 @@ export function checkPeers(evidence: RecoveryEvidence): RecoveryDecision {
   return cancel(`member ${ahead.name} has writes that this one lacks: recover from it, or use --accept-data-loss`);
 }
 
-/** Returns whether the data of other members can cancel a recovery. A drill's copy becomes a separate cluster anyway. */
+/** Returns whether the data of other members can cancel a recovery. A drill becomes a separate cluster anyway. */
 export function heedsMembers({ request }: ForcedRecovery): boolean {
   return request?.isDrill !== true && request?.acceptsLoss !== true;
 }

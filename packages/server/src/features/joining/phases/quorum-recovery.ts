@@ -60,7 +60,7 @@ export interface RecoveryParts {
   record(action: Pick<AutomaticAction, "action" | "reason">): void;
 }
 
-/** What makes a start force a new cluster, and on which terms. A start that does not has neither. */
+/** The cause and the terms of a start that forces a new cluster. Any other start has neither. */
 export interface Forcing extends Pick<StartTerms, "recovery"> {
   readonly forcedBy?: "flag" | "request" | undefined;
 }
@@ -124,7 +124,8 @@ export async function finishRecovery(parts: RecoveryParts, { forcedBy }: Forcing
   else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
 
   // On failure, only warn: a member must be able to start on a full disk, and `etcdutl recover` has flags for these.
-  const locations = { walDir, backupUrl: backupUrlOf(ports), keyFile: ports.backup?.keyFile };
+  const self = ports.backup && { name: options.name, peerUrls: options.advertisePeerUrls };
+  const locations = { walDir, backupUrl: backupUrlOf(ports), keyFile: ports.backup?.keyFile, ...self };
   await recordLocations(disk, dataDir, locations).catch((error: Error) =>
     ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
   );

@@ -1,30 +1,14 @@
 /** The text that `etcdutl recover` prints without a choice: the histories, and what each choice loses. */
+
 import { shellWord } from "../../../lib/shell-word.ts";
-import { type RecoveryOptions, type RequestPorts, requestRecovery } from "../../recovery/index.ts";
+import { type RecoveryOptions, requestRecovery } from "../../recovery/index.ts";
 import { type Choice, describeHistory, type History, recoverCommand } from "../decide/choices.ts";
 import { readLastWrite } from "../files/last-write.ts";
 import type { StoredQuarantine } from "../files/quarantine.ts";
+import { type ChoicePorts, choiceIn, choiceTable } from "./choice-table.ts";
 
-const effects = {
-  this: "Goes on with this data",
-  cluster: "Sets this data aside, and joins the cluster",
-  backup: "Sets this data aside, and restores the backup",
-  copy: "Makes this copy a separate cluster",
-} as const;
-
-const joining: Choice = {
-  keep: "cluster",
-  loses: "any write that only this member has",
-  condition: "the other members have a leader",
-  isAlone: false,
-};
-const restoring: Choice = {
-  keep: "backup",
-  loses: "any write that the backup lacks",
-  condition: "there is a continuous backup, and all other members are stopped",
-  isAlone: true,
-};
-const copying: Choice = { keep: "copy", loses: "", condition: "this directory is a copy", isAlone: true };
+const joining = choiceIn(undefined, "cluster");
+const copying = choiceIn(undefined, "copy");
 
 /** Describes a quarantined directory, with the comparison of its server if that is running. */
 export function waitingLines(dataDir: string, { code, reason, comparison }: StoredQuarantine): string[] {
@@ -40,12 +24,17 @@ export function waitingLines(dataDir: string, { code, reason, comparison }: Stor
  * Describes a member that does not wait, as far as its directory, its witness and its backup show. The caller has the
  * lock.
  */
-export async function stoppedLines(ports: RequestPorts, { dataDir, walDir, backupUrl }: RecoveryOptions) {
+export async function stoppedLines(ports: ChoicePorts, { dataDir, walDir, backupUrl }: RecoveryOptions) {
+  const restore = await ports.planRestore();
+  const assumed = choiceIn(undefined, "backup");
+  const restoring =
+    typeof restore === "string" ? { ...assumed, condition: `${assumed.condition}, and ${restore}` } : assumed;
+
   const result = await requestRecovery(ports, { dataDir, walDir, backupUrl, isDryRun: true }).catch((e: Error) => e);
   if (result instanceof Error)
     return [`This data cannot be used: ${result.message}.`, ...choiceLines(dataDir, [joining, restoring])];
   if (result.outcome === "noData")
-    return [`${dataDir} holds no member's data.`, ...choiceLines(dataDir, [{ ...joining, loses: "" }])];
+    return [`${dataDir} holds no member's data.`, ...choiceLines(dataDir, [{ ...joining, loses: "" }, restoring])];
 
   const { plan, survivor, backup, lines } = result;
   const histories: History[] = [];
@@ -59,11 +48,9 @@ export async function stoppedLines(ports: RequestPorts, { dataDir, walDir, backu
     if (point !== undefined)
       histories.push({ hosts: [], revision: point.revision, isServing: false, lastWriteMs: point.timeMs });
 
-  const loses = plan?.loss === "none" ? "" : "every write that this member lacks";
-  const own: Choice = { keep: "this", loses, condition: "half or more of the voters are lost for good", isAlone: true };
-  const backups =
-    backup === undefined ? [] : [end ? { ...restoring, condition: "all other members are stopped" } : restoring];
-  const isBehind = (end?.index ?? 0) > (survivor?.index ?? 0);
+  const own = { ...choiceIn(undefined, "this"), ...(plan?.loss === "none" && { loses: "" }) };
+  const backups = backup === undefined ? [] : [restoring];
+  const isBehind = (end?.index ?? 0) > (survivor?.index ?? 0) || end?.otherHistory !== undefined;
   const choices: Choice[] = [
     ...(isBehind ? backups : []),
     ...(plan?.refusal === undefined ? [own] : []),
@@ -86,9 +73,11 @@ function historyLines(histories: readonly History[]): string[] {
 function choiceLines(dataDir: string, choices: readonly Choice[], timeline?: string): string[] {
   const lines = choices.flatMap(({ keep, loses, condition, isAlone }) => [
     `  ${recoverCommand(dataDir, keep)}${keep === "backup" && timeline ? ` --timeline ${shellWord(timeline)}` : ""}`,
-    `      ${effects[keep]}${isAlone ? ", as the only member" : ""}. ${loses ? `Can lose ${loses}` : "Loses no data"}.`,
+    `      ${choiceTable[keep].effect}${isAlone ? ", as the only member" : ""}. ` +
+      `${loses ? `Can lose ${loses}` : "Loses no data"}.`,
     ...(condition ? [`      Only if ${condition}.`] : []),
     ...(isAlone && keep !== "copy" ? ["      Choose it on one member, and then --keep cluster on the others."] : []),
   ]);
-  return ["", "Choices:", ...lines];
+  const advice = choices[0]?.condition ? "the first choice whose condition holds" : "the first choice";
+  return ["", "Choices:", ...lines, "", `Recommended: ${advice}.`];
 }
