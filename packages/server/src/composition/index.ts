@@ -6,14 +6,17 @@ export {
   type MemoryData,
   startEmbedded,
 } from "./embedded/start-embedded.ts";
+export { PeerServer } from "./peer/peer-server.ts";
 export { leaveCluster } from "./process/leave-cluster.ts";
 export { startLegacyMachine } from "./process/legacy-machine.ts";
 export { localFacts } from "./process/local-facts.ts";
+export { obeyTrigger } from "./process/obey-trigger.ts";
 export { olderMetricNames } from "./process/older-metric-names.ts";
 export { type Running, runServer } from "./process/run-server.ts";
 export { logConfiguration, type ProcessFacts } from "./process/server-log.ts";
 export { startGateway } from "./process/start-gateway.ts";
 export {
+  type ClientPort,
   type RunningServer,
   type ServerParts,
   startServer,

@@ -2,12 +2,12 @@
  * The package's `/testing` entry, for simulations and tests outside this package. Nothing in this package imports it.
  */
 export { SeededRandom } from "@etcd-ts/raft/testing";
-export { openSha256, PostgresJournal } from "../adapters/index.ts";
+export { openSha256, PostgresJournal, unreadMetrics } from "../adapters/index.ts";
 export { MemoryNetwork } from "../adapters/memory/index.ts";
 export { DatagramReceiver } from "../adapters/testing/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
 export { plainPasswords } from "../api/v3/testing/index.ts";
-export { localFacts } from "../composition/index.ts";
+export { type ClientPort, localFacts, obeyTrigger, PeerServer, runServer, startServer } from "../composition/index.ts";
 export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
 export {
   ArchiveError,

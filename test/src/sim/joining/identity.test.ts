@@ -108,14 +108,14 @@ test("a refused clone is still refused when it restarts while its original is do
 test("peers refuse a clone that advertises its original's URL", async () => {
   const site = await Site.start();
   const [original] = site.followers;
-  const { process } = original;
+  const { member } = original;
   const clone = site.clone(original);
   clone.flags = () => [...original.flags(), `--initial-advertise-peer-urls=${original.peerUrl}`];
 
   clone.start();
   await site.waits(clone, "copy");
   await site.converge();
-  assert.equal(original.process, process);
+  assert.equal(original.member, member);
 });
 
 test("after etcdutl rejoin --keep-data, a refused clone takes over as the member, and its original is refused from then on", async () => {

@@ -98,14 +98,8 @@ export class Machine {
 
   /** Shuts the member down gracefully, and keeps it down until `start`. Kills it if that takes too long. */
   async shutDown(): Promise<void> {
-    const { member, process } = this;
-    const stopping = async () => {
-      await member?.handOver();
-      if (process?.clock.isOver === false) await member?.stop();
-    };
-
     await Promise.race([
-      stopping(),
+      this.process?.shutDown(),
       new Promise<void>((resolve) => this.#world.clock.setTimer(shutdownMsMax, resolve)),
     ]);
     this.stop();
@@ -147,11 +141,7 @@ export class Machine {
       this.#hasExited = true;
       this.crash();
     };
-    const onRestart = () => {
-      this.#kill(false);
-      this.#launch();
-    };
-    this.process = new ServerProcess(world, { host, volume, argv, log: this.#logger(), onExit, onRestart });
+    this.process = new ServerProcess(world, { host, volume, argv, log: this.#logger(), onExit });
   }
 
   #logger(): Logger {

@@ -198,7 +198,7 @@ export class OperationsWorld extends World implements Surroundings {
       if (error !== undefined || process.clock.isOver) return;
       const index = member.appliedIndex + 1;
       this.note(`${name} acknowledges write ${write}`, { index });
-      this.ledger.acknowledge({ write, index, history: historyOf(member), name, volume, process });
+      this.ledger.acknowledge({ write, index, history: historyOf(member), name, volume, process: member });
       onAcknowledged?.();
     });
   }

@@ -1,25 +1,27 @@
-/**
- * One run of `etcd` in the operations model. It connects the real components as `startServer` does, on simulated ports.
- */
-import { type Logger, type Member, type MemberPorts, type PeerClient, registerV3, startMember } from "@etcd-ts/server";
+/** One run of `etcd` in a simulation: the production loop and start, on simulated ports. */
+
+import type { Logger, Member, MemberPorts } from "@etcd-ts/server";
+import { chooseInDirectory } from "@etcd-ts/server/node";
 import {
   baseOptions,
+  type ClientPort,
   type FakeClock,
-  Joining,
+  type Joining,
   LifeClock,
-  localFacts,
   MemoryBackend,
-  PeerAuth,
+  obeyTrigger,
   type PeerEndpoint,
-  PeerTransport,
+  PeerServer,
   parseConfig,
-  RecordedMetrics,
   RecoveryTrigger,
+  runServer,
   type SeededRandom,
   type ServerConfig,
+  startServer,
+  unreadMetrics,
   type WaitingReport,
 } from "@etcd-ts/server/testing";
-import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
+import { type ByteStream, streamPair } from "@etcd-ts/wire";
 import type { ProcessMutation } from "../process-mutation.ts";
 import { connectorOf, type LinkNetwork } from "./link-network.ts";
 import type { SharedStorage } from "./shared-storage.ts";
@@ -39,21 +41,17 @@ export interface Launch {
   readonly host: string;
   readonly volume: Volume;
   readonly argv: readonly string[];
+  /** Settings that take precedence over `argv`. */
+  readonly settings?: Partial<ServerConfig>;
   readonly log: Logger;
   /**
    * Called when the process exits by itself. `error` is undefined if it exits because its member was removed. The owner
    * must then call `end`.
    */
   onExit(error?: Error): void;
-  /**
-   * Called when the server restarts without exiting its process. The owner must then call `end`, and create a new
-   * `ServerProcess`.
-   */
-  onRestart(): void;
 }
 
-const peerRequestTimeoutMs = 5_000;
-const starting = { status: 503, headers: {}, body: new TextEncoder().encode("the member is starting\n") };
+const lockTimeoutMs = 5_000;
 /** The WAL options. The sync mode is `pool`, because a simulated disk can make only an asynchronous fsync hang. */
 const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
 
@@ -61,22 +59,31 @@ const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
 export class ServerProcess {
   readonly clock: LifeClock;
   member: Member | undefined;
-  /** Whether the client port is open. */
-  isListening = false;
   readonly #world: Infrastructure;
   readonly #launch: Launch;
   readonly #config: ServerConfig;
   readonly #connections: ByteStream[] = [];
-  #transport: PeerTransport | undefined;
+  readonly #ports;
   #joining: Joining<MemberPorts, Member> | undefined;
-  #grpc: GrpcServer | undefined;
+  #clientPort: ClientPort | undefined;
+  #isShuttingDown = false;
 
   constructor(world: Infrastructure, launch: Launch) {
     this.clock = new LifeClock(world.clock);
     this.#world = world;
     this.#launch = launch;
-    this.#config = configOf(launch.argv);
-    this.#start().catch((error) => this.#exit(error));
+    this.#config = { ...configOf(launch.argv), ...launch.settings };
+    this.#ports = portsOf(world, launch, this.clock);
+    this.#run().catch((error) => {
+      // A shutdown before the member has found a leader is not a failure.
+      const lifetime = this.member?.lifetime;
+      if (!this.#isShuttingDown || lifetime?.failure !== undefined) this.#exit(error);
+    });
+  }
+
+  /** Whether the client port is open. */
+  get isListening(): boolean {
+    return this.#clientPort?.isOpen() === true;
   }
 
   /** The reason why the server is waiting for an operator, or undefined if it is not waiting. */
@@ -87,14 +94,10 @@ export class ServerProcess {
   /** Returns a connection to the client port, or undefined while the port is closed. */
   connect(): ByteStream | undefined {
     if (!this.isListening) return undefined;
-    if (this.#grpc === undefined) {
-      this.#grpc = new GrpcServer({ clock: this.clock });
-      registerV3(this.#grpc, { member: this.member!, log: this.#launch.log });
-    }
 
     const [near, far] = streamPair(this.#world.clock, this.#launch.host);
     this.#connections.push(far);
-    this.#grpc.accept(far);
+    this.#clientPort!.accept(far);
     return near;
   }
 
@@ -105,98 +108,113 @@ export class ServerProcess {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  async #start(): Promise<void> {
-    const { network, mutation } = this.#world;
-    const { host, log } = this.#launch;
-    const config = this.#config;
+  /** Hands over the leadership and stops the member. The owner must then call `end`. */
+  async shutDown(): Promise<void> {
+    const { member } = this;
+    this.#isShuttingDown = true;
+    await member?.handOver();
+    if (!this.clock.isOver) await member?.stop();
+  }
 
-    const ports = this.#ports();
-    const options = { ...config, version: baseOptions.version, walTuning };
-    const joining = new Joining(startMember, { ports: mutation?.ports?.(ports) ?? ports, options });
-    this.#joining = joining;
-    network.listeners.set(host, { endpoint: this.#endpoint(joining), log });
+  async #run(): Promise<void> {
+    const ports = this.#ports;
+    const { dataDir } = this.#config;
 
     // The fake disk has no modification times, so a request file never looks old.
-    const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, config);
-    await trigger.consume();
+    const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, this.#config);
+    const choice = { keep: "backup", timeoutMs: lockTimeoutMs, onReport() {} } as const;
+    await obeyTrigger(trigger, { ...ports, dataDir, keepBackup: () => chooseInDirectory(dataDir, choice, ports) });
 
-    void joining.ended.then((ending) =>
-      ending === "restart" ? this.clock.endOfTurn(() => this.#launch.onRestart()) : this.#exit(),
+    const ending = await runServer(
+      () => this.#start(),
+      ({ member }) => void trigger.watch(member),
     );
-    const member = await joining.start({ onFatal: (error) => this.#exit(error) });
-    if (this.clock.isOver) return;
-    this.member = member;
-    joining.run(member);
-    void trigger.watch(member);
-    member.doctor.addFacts(() => localFacts(config, { member, auditFailure: undefined, accessWarnings: () => [] }));
-    mutation?.member?.(member);
+    if (ending === "removed") this.#exit();
+  }
 
-    const { leaders, isolation } = member.cluster;
-    const stopWatching = leaders.onMissing(() => {
-      this.isListening ||= isolation.begin();
+  #start(): ReturnType<typeof startServer> {
+    this.member = undefined;
+    const { mutation } = this.#world;
+    const { openBackend, openArchive, witness, ...ports } = this.#ports;
+    const config = this.#config;
+
+    return startServer({
+      config,
+      ports,
+      log: { ...ports.log, setLevel() {} },
+      metrics: ports.metrics,
+      runtime: "",
+      onFatal: (error) => this.#exit(error),
+      place: {
+        peers: this.#openPeers(),
+        connectionClock: this.clock,
+        openBackend,
+        openArchive,
+        walTuning,
+        adaptPorts: ({ dns: _realDns, ...real }) => {
+          const simulated = {
+            ...real,
+            witness: { ...witness, url: config.witnessUrl },
+            backup: real.backup && { ...real.backup, uploader: undefined },
+          };
+          return mutation?.ports?.(simulated) ?? simulated;
+        },
+        onJoining: (joining) => {
+          this.#joining = joining;
+          void joining.ended.then(() => {
+            this.member = undefined;
+            this.#clientPort = undefined;
+          });
+        },
+        onMember: (member) => {
+          if (this.clock.isOver) return;
+          this.member = member;
+          mutation?.member?.(member);
+        },
+        onClientPort: (port) => {
+          this.#clientPort = port;
+        },
+      },
     });
-    try {
-      await member.published();
-    } catch (error) {
-      // A shutdown before the member has found a leader is not a failure. Real failures are reported through `onFatal`.
-      if (member.lifetime.isOver && member.lifetime.failure === undefined) return;
-      // As in a real server, a member that has stored a quarantine is started again.
-      if (joining.isEnding) return;
-      throw error;
-    }
+  }
 
-    stopWatching();
-    isolation.end();
-    this.isListening = true;
+  #openPeers(): PeerServer {
+    const { clock } = this;
+    const { network } = this.#world;
+    const { host, log } = this.#launch;
+
+    // The promises of a killed process still run, and must leave the address to its successor.
+    const listener = {
+      address: host,
+      serve(endpoint: PeerEndpoint) {
+        if (!clock.isOver)
+          network.listeners.set(host, Object.assign(network.listeners.get(host) ?? { log }, { endpoint }));
+      },
+      async close() {
+        if (!clock.isOver) network.leave(host);
+      },
+    };
+    return new PeerServer({ ...this.#ports, config: this.#config }, connectorOf({ network, clock, from: host }), [
+      listener,
+    ]);
   }
 
   #exit(error?: Error): void {
     this.clock.endOfTurn(() => this.#launch.onExit(error));
   }
+}
 
-  #ports(): MemberPorts {
-    const { clock } = this;
-    const { random, network, storage } = this.#world;
-    const { host, volume, log } = this.#launch;
-    const { peerAuth, witnessUrl, backup } = this.#config;
-    const metrics = new RecordedMetrics();
-    const connector = connectorOf({ network, clock, from: host });
-    const ask: PeerClient["ask"] = (url, request) =>
-      connector.request(url, { headers: {}, ...request, timeoutMs: peerRequestTimeoutMs });
-
-    return {
-      clock,
-      random,
-      log,
-      metrics,
-      disk: volume.disk,
-      peerAuth: new PeerAuth(volume.disk, peerAuth),
-      peerClient: { ask },
-      openBackend: (path) => (clock.isOver ? new MemoryBackend() : volume.openBackend(path)),
-      openNetwork: (self) => {
-        this.#transport = new PeerTransport({ self, connector, clock, log, metrics });
-        return this.#transport;
-      },
-      witness: { url: witnessUrl, open: async () => storage.openWitness({ host, clock }) },
-      backup: backup && { ...backup, store: storage.openArchive({ host, clock }) },
-    };
-  }
-
-  /** Routes requests as `PeerServer` does. */
-  #endpoint(joining: Joining<MemberPorts, Member>): PeerEndpoint {
-    return {
-      onStream: (request) => {
-        joining.heard(request.headers);
-        return this.#transport?.endpoint.onStream(request) ?? { refusal: starting };
-      },
-      onUpload: async (request, body) => this.#transport?.endpoint.onUpload(request, body) ?? starting,
-      onRequest: async (request, body) => {
-        const { method, path } = request;
-        const early = method === "POST" ? joining.respond({ method, path, body }) : undefined;
-        return early ?? this.#transport?.endpoint.onRequest(request, body) ?? starting;
-      },
-    };
-  }
+function portsOf({ random, storage }: Infrastructure, { host, volume, log }: Launch, clock: LifeClock) {
+  return {
+    clock,
+    random,
+    log,
+    metrics: unreadMetrics,
+    disk: volume.disk,
+    openBackend: (path: string) => (clock.isOver ? new MemoryBackend() : volume.openBackend(path)),
+    openArchive: async () => storage.openArchive({ host, clock }),
+    witness: { open: async () => storage.openWitness({ host, clock }) },
+  };
 }
 
 function configOf(argv: readonly string[]): ServerConfig {
@@ -207,5 +225,5 @@ function configOf(argv: readonly string[]): ServerConfig {
 
   const result = parseConfig({ argv, env: {}, readFile: noFile, parseYaml: noFile, build });
   if (!("config" in result)) throw new Error(`invalid flags: ${JSON.stringify(result)}`);
-  return result.config;
+  return { ...result.config, listenClientUrls: [], listenPeerUrls: [], ioThreads: 0 };
 }

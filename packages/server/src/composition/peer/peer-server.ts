@@ -8,7 +8,6 @@ import {
   openPeerTls,
   PeerListener,
   type PeerListenerOptions,
-  type PeerTlsMaterial,
   type TlsStatus,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
@@ -22,6 +21,7 @@ import type {
   Logger,
   Metrics,
   PeerClient,
+  PeerConnector,
   PeerEndpoint,
   PeerIdentity,
   PeerNetwork,
@@ -61,22 +61,26 @@ interface EarlyRoutes {
 const membershipPaths = /^\/(?:cluster|raft)\//;
 
 /** The subset of `PeerServer` that a member and its HTTP routes use. */
-export type PeerSide = Pick<PeerServer, "client" | "openNetwork" | "reaches" | "stats" | "showPages" | "close">;
+export type PeerSide = Pick<PeerServer, "client" | "openNetwork" | "reaches" | "stats" | "showPages" | "close"> &
+  Partial<Pick<PeerServer, "serveEarly">>;
+
+type Connector = PeerConnector & Pick<PeerClient, "resolve">;
+type Listener = Pick<PeerListener, "address" | "serve" | "close">;
 
 /** Listens for peers from `open()` to `close()`. Serves requests once `openNetwork` or `serveNothing` is called. */
 export class PeerServer {
   readonly #parts: PeerServerParts;
-  readonly #connector: HttpPeerConnector;
-  readonly #listeners: PeerListener[] = [];
+  readonly #connector: Connector;
+  readonly #listeners: Listener[];
   #pages: PeerPages | undefined;
   #earlyRoutes: EarlyRoutes | undefined;
   #network: PeerTransport | undefined;
 
-  private constructor(parts: PeerServerParts, tls: PeerTlsMaterial | undefined) {
+  /** Uses connections that the caller provides. `open` creates the real ones. */
+  constructor(parts: PeerServerParts, connector: Connector, listeners: Listener[] = []) {
     this.#parts = parts;
-    const { electionMs, localPeerAddress: localAddress, peerDirectory: directory } = parts.config;
-    const connectTimeoutMs = connectBaseMs + electionMs;
-    this.#connector = new HttpPeerConnector({ tls, connectTimeoutMs, localAddress, directory });
+    this.#connector = connector;
+    this.#listeners = listeners;
   }
 
   /** Opens all `--listen-peer-urls`. If one cannot be bound, closes the others and rejects. */
@@ -85,7 +89,10 @@ export class PeerServer {
     const hosts = config.listenPeerUrls.filter(isSecure).map(({ host }) => host);
     const tls = await openPeerTls({ config: config.peerTls, hosts, clock, log });
     if (tls !== undefined) parts.tlsStatus?.add("peer", tls.server, tls.client);
-    const server = new PeerServer(parts, tls);
+
+    const { electionMs, localPeerAddress: localAddress, peerDirectory: directory } = config;
+    const connectTimeoutMs = connectBaseMs + electionMs;
+    const server = new PeerServer(parts, new HttpPeerConnector({ tls, connectTimeoutMs, localAddress, directory }));
     const limit = PeerListener.createLimit(parts);
     try {
       for (const url of config.listenPeerUrls) {
@@ -109,9 +116,10 @@ export class PeerServer {
 
   /** A client for requests to servers that are not peers yet. Each request has a timeout. */
   get client(): PeerClient {
+    const resolve = this.#connector.resolve?.bind(this.#connector);
     return {
       ask: (url, request) => this.#connector.request(url, { ...request, headers: {}, timeoutMs: peerRequestTimeoutMs }),
-      resolve: (url) => this.#connector.resolve(url),
+      ...(resolve && { resolve }),
     };
   }
 

@@ -15,6 +15,7 @@ export class ListenerOpening {
   #stopWatching: () => void = () => {};
   /** Whether the listeners were opened for a ready member, and are not being closed. */
   #isServing = false;
+  #isClosed = false;
   #draining: Promise<void> | undefined;
 
   /** With `becomesStandby`, a removal does not close the listeners, because a 0.x machine stays at its address. */
@@ -24,6 +25,11 @@ export class ListenerOpening {
     events.removed.subscribe(() => {
       if (this.#isServing && !becomesStandby) this.#draining = this.close(2 * departureMs);
     });
+  }
+
+  /** Whether clients can connect. */
+  get isOpen(): boolean {
+    return this.#opening !== undefined && !this.#isClosed;
   }
 
   /**
@@ -55,6 +61,7 @@ export class ListenerOpening {
    */
   close(graceMs: number): Promise<void> {
     this.#isServing = false;
+    this.#isClosed = true;
     return this.#draining ?? this.#clients.close(graceMs);
   }
 

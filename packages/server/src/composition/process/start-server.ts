@@ -11,6 +11,7 @@ import {
   BcryptPasswords,
   declareCommitTimes,
   LmdbBackend,
+  type openArchive,
   openWitnessStore,
   PasswordChecks,
   TlsStatus,
@@ -23,7 +24,7 @@ import type { FullMemberPorts } from "../../features/index.ts";
 import { type FullMember, startMember } from "../../features/index.ts";
 import { Joining, type JoiningOptions, PeerAuth } from "../../features/joining/index.ts";
 import type { MemberOptions, MemberPorts } from "../../member/index.ts";
-import type { Clock, Passwords } from "../../ports/index.ts";
+import type { Clock, Passwords, TokenSigner } from "../../ports/index.ts";
 import { ClientServer } from "../client/client-server.ts";
 import { type AdjustableLogger, createOpsOptions, type ReadableMetrics } from "../client/ops-options.ts";
 import { openTokenSigner } from "../client/token-signer.ts";
@@ -58,7 +59,7 @@ export interface ServerParts {
   onFatal(error: Error): void;
 }
 
-/** Overrides for a member that is embedded in another program. */
+/** Overrides for a member that is embedded in another program, or simulated. */
 export interface ServerPlace {
   readonly peers: PeerSide;
   /** Opens the member's backend. If omitted, the backend is LMDB on disk. */
@@ -68,6 +69,20 @@ export interface ServerPlace {
   readonly connectionClock: Clock;
   /** A promise whose rejection cancels the start while the member waits for a quorum. */
   readonly cancelled?: Promise<never>;
+  readonly openArchive?: typeof openArchive;
+  /** Returns the ports that the member gets in place of `ports`. */
+  adaptPorts?(ports: FullMemberPorts): FullMemberPorts;
+  /** Called before the member starts, which may have to wait. */
+  onJoining?(joining: Joining<FullMemberPorts, FullMember>): void;
+  /** Called when the member has started, before it looks for a leader. */
+  onMember?(member: FullMember): void;
+  /** Called when the client port exists, before it opens. */
+  onClientPort?(port: ClientPort): void;
+}
+
+/** The client port of a server that may still be starting. */
+export interface ClientPort extends Pick<RunningServer, "accept"> {
+  isOpen(): boolean;
 }
 
 /** A server that serves clients until it is stopped. */
@@ -108,25 +123,13 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
   const options = { ...memberOptions(config), ownVersion: parts.ownVersion, walTuning: parts.place?.walTuning ?? {} };
   const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options });
   audit?.observe(member);
+  parts.place?.onMember?.(member);
   joining?.run(member);
 
-  const certificates = { trustsCertificates: config.clientTls.clientCertAuth, usesSpiffe: config.clientCertSpiffe };
-  const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
-  const v2Auth = createV2Auth(v2Member, { passwords: new PasswordChecks(passwords, v2Line), ...certificates });
-  const v2 = { member: v2Member, auth: v2Auth };
-  const opsFor = createOpsOptions(
-    { metrics, log, enablePprof: config.enablePprof, auditFailure: audit?.failure },
-    member,
-  );
-  const login = { ...ports, passwords, signer, ...certificates };
-  const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
-  const apis = { login, v2, opsFor, tlsStatus, searchAudit: audit?.search, auditFailure: audit?.failure };
-  const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
-  const accessWarnings = () => clients.access.warnings();
-  member.doctor.addFacts(() => localFacts(config, { member, auditFailure: audit?.failure, accessWarnings }));
+  const { clients, v2, opsFor } = createApis(member, { ...parts, peers, passwords, signer, tlsStatus, audit });
   member.doctor.addFacts(() => ({ trust: tlsStatus.trust(), lastWriteMs: joining?.lastWriteMs ?? 0 }));
   const isReached = (id: bigint) => peers.reaches(id);
-  const keeper = config.compat === "0.4" ? new MachineMonitor({ ...ports, member: v2Member, isReached }) : undefined;
+  const keeper = config.compat === "0.4" ? new MachineMonitor({ ...ports, member: v2.member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {
     const identity = { name: config.name, "data-dir": config.dataDir };
     log.info("closing etcd server", identity);
@@ -139,6 +142,9 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
     log.info("closed etcd server", identity);
   };
   const listeners = new ListenerOpening(member, clients, { becomesStandby: isLegacy(config.compat) });
+  const accept = (stream: ByteStream) => clients.accept(stream);
+  parts.place?.onClientPort?.({ accept, isOpen: () => listeners.isOpen });
+
   const ended = joining?.ended ?? new Promise<never>(() => {});
   const open = async () => {
     declareVersions(member, parts);
@@ -164,7 +170,37 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
   }
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
   log.info("ready to serve client requests", { "client-urls": clients.addresses });
-  return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), ended, stop };
+  return { member, clientAddresses: clients.addresses, accept, ended, stop };
+}
+
+interface ApiParts extends ServerParts {
+  readonly peers: PeerSide;
+  readonly passwords: Passwords;
+  readonly signer: TokenSigner | undefined;
+  readonly tlsStatus: TlsStatus;
+  readonly audit: Audit | undefined;
+}
+
+/** Creates the client APIs of a member, without listening yet. */
+function createApis(member: FullMember, parts: ApiParts) {
+  const { config, ports, log, metrics, peers, passwords, signer, tlsStatus, audit } = parts;
+  const certificates = { trustsCertificates: config.clientTls.clientCertAuth, usesSpiffe: config.clientCertSpiffe };
+  const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
+  const v2Auth = createV2Auth(v2Member, { passwords: new PasswordChecks(passwords, v2Line), ...certificates });
+  const v2 = { member: v2Member, auth: v2Auth };
+  const opsFor = createOpsOptions(
+    { metrics, log, enablePprof: config.enablePprof, auditFailure: audit?.failure },
+    member,
+  );
+
+  const login = { ...ports, passwords, signer, ...certificates };
+  const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
+  const apis = { login, v2, opsFor, tlsStatus, searchAudit: audit?.search, auditFailure: audit?.failure };
+  const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
+
+  const accessWarnings = () => clients.access.warnings();
+  member.doctor.addFacts(() => localFacts(config, { member, auditFailure: audit?.failure, accessWarnings }));
+  return { clients, v2, opsFor };
 }
 
 function declareVersions({ memberId }: FullMember, { config, metrics, runtime }: ServerParts): void {
@@ -222,12 +258,14 @@ async function startMemberBehind(
     // An embedded member without a root user need not wait for a peer to create one, because all its peers have the
     // same settings.
     const initialAuth = root === undefined && parts.place !== undefined ? undefined : { root };
-    const all = { ...memberPorts, initialAuth, backup: await openBackup(config) };
+    const own = { ...memberPorts, initialAuth, backup: await openBackup(config, parts.place?.openArchive) };
+    const all = parts.place?.adaptPorts?.(own) ?? own;
     if (config.journal !== undefined)
       return { member: await startOnJournal(config.journal, { ports: all, options, onFatal }) };
     const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
     listenWhileWaiting(joining.waiting, { config, ...ports });
-    if (peers instanceof PeerServer) peers.serveEarly(joining);
+    peers.serveEarly?.(joining);
+    parts.place?.onJoining?.(joining);
     return { member: await joining.start({ onFatal }), joining };
   } catch (error) {
     await peers.close();

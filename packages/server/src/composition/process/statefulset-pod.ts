@@ -9,13 +9,14 @@
  */
 import { modifiedMs, podDirectory, readPodAddresses, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
 import type { PodConfig, ServerConfig } from "../../config/index.ts";
-import { requestReplacement, surveyPeers } from "../../features/joining/index.ts";
+import { surveyPeers } from "../../features/joining/index.ts";
 import { RecoveryTrigger } from "../../features/recovery/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type Member, memberPaths } from "../../member/index.ts";
 import type { Clock, Disk, Logger, Metrics } from "../../ports/index.ts";
 import { PeerServer } from "../peer/peer-server.ts";
 import { leaveCluster } from "./leave-cluster.ts";
+import { obeyTrigger } from "./obey-trigger.ts";
 
 /** The I/O interfaces of a pod. */
 export interface PodPorts {
@@ -61,9 +62,8 @@ export class StatefulSetPod {
    * configuration obsolete.
    */
   async prepare(onResized: () => void): Promise<ServerConfig> {
-    const keep = await this.#trigger.consume();
-    if (keep === "cluster") await requestReplacement(this.#ports.disk, this.#config.dataDir);
-    if (keep === "backup") await this.#keepBackup();
+    const { dataDir } = this.#config;
+    await obeyTrigger(this.#trigger, { ...this.#ports, dataDir, keepBackup: () => this.#keepBackup() });
 
     if (await this.#hasData()) {
       const size = await this.#size();
@@ -144,14 +144,11 @@ export class StatefulSetPod {
     }
   }
 
-  /** Runs `etcdutl recover --keep backup`. If that fails, it has changed nothing, and the pod starts as usual. */
   async #keepBackup(): Promise<void> {
     const { dataDir, backup } = this.#config;
     const key = backup?.keyFile === undefined ? [] : [`--backup-key-file=${backup.keyFile}`];
 
-    await runProgram(["etcdutl", "recover", `--data-dir=${dataDir}`, "--keep=backup", ...key]).catch((error: Error) =>
-      this.#ports.log.error("failed to restore the backup", { error: error.message }),
-    );
+    await runProgram(["etcdutl", "recover", `--data-dir=${dataDir}`, "--keep=backup", ...key]);
   }
 
   /**
