@@ -123,8 +123,9 @@ function* ofQuorum({ leader, members }: ClusterReport): Iterable<Assessment> {
   if (there >= needed) return;
   const title = `Quorum lost: ${there} of ${counted(voters.length, "member")} reachable`;
   const advice = restartAdvice(voters.filter(({ isReachable }) => !isReachable));
-  const lastResort = "If their data is lost, restore a backup or run etcdutl recover on one survivor.";
-  yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice} ${lastResort}` };
+  const effect = `Writes through this member fail until ${needed} are reachable.`;
+  const doubt = "They may still serve clients behind a network partition: run etcdctl doctor with all endpoints.";
+  yield { state: "bad", title, detail: `${effect} ${advice} ${doubt}` };
 }
 
 function* ofLeader({ leader }: ClusterReport): Iterable<Assessment> {

@@ -4,10 +4,11 @@
  * client URLs.
  */
 import { EtcdError, services } from "@etcd-ts/client";
-import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
+import { AlarmAction, doctorpb } from "@etcd-ts/proto";
 import { catchUpMsMax, type EndpointResult, examinationMsMax, quarantineOf, waitingProblem } from "@etcd-ts/server";
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "../contacts.ts";
 import type { Session } from "../session.ts";
+import { describeFailedLogins, isCallersFault } from "./login-failure.ts";
 import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
 
 /** Thrown when the cluster cannot be examined at all. */
@@ -30,12 +31,6 @@ interface Timed {
   readonly examination: doctorpb.Examination;
   readonly ahead: doctorpb.ClockOffset;
 }
-
-const callersFaults: readonly number[] = [
-  grpcCodes.invalidArgument,
-  grpcCodes.unauthenticated,
-  grpcCodes.permissionDenied,
-];
 
 /**
  * Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members are running, but none
@@ -61,14 +56,8 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
   if ((await session.cluster()).auth === undefined) return;
 
   const pages = await Promise.all(given.map(({ endpoint }) => timedPage(session, { endpoint, path: "/version" })));
-  const running = given.filter((_, at) => pages[at]?.status === 200).map(({ endpoint }) => endpoint);
-  if (running.length === 0) return;
-
-  const fact = `A member runs at ${running.join(", ")}, but no login commits, so it has probably lost its quorum.`;
-  throw new NoExaminationError(
-    "critical",
-    `${fact} Start or reconnect the other voters, or see docs/disaster-recovery.md.`,
-  );
+  const running = given.flatMap((contact, at) => (pages[at]?.status === 200 && !isReached(contact) ? contact : []));
+  if (running.length > 0) throw new NoExaminationError("critical", describeFailedLogins(running));
 }
 
 /**
@@ -86,10 +75,6 @@ async function waitingAt(session: Session, endpoint: string): Promise<Pick<Endpo
     // A member that is merely not ready responds with plain text, not JSON.
     return {};
   }
-}
-
-function isCallersFault(error: unknown): boolean {
-  return error instanceof EtcdError && callersFaults.includes(error.grpc);
 }
 
 /** Examines the cluster behind each endpoint. */
