@@ -3,7 +3,7 @@ import { NodeDns, NodeWebClient, rpcEndpoint } from "../../adapters/index.ts";
 import type { ServerConfig, V3DiscoveryConfig } from "../../config/index.ts";
 import {
   clusterFromSrv,
-  clusterFullText,
+  DiscoveryFullError,
   discoverV2,
   discoverV3,
   GrpcKeys,
@@ -63,9 +63,8 @@ async function joinV2Discovery(
   try {
     return await discoverV2({ ...ports, web: new NodeWebClient({ proxy }) }, url, self);
   } catch (error) {
-    const { message } = error as Error;
-    if (!fallsBack || message !== clusterFullText) throw error;
-    throw new Error(`${message}; --discovery-fallback proxy is not available in this server`, { cause: error });
+    if (!fallsBack || !(error instanceof DiscoveryFullError)) throw error;
+    throw new Error(`${error.message}; --discovery-fallback proxy is not available in this server`, { cause: error });
   }
 }
 

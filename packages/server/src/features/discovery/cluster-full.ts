@@ -1,4 +1,8 @@
 /** The error for a member that registers after the cluster has reached its configured size. */
 
-/** The text of the "cluster is full" error, identical to etcd's. */
-export const clusterFullText = "discovery: cluster is full";
+/** Thrown by v2 and v3 discovery. Its text is identical to etcd's. */
+export class DiscoveryFullError extends Error {
+  constructor() {
+    super("discovery: cluster is full");
+  }
+}

@@ -1,6 +1,6 @@
 export { ServiceUnavailableError } from "./backoff.ts";
 export { clientEndpointsOf, type DiscoveredEndpoint } from "./client-endpoints.ts";
-export { clusterFullText } from "./cluster-full.ts";
+export { DiscoveryFullError } from "./cluster-full.ts";
 export { type ClientEndpoint, EndpointPool } from "./endpoint-pool.ts";
 export { GrpcKeys, type GrpcKeysOptions } from "./grpc-keys.ts";
 export { ClusterFullError, joinByPeers } from "./join-by-peers.ts";

@@ -7,7 +7,7 @@ import { waitMs } from "../../lib/wait.ts";
 import type { Clock, DiscoveringMember, Logger, WebClient } from "../../ports/index.ts";
 import { formatId, parseInitialCluster } from "../../state/membership/index.ts";
 import { Backoff } from "./backoff.ts";
-import { clusterFullText } from "./cluster-full.ts";
+import { DiscoveryFullError } from "./cluster-full.ts";
 import { type V2Entry, V2Service } from "./v2-service.ts";
 
 /** Dependencies of v2 discovery: the service's HTTP client, and a clock for the backoff. */
@@ -62,7 +62,7 @@ async function lookAt(service: V2Service, self: string): Promise<Found> {
   const size = await service.size();
   const { entries, index } = await service.entries();
   const place = entries.findIndex(({ name }) => name === self);
-  if ((place < 0 ? entries.length : place) >= size) throw new Error(clusterFullText);
+  if ((place < 0 ? entries.length : place) >= size) throw new DiscoveryFullError();
   return { size, entries: entries.slice(0, size), index };
 }
 

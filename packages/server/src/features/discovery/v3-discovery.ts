@@ -10,7 +10,7 @@ import { waitMs } from "../../lib/wait.ts";
 import type { Clock, DiscoveringMember, Logger } from "../../ports/index.ts";
 import { formatId, parseInitialCluster } from "../../state/membership/index.ts";
 import { Backoff } from "./backoff.ts";
-import { clusterFullText } from "./cluster-full.ts";
+import { DiscoveryFullError } from "./cluster-full.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 
 /** Dependencies of v3 discovery: the service's keys, and a clock for the backoff. */
@@ -93,7 +93,7 @@ class Registry {
       .filter(({ value }) => value.includes("="))
       .sort((a, b) => a.createRevision - b.createRevision);
     const at = bootstrapMembers.findIndex(({ key }) => key === own);
-    if ((at < 0 ? bootstrapMembers.length : at) >= size) throw new Error(clusterFullText);
+    if ((at < 0 ? bootstrapMembers.length : at) >= size) throw new DiscoveryFullError();
     return { size, entries: bootstrapMembers.slice(0, size), revision };
   }
 
