@@ -1,38 +1,29 @@
-/** One machine of the joining model: a disk, flags, and a server that is started as the `etcd` process starts it. */
+/** One machine of the joining model: a volume and a server process of the operations model, without a supervisor. */
 
-import { type Logger, type Member, type PeerIdentity, startMember } from "@etcd-ts/server";
+import type { Logger, Member, MemberPorts, PeerIdentity } from "@etcd-ts/server";
 import {
-  baseOptions,
-  DiskError,
-  type FakeClock,
-  FakeDisk,
-  Joining,
-  type JoiningOptions,
-  LifeClock,
+  type FakeDisk,
   type LogFields,
-  MemoryBackend,
-  MemoryDisk,
-  memberPaths,
-  RecordedMetrics,
   type RecoveryOptions,
   type RecoveryResult,
   requestRecovery,
-  type SeededRandom,
+  type ServerConfig,
 } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../bugs.ts";
 import type { Excuse, Excuses } from "../excuses.ts";
+import { hostOf } from "../operations/link-network.ts";
+import { toolPortsOf } from "../operations/recover-tool.ts";
+import { type Infrastructure, ServerProcess } from "../operations/server-process.ts";
+import { dataDir, Volume } from "../operations/volume.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
-import { type AddressNetwork, ProcessEnd } from "./address-network.ts";
 
 /** The simulated environment that all hosts share, and the callbacks through which they report events. */
-export interface HostSurroundings {
-  readonly clock: FakeClock;
-  readonly random: SeededRandom;
-  readonly network: AddressNetwork;
+export interface HostSurroundings extends Infrastructure {
   readonly complaints: string[];
   readonly excuses: Excuses;
-  readonly mutation: ProcessMutation | undefined;
-  optionsOf(host: JoiningHost): Partial<JoiningOptions>;
+  /** Returns whether the next message is lost. */
+  loses(): boolean;
+  optionsOf(host: JoiningHost): Partial<ServerConfig>;
   log(host: JoiningHost, line: { readonly message: string; readonly fields: LogFields | undefined }): void;
   /** Called when the host is about to contact its peers with the member and cluster IDs in `self`. */
   identified(host: JoiningHost, self: PeerIdentity): void;
@@ -50,11 +41,9 @@ export class JoiningHost {
   readonly name: string;
   url: string;
   /** The options of this host, which override the options that all hosts share. */
-  options: Partial<JoiningOptions> = {};
-  disk: FakeDisk;
-  /** The backend stores by member ID. They simulate the `store` folders on the disk. */
-  stores = new Map<bigint, MemoryDisk>();
-  process: { clock: LifeClock; end: ProcessEnd; options: JoiningOptions; member?: Member } | undefined;
+  options: Partial<ServerConfig> = {};
+  volume: Volume;
+  process: ServerProcess | undefined;
   /** The error message with which the member last refused to start. */
   refusal: string | undefined;
   readonly #world: HostSurroundings;
@@ -63,7 +52,15 @@ export class JoiningHost {
     this.name = name;
     this.url = url;
     this.#world = world;
-    this.disk = new FakeDisk({ random: world.random, traced: false });
+    this.volume = new Volume(world.random);
+  }
+
+  get host(): string {
+    return hostOf(this.url);
+  }
+
+  get disk(): FakeDisk {
+    return this.volume.disk;
   }
 
   get member(): Member | undefined {
@@ -72,119 +69,94 @@ export class JoiningHost {
 
   /** The content of `member/join.json`, or an empty string if the file does not exist. */
   get intent(): string {
-    try {
-      return new TextDecoder().decode(this.disk.contents(`${memberPaths(baseOptions).member}/join.json`));
-    } catch (error) {
-      if (error instanceof DiskError && error.code === "ENOENT") return "";
-      throw error;
-    }
+    return this.volume.textOf(`${dataDir}/member/join.json`);
   }
 
   /** Starts the server unless it is running. It exits by itself when it is refused or removed. */
   start(): void {
     if (this.process !== undefined) return;
     const world = this.#world;
-    const clock = new LifeClock(world.clock);
-    const end = new ProcessEnd(world.network, { url: this.url, clock });
-    const options: JoiningOptions = {
-      ...baseOptions,
-      name: this.name,
-      advertisePeerUrls: [this.url],
-      walTuning: { segmentSizeBytes: 65_536 },
-      join: undefined,
-      peerAuth: { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth: false },
-      ...world.optionsOf(this),
-      ...this.options,
-    };
-    const process: JoiningHost["process"] = { clock, end, options };
-    this.process = process;
-    const exit = () => {
-      if (this.process === process) this.kill();
-    };
-    const fail = (error: Error) => {
-      if (clock.isOver || (this.disk.isOff && !isBug(error))) return;
-      if (process.member === undefined && world.excuses.accept(error, refusals)) this.refusal = error.message;
-      else world.complaints.push(`${this.name} failed: ${describeError(error)}`);
-      exit();
+    const { name, url, host, volume } = this;
+    const { clock, random, network, storage } = world;
+
+    const onExit = (error?: Error) => {
+      if (this.disk.isOff && !isBug(error)) return;
+      if (error === undefined) return this.kill();
+
+      if (this.member === undefined && world.excuses.accept(error, refusals)) this.refusal = error.message;
+      else world.complaints.push(`${name} failed: ${describeError(error)}`);
+      this.kill();
     };
 
-    const ports = this.#ports(process);
-    const joining = new Joining(startMember, { ports: world.mutation?.ports?.(ports) ?? ports, options });
-    end.routes = (request) => {
-      const response = joining.respond(request);
-      response?.catch((error) => ports.log.debug("a join request failed", { error }));
-      return response;
-    };
-
-    void joining.ended.then(exit);
-    joining.start({ onFatal: fail }).then((member) => {
-      if (clock.isOver) return;
-      process.member = member;
-      world.started(this, member);
-      world.mutation?.member?.(member);
-      joining.run(member);
-      member.published().catch((error) => ports.log.debug("failed to publish the member", { error }));
-    }, fail);
+    const argv = [
+      `--name=${name}`,
+      `--data-dir=${dataDir}`,
+      `--initial-advertise-peer-urls=${url}`,
+      `--advertise-client-urls=http://${host}:2379`,
+      `--join=${url}`,
+    ];
+    const settings = { ...world.optionsOf(this), ...this.options };
+    this.process = new ServerProcess(
+      { clock, random, network, storage, mutation: this.#probes() },
+      { host, volume, argv, settings, log: this.#logger(), onExit },
+    );
   }
 
   /** Ends the process at once. A power cut also loses what was not fsynced. */
   kill({ isPowerCut = false } = {}): void {
     if (this.process === undefined) return;
-    const { clock, end } = this.process;
-    clock.end();
-    void end.close();
-    this.#world.network.ends.delete(end.url);
+    this.process.end();
     this.process = undefined;
-    this.disk = isPowerCut ? this.disk.cutPower() : this.disk.killProcess();
-    for (const [id, store] of this.stores) this.stores.set(id, store.copy());
+    this.volume.detach({ isPowerCut });
   }
 
   /** Runs `etcdutl recover-quorum` on the disk. */
   async recover(options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult["outcome"]> {
-    const { clock, random, complaints } = this.#world;
-    const log = bugReportingLogger((text) => void complaints.push(text));
-    const openBackend = () => new MemoryBackend({ disk: [...this.stores.values()].at(-1)!.copy() });
-
-    const ports = { disk: this.disk, clock, random, log, openBackend };
-    return (await requestRecovery(ports, { ...options, dataDir: baseOptions.dataDir })).outcome;
+    const ports = { ...toolPortsOf(this.#world, this), log: this.#logger() };
+    return (await requestRecovery(ports, { ...options, dataDir })).outcome;
   }
 
   /** Kills the process and replaces the disk with an empty one. */
   wipe(): void {
     this.kill();
-    this.disk = new FakeDisk({ random: this.#world.random, traced: false });
-    this.stores = new Map();
+    this.volume = new Volume(this.#world.random);
   }
 
-  #ports({ clock, end }: NonNullable<JoiningHost["process"]>) {
+  /** Returns the world's mutation, with the hooks that feed its checks and lose Raft messages. */
+  #probes(): ProcessMutation {
+    const world = this.#world;
+    const { disk } = this;
+
+    return {
+      ports: (common) => {
+        const ports = (world.mutation?.ports?.(common) ?? common) as typeof common & MemberPorts;
+        const openNetwork = (self: PeerIdentity) => {
+          if (disk === this.disk) world.identified(this, self);
+          const network = logHandlerErrors(ports.openNetwork(self), ports.log);
+          const send = network.send.bind(network);
+          network.send = (message) => (world.loses() ? undefined : send(message));
+          return network;
+        };
+        return { ...ports, openNetwork };
+      },
+      member: (member) => {
+        world.started(this, member);
+        world.mutation?.member?.(member);
+      },
+    };
+  }
+
+  /** Returns a logger that is silent once its process is killed, which replaces the handle of the disk. */
+  #logger(): Logger {
     const world = this.#world;
     const { disk } = this;
     const bugs = bugReportingLogger((text) => {
-      if (!clock.isOver) world.complaints.push(`${this.name}: ${text}`);
+      if (disk === this.disk) world.complaints.push(`${this.name}: ${text}`);
     });
     const write = (message: string, fields?: LogFields) => {
       bugs.info(message, fields);
-      if (!clock.isOver) world.log(this, { message, fields });
+      if (disk === this.disk) world.log(this, { message, fields });
     };
-    const log: Logger = { ...bugs, info: write, warn: write, error: write };
-    logHandlerErrors(end, log);
-
-    const openNetwork = (self: PeerIdentity) => {
-      if (!clock.isOver) world.identified(this, self);
-      return end.open(self);
-    };
-    const openBackend = (path: string) => {
-      if (clock.isOver) return new MemoryBackend({ disk: new MemoryDisk() });
-      // A quorum recovery opens the store before the member's ID is known to the network, so fall back to the newest
-      // store.
-      const memberId = end.self?.memberId ?? [...this.stores.keys()].at(-1)!;
-      if (!this.stores.has(memberId)) {
-        this.stores.set(memberId, new MemoryDisk());
-        disk.place(`${path}/data`, new Uint8Array(0));
-      }
-      return new MemoryBackend({ disk: this.stores.get(memberId)! });
-    };
-    const metrics = new RecordedMetrics();
-    return { clock, random: world.random, disk, log, metrics, peerClient: end, openNetwork, openBackend };
+    return { ...bugs, info: write, warn: write, error: write };
   }
 }

@@ -9,14 +9,15 @@ import {
   FakeClock,
   formatId,
   isFailure,
-  type JoiningOptions,
   type LogFields,
   SeededRandom,
+  type ServerConfig,
 } from "@etcd-ts/server/testing";
 import { reportAssertions } from "../bugs.ts";
 import { Excuses } from "../excuses.ts";
+import { LinkNetwork } from "../operations/link-network.ts";
+import { SharedStorage } from "../operations/shared-storage.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
-import { AddressNetwork } from "./address-network.ts";
 import { type HostSurroundings, JoiningHost } from "./joining-host.ts";
 
 const stepMs = 50;
@@ -30,7 +31,10 @@ const text = (value: string) => new TextEncoder().encode(value);
 export class JoiningWorld implements HostSurroundings {
   readonly clock = new FakeClock();
   readonly random: SeededRandom;
-  readonly network: AddressNetwork;
+  readonly network = new LinkNetwork(this.clock);
+  readonly storage = new SharedStorage(this.network);
+  /** The share of messages that are lost. While it is not 0, some requests are slow too. */
+  lossPerMille = 0;
   readonly complaints: string[] = [];
   readonly excuses = new Excuses();
   mutation: ProcessMutation | undefined;
@@ -45,7 +49,7 @@ export class JoiningWorld implements HostSurroundings {
   /** Number of times that each automatic action was taken, by name. */
   readonly actions: Record<string, number> = {};
   /** The flags that all hosts have, apart from `--join`. */
-  options: Partial<JoiningOptions> = { heartbeatMs: 200, snapshotCount: 40, snapshotCatchupEntries: 10 };
+  options: Partial<ServerConfig> = { heartbeatMs: 200, snapshotCount: 40, snapshotCatchupEntries: 10 };
   /** Receives the log of every host, if set. */
   print: ((line: string) => void) | undefined;
   /** Called before each step of the clock. */
@@ -53,10 +57,7 @@ export class JoiningWorld implements HostSurroundings {
   /** Map from a cluster and term to the member ID of that term's leader. */
   readonly leaders = new Map<string, bigint>();
   readonly #clusterIds = new Set<bigint>();
-  /**
-   * Map from member ID to the disk on which that member last ran. A disk is identified by its `JoiningHost.stores`
-   * object.
-   */
+  /** Map from member ID to the volume on which that member last ran. */
   readonly #disks = new Map<bigint, unknown>();
   /** When each leader was last connected to each member, and when it was last disconnected. */
   readonly #links = new Map<string, { upMs: number; downMs: number }>();
@@ -66,7 +67,14 @@ export class JoiningWorld implements HostSurroundings {
   constructor(seed: number) {
     reportAssertions((text) => this.complaints.push(text));
     this.random = new SeededRandom(seed);
-    this.network = new AddressNetwork(this.random);
+    this.network.nextDelayMs = () => {
+      if (this.loses()) return Number.POSITIVE_INFINITY;
+      return this.lossPerMille > 0 && this.random.below(8) === 0 ? this.random.below(2_000) : 0;
+    };
+  }
+
+  loses(): boolean {
+    return this.lossPerMille > 0 && this.random.below(1_000) < this.lossPerMille;
   }
 
   get members(): Member[] {
@@ -97,7 +105,7 @@ export class JoiningWorld implements HostSurroundings {
     return items[this.random.below(items.length)]!;
   }
 
-  optionsOf(): Partial<JoiningOptions> {
+  optionsOf(): Partial<ServerConfig> {
     // Set `replicas` to the number of hosts, so that a host that was asked to leave joins again, like a pod of a
     // StatefulSet.
     const urls = this.hosts.map(({ url }) => url);
@@ -115,9 +123,9 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   identified(host: JoiningHost, { memberId, clusterId }: PeerIdentity): void {
-    if ((this.#disks.get(memberId) ?? host.stores) !== host.stores)
+    if ((this.#disks.get(memberId) ?? host.volume) !== host.volume)
       this.complaints.push(`${host.name} uses ID ${formatId(memberId)} again after losing its data`);
-    this.#disks.set(memberId, host.stores);
+    this.#disks.set(memberId, host.volume);
     const isNew = !this.#clusterIds.has(clusterId);
     this.#clusterIds.add(clusterId);
     const isElsewhere = ({ intent }: JoiningHost) =>

@@ -1,11 +1,10 @@
 /** Scripted scenarios of bootstrapping, joining and quorum recovery, on the hosts of the joining model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { baseOptions } from "@etcd-ts/server/testing";
+import { dataDir } from "../operations/volume.ts";
 import type { JoiningHost } from "./joining-host.ts";
 import { JoiningWorld } from "./joining-world.ts";
 
-const { dataDir } = baseOptions;
 type Three = [JoiningHost, JoiningHost, JoiningHost];
 
 function hostsOf(count: number, options: JoiningWorld["options"] = {}) {
@@ -156,7 +155,7 @@ test("a member that needs a snapshot updates its URL first, so that the snapshot
 test("a member does not start on a copy of a running member's disk", async () => {
   const { world, hosts, waitFor } = await clusterOf(3);
   const copy = world.addStray("m1");
-  copy.disk = hosts[1].disk.copy();
+  copy.volume = hosts[1].volume.copy();
   copy.start();
   await waitFor(() => copy.refusal !== undefined);
   assert.match(copy.refusal!, /is a copy/);
@@ -166,6 +165,8 @@ for (const walDir of [undefined, "wal"]) {
   test(`a removed member keeps its old data and joins again, after a power cut at any step (WAL directory ${walDir})`, async () => {
     const { world, hosts, waitFor, converge } = await clusterOf(3, { walDir });
     const [stays, , leaves] = hosts;
+    // A removal needs peers that have been connected for five seconds.
+    await world.pass(5_000);
     const { memberId } = leaves.member!;
     leaves.kill();
     await waitFor(() => stays.member!.serving && stays.member!.leaderId !== memberId);

@@ -24,7 +24,7 @@ test("the joining model reports no violation when no bug is injected", async () 
 test("the joining model detects members that bootstrap without the peers that are down", (t) =>
   isNoticed(t, { seed: 18, complaint: /two clusters/ }, (world) => {
     world.optionsOf = () => {
-      const urls = world.hosts.filter(({ url }) => world.network.ends.has(url)).map(({ url }) => url);
+      const urls = world.hosts.filter(({ process }) => process !== undefined).map(({ url }) => url);
       return { ...world.options, join: { urls, bootstrapExpect: 1 } };
     };
   }));

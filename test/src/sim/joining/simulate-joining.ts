@@ -45,10 +45,10 @@ const faults: Readonly<Record<string, (world: JoiningWorld, host: JoiningHost) =
   strikeDuringRequest(world) {
     const { network, random } = world;
     let stepsLeft = random.below(24);
-    network.onStep = (...ends) => {
-      if (stepsLeft-- !== 0) return;
-      const { url } = world.pick(ends);
-      const host = world.hosts.find((one) => one.url === url);
+    network.onStep = (path, ends) => {
+      if (!path.startsWith("/cluster/") || stepsLeft-- !== 0) return;
+      const end = world.pick(ends);
+      const host = world.hosts.find((one) => one.host === end);
       if (random.below(3) === 0) host?.wipe();
       else host?.kill();
     };
@@ -71,13 +71,13 @@ const faults: Readonly<Record<string, (world: JoiningWorld, host: JoiningHost) =
   },
   partition({ network, hosts, strays, random }, host) {
     const others = [...hosts, ...strays].filter(() => random.below(4) === 0);
-    network.isolated = new Set([host, ...others].map(({ url }) => url));
+    network.isolated = new Set([host, ...others].map((one) => one.host));
   },
   heal({ network }) {
     network.isolated = new Set();
   },
-  loseMessages({ network }) {
-    network.lossPerMille = network.lossPerMille === 0 ? 30 : 0;
+  loseMessages(world) {
+    world.lossPerMille = world.lossPerMille === 0 ? 30 : 0;
   },
 };
 
@@ -137,12 +137,13 @@ function supervise({ hosts, strays, random }: JoiningWorld, startChance: number)
 async function converge(world: JoiningWorld): Promise<void> {
   const { network, hosts, complaints } = world;
   world.note("FAULTS END");
-  Object.assign(network, { isolated: new Set(), lossPerMille: 0, onStep() {} });
+  Object.assign(network, { isolated: new Set(), onStep() {} });
+  world.lossPerMille = 0;
   for (const stray of world.strays.splice(0)) stray.kill();
   const urls = String(hosts.map(({ url }) => url));
   for (const host of hosts) {
     host.disk.cutPowerAt(Number.POSITIVE_INFINITY);
-    if (String(host.process?.options.join?.urls) !== urls) host.kill();
+    if (String(host.process?.config.join?.urls) !== urls) host.kill();
   }
   world.onStep = () => supervise(world, 5);
   // Wait until any request to leave has expired, which takes a few seconds.
@@ -177,7 +178,7 @@ function newest({ members }: JoiningWorld): Member | undefined {
  */
 function hasLostQuorum(world: JoiningWorld): boolean {
   const survivor = newest(world);
-  if (survivor === undefined) return world.hosts.some(({ stores }) => stores.size > 0);
+  if (survivor === undefined) return world.hosts.some(({ volume }) => volume.hasStore);
   const { voters } = survivor.membership;
   const isIntact = (id: bigint) =>
     world.hosts.some(({ intent }) => intent.startsWith(`{"self":{"id":"${formatId(id)}"`));

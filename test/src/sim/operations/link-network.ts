@@ -40,6 +40,10 @@ export class LinkNetwork {
   isolated: ReadonlySet<string> = new Set();
   /** The hosts that are disconnected from all other hosts and from the shared storage. */
   readonly unplugged = new Set<string>();
+  /** Returns the extra delay of the next request or response: infinity loses it. */
+  nextDelayMs: () => number = () => 0;
+  /** Called when a host has begun to handle a request, and when it has finished, so that a fault can strike there. */
+  onStep: (path: string, hosts: readonly string[]) => void = () => {};
   readonly #clock: Clock;
 
   constructor(clock: Clock) {
@@ -92,7 +96,9 @@ function exchange(route: Route, request: LinkRequest): Promise<LinkResponse> {
   const { network, clock, from, to } = route;
   const travel = () =>
     new Promise<void>((resolve) => {
-      if (network.reaches(from, to)) network.deliver(() => clock.endOfTurn(resolve));
+      const delayMs = network.reaches(from, to) ? network.nextDelayMs() : Number.POSITIVE_INFINITY;
+      if (delayMs === 0) network.deliver(() => clock.endOfTurn(resolve));
+      else if (Number.isFinite(delayMs)) clock.setTimer(delayMs, resolve);
     });
 
   const roundTrip = async () => {
@@ -105,8 +111,10 @@ function exchange(route: Route, request: LinkRequest): Promise<LinkResponse> {
     const arrived = arrivalOf(request, from);
     const handling =
       body instanceof Uint8Array ? endpoint.onRequest(arrived, body) : endpoint.onUpload(arrived, copies(body));
+    network.onStep(arrived.path, [from, to]);
     const response = await handling.catch((error) => log.debug("a peer handler failed", { error }));
     const isSent = network.listeners.get(to) === listener;
+    network.onStep(arrived.path, [from, to]);
 
     await travel();
     if (response === undefined || !isSent) throw new Error("connection reset");

@@ -5,6 +5,7 @@ import { chooseInDirectory, type OfflinePorts } from "@etcd-ts/server/node";
 import { type Keep, RecordedMetrics } from "@etcd-ts/server/testing";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
+import type { Infrastructure } from "./server-process.ts";
 import { dataDir } from "./volume.ts";
 
 /** The machine on which the tool runs, and its flags. */
@@ -39,7 +40,7 @@ export async function runRecover(world: OperationsWorld, command: RecoverCommand
 }
 
 /** Returns the interfaces of `etcdutl` on a machine. */
-export function toolPortsOf(world: OperationsWorld, machine: Machine): OfflinePorts {
+export function toolPortsOf(world: Infrastructure, machine: Pick<Machine, "host" | "volume">): OfflinePorts {
   const { clock, random, storage } = world;
   const { host, volume } = machine;
 

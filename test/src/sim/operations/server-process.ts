@@ -58,10 +58,10 @@ const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
 /** A simulated server process. The constructor starts it, and `end` terminates it. */
 export class ServerProcess {
   readonly clock: LifeClock;
+  readonly config: ServerConfig;
   member: Member | undefined;
   readonly #world: Infrastructure;
   readonly #launch: Launch;
-  readonly #config: ServerConfig;
   readonly #connections: ByteStream[] = [];
   readonly #ports;
   #joining: Joining<MemberPorts, Member> | undefined;
@@ -72,7 +72,7 @@ export class ServerProcess {
     this.clock = new LifeClock(world.clock);
     this.#world = world;
     this.#launch = launch;
-    this.#config = { ...configOf(launch.argv), ...launch.settings };
+    this.config = { ...configOf(launch.argv), ...launch.settings };
     this.#ports = portsOf(world, launch, this.clock);
     this.#run().catch((error) => {
       // A shutdown before the member has found a leader is not a failure.
@@ -118,10 +118,10 @@ export class ServerProcess {
 
   async #run(): Promise<void> {
     const ports = this.#ports;
-    const { dataDir } = this.#config;
+    const { dataDir } = this.config;
 
     // The fake disk has no modification times, so a request file never looks old.
-    const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, this.#config);
+    const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, this.config);
     const choice = { keep: "backup", timeoutMs: lockTimeoutMs, onReport() {} } as const;
     await obeyTrigger(trigger, { ...ports, dataDir, keepBackup: () => chooseInDirectory(dataDir, choice, ports) });
 
@@ -136,7 +136,7 @@ export class ServerProcess {
     this.member = undefined;
     const { mutation } = this.#world;
     const { openBackend, openArchive, witness, ...ports } = this.#ports;
-    const config = this.#config;
+    const config = this.config;
 
     return startServer({
       config,
@@ -194,7 +194,7 @@ export class ServerProcess {
         if (!clock.isOver) network.leave(host);
       },
     };
-    return new PeerServer({ ...this.#ports, config: this.#config }, connectorOf({ network, clock, from: host }), [
+    return new PeerServer({ ...this.#ports, config: this.config }, connectorOf({ network, clock, from: host }), [
       listener,
     ]);
   }

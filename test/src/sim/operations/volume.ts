@@ -33,6 +33,11 @@ export class Volume {
     return this.#isHung;
   }
 
+  /** Whether a store was ever created on this volume. */
+  get hasStore(): boolean {
+    return this.#stores.length > 0;
+  }
+
   /** Makes every fsync and every change of a directory wait for `resume`. */
   hang(): void {
     this.#isHung = true;
