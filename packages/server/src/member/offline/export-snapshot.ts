@@ -12,7 +12,6 @@ import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
 import { snapshotPrefixesOf } from "../../state/apply/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
-import { writeDatabase } from "../../storage/bolt/index.ts";
 import { ShortWalError, Wal } from "../../storage/wal/index.ts";
 import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
@@ -23,6 +22,7 @@ import { closeState, type StatePorts } from "../start/member-state.ts";
 import { isJournalDirectory, missingLog } from "../start/missing-log.ts";
 import { readLog } from "../start/stored-log.ts";
 import { LogReplay, openOfflineState } from "./log-replay.ts";
+import { replaceDatabase } from "./replace-database.ts";
 
 type SnapshotPorts = StatePorts & Pick<MemberPorts, "disk" | "openBackend"> & { readonly openDigest: OpenDigest };
 
@@ -109,27 +109,17 @@ async function writeSnapshot(
   { backend, path }: { readonly backend: Backend; readonly path: string },
 ): Promise<void> {
   const { clusterVersion } = new Membership({ backend });
-  const partial = `${path}.part`;
-  const file = await disk.open(partial, "create");
   const view = backend.view();
 
   try {
     const extensionPrefixes = snapshotPrefixesOf(extensions);
     const content = atOnce(snapshotFileContent({ view, clusterVersion, extensionPrefixes }));
 
-    for (const _ of writeDatabase(content, { write: (bytes, position) => file.writeNow([bytes], position) }));
-    await appendChecksum(file, openDigest);
-    await file.sync();
-  } catch (error) {
-    await disk.remove(partial);
-    throw error;
+    const finish = (file: DiskFile) => appendChecksum(file, openDigest);
+    await replaceDatabase(disk, { path, partial: `${path}.part`, finish }, content);
   } finally {
     view.close();
-    await file.close();
   }
-
-  await disk.rename(partial, path);
-  await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/") + 1) : ".");
 }
 
 async function appendChecksum(file: DiskFile, openDigest: OpenDigest): Promise<void> {

@@ -20,7 +20,7 @@ import { type Extension, entriesForRelease, isV2Change, unsupportedExtensionIn }
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
 import { namespaces, storedSnapshotPieces, V2Store } from "../../state/v2/index.ts";
-import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
+import { storageVersionOf } from "../../storage/bolt/index.ts";
 import { Wal, type WalBatch } from "../../storage/wal/index.ts";
 import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -28,6 +28,7 @@ import { memberPaths } from "../member-paths.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { missingLog } from "../start/missing-log.ts";
 import { openLog, type StoragePorts } from "../start/stored-log.ts";
+import { replaceDatabase } from "./replace-database.ts";
 
 /** The directories to export, and whether v2 keys may be dropped if the target release does not support them. */
 export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir"> {
@@ -81,7 +82,8 @@ export async function exportStore(
     await shortenLog(ports, { options, view, release, guardsV2, rejectsWrites });
 
     const path = `${memberPaths(options).snapshots}/db`;
-    await replaceDatabase(ports, path, {
+    const target = { path, partial: `${memberPaths(options).snapshots}/${partialName}` };
+    await replaceDatabase(ports.disk, target, {
       view,
       storageVersion: storageVersionOf(clusterVersion),
       extensionPrefixes: [],
@@ -152,27 +154,4 @@ function changesV2({ type, data }: Entry): boolean {
 
 async function* piecesOf(pieces: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   yield* pieces;
-}
-
-/** Replaces the database atomically: writes a temporary file, fsyncs it and renames it to `path`. */
-async function replaceDatabase(
-  { disk }: Pick<StoragePorts, "disk">,
-  path: string,
-  content: Parameters<typeof writeDatabase>[0],
-): Promise<void> {
-  const dir = path.slice(0, path.lastIndexOf("/"));
-  const partial = `${dir}/${partialName}`;
-  const file = await disk.open(partial, "create");
-  try {
-    for (const _ of writeDatabase(content, { write: (bytes, position) => file.writeNow([bytes], position) }));
-    await file.sync();
-  } catch (error) {
-    await disk.remove(partial);
-    throw error;
-  } finally {
-    await file.close();
-  }
-
-  await disk.rename(partial, path);
-  await disk.syncDirectory(dir);
 }

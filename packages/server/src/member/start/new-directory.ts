@@ -4,9 +4,11 @@
  * other write, and removed after everything else is durable. No member starts on a directory with the marker, and the
  * next build discards what an interrupted one left.
  */
+
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
+import { parentOf, syncUpward } from "./sync-upward.ts";
 
 /** A data directory, and its WAL directory if that is elsewhere. */
 export type DirectoryPaths = Pick<MemberOptions, "dataDir" | "walDir">;
@@ -200,20 +202,6 @@ async function contentsOf(disk: Disk, path: string): Promise<string[]> {
   const found = await disk.stat(path);
   if (found?.kind !== "directory") return found === undefined ? [] : [path];
   return (await disk.readdir(path)).filter((name) => !volumeNames.includes(name)).map((name) => `${path}/${name}`);
-}
-
-/** Syncs a directory and its ancestors: a new name is durable only once its parent is synced. */
-async function syncUpward(disk: Disk, path: string): Promise<void> {
-  await disk.syncDirectory(path).catch((error) => {
-    // Ignore a permission error: a directory that this process cannot open was not created by it, and needs no sync.
-    if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
-  });
-  if (path !== "." && path !== "/") await syncUpward(disk, parentOf(path));
-}
-
-function parentOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash < 0 ? "." : path.slice(0, slash) || "/";
 }
 
 function normalized(path: string): string {

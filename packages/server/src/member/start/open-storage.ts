@@ -9,11 +9,12 @@
 import { etcdserverpb } from "@etcd-ts/proto";
 import { MemoryStorage } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
-import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
+import { type DirectoryLock, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { type Identity, openLog, type StoragePorts, type StoredLog } from "./stored-log.ts";
+import { parentOf, syncUpward } from "./sync-upward.ts";
 
 /** The settings needed to open a member's storage. */
 export type StorageOptions = Pick<
@@ -65,7 +66,9 @@ export async function openStorage(
     }
 
     const identity = await create();
-    await syncNewDirectories(disk, paths);
+    await disk.mkdir(parentOf(paths.wal));
+    await syncUpward(disk, paths.member, parentOf(paths.wal));
+
     const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId: identity.clusterId });
     const wal = await Wal.create(ports, { dir: paths.wal, metadata, ...tuning });
     const snapshots = new SnapshotFiles(ports, { dir: paths.snapshots });
@@ -74,28 +77,6 @@ export async function openStorage(
     await lock.release();
     throw error;
   }
-}
-
-/** Fsyncs the new directories and their ancestors, so that they survive a power loss. */
-async function syncNewDirectories(disk: Disk, { member, wal }: ReturnType<typeof memberPaths>): Promise<void> {
-  await disk.mkdir(parentOf(wal));
-  const sync = (path: string) =>
-    disk.syncDirectory(path).catch((error) => {
-      // Ignore a permission error: this process did not create a directory that it cannot open.
-      if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
-    });
-  await Promise.all([...new Set([member, ...parentsOf(member), ...parentsOf(wal)])].map(sync));
-}
-
-/** Returns the ancestors of a path, up to the root or the working directory. */
-function parentsOf(path: string): string[] {
-  const parent = parentOf(path);
-  return parent === path || parent === "." ? [parent] : [parent, ...parentsOf(parent)];
-}
-
-function parentOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash < 0 ? "." : path.slice(0, slash) || "/";
 }
 
 /** Retry interval for a lock that another process holds. */
