@@ -4,7 +4,7 @@
  */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
-import { type Backend, type Member, type PeerIdentity, silentLogger, startMember } from "@etcd-ts/server";
+import { type Backend, type Logger, type Member, type PeerIdentity, silentLogger } from "@etcd-ts/server";
 import {
   baseOptions,
   type FakeClock,
@@ -18,9 +18,13 @@ import {
   ObjectStoreError,
   RecordedMetrics,
   restoreMember,
+  runServer,
   type SeededRandom,
+  startServer,
+  unreadMetrics,
 } from "@etcd-ts/server/testing";
-import { bugReportingLogger, describeError, logHandlerErrors } from "../bugs.ts";
+import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../bugs.ts";
+import { configOf } from "../operations/server-process.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
 
 /** The simulated environment that all sites share. `complaints` collects the violations. */
@@ -41,7 +45,7 @@ export interface Host {
   keys: readonly string[];
   wallOffsetMs: number;
   isCutOffFromArchive: boolean;
-  process: { readonly clock: LifeClock; member?: Member } | undefined;
+  process: { readonly clock: LifeClock; member?: Member | undefined; memberId?: bigint } | undefined;
 }
 
 /** The revision of a store, and the value of the one key that clients write. Every value is written once. */
@@ -130,34 +134,73 @@ export class Site {
         if (!clock.isOver) this.#world.complaints.push(`${this.name}/${host.name} failed: ${text}`);
       };
       const onFatal = (error: Error) => complain(describeError(error));
-      const onRemoved = () => complain("it was removed, although nobody asked for that");
       const log = bugReportingLogger(complain);
 
-      const connect = () => this.#connect(host, clock);
-      const ports = {
-        ...this.#storagePorts(host),
-        clock,
-        log,
-        openNetwork: (self: PeerIdentity) => logHandlerErrors(this.#network.join(self), log),
-        peerClient: this.#network.client,
-        backup: { store: connect(), intervalMs, uploader: `${this.name}/${host.name}`, ...this.schedule },
-        replicaSource: this.isReplica ? { open: async () => connect(), timeline: undefined } : undefined,
-      };
-
-      const { mutation } = this.#world;
-      startMember(mutation?.ports?.(ports) ?? ports, this.#options(host), { onFatal, onRemoved }).then((member) => {
-        process.member = member;
-        mutation?.member?.(member);
-        member.published().catch((error) => log.warn("failed to publish the member", { error }));
-      }, onFatal);
+      runServer(() => this.#startServer(host, { log, onFatal })).then(
+        () => complain("it was removed, although nobody asked for that"),
+        (error) => {
+          // A shutdown before the member has found a leader is not a failure.
+          if (process.member?.stopping !== true || isBug(error)) onFatal(error);
+        },
+      );
     }
+  }
+
+  #startServer(host: Host, { log, onFatal }: { readonly log: Logger; onFatal(error: Error): void }) {
+    const { mutation, random } = this.#world;
+    const process = host.process!;
+    const { clock } = process;
+    const { disk, openBackend } = this.#storagePorts(host);
+    const { walTuning, ...options } = this.#options(host);
+    const connect = () => this.#connect(host, clock);
+    process.member = undefined;
+
+    const openNetwork = (self: PeerIdentity) => {
+      process.memberId = self.memberId;
+      return logHandlerErrors(this.#network.join(self), log);
+    };
+    const peers = {
+      client: this.#network.client,
+      openNetwork,
+      reaches: () => false,
+      stats: undefined,
+      showPages() {},
+      async close() {},
+    };
+
+    return startServer({
+      config: { ...configOf([]), ...options },
+      ports: { clock, random, disk, log, metrics: unreadMetrics },
+      log: { ...log, setLevel() {} },
+      metrics: unreadMetrics,
+      runtime: "",
+      onFatal,
+      place: {
+        peers,
+        connectionClock: clock,
+        openBackend,
+        walTuning,
+        adaptPorts: ({ dns: _realDns, ...real }) => {
+          const ports = {
+            ...real,
+            backup: { store: connect(), intervalMs, uploader: `${this.name}/${host.name}`, ...this.schedule },
+            replicaSource: this.isReplica ? { open: async () => connect(), timeline: undefined } : undefined,
+          };
+          return mutation?.ports?.(ports) ?? ports;
+        },
+        onMember: (member) => {
+          process.member = member;
+          mutation?.member?.(member);
+        },
+      },
+    });
   }
 
   /** Kills a host's process, like SIGKILL. */
   kill(host: Host): void {
-    const { clock, member } = host.process ?? {};
+    const { clock, memberId } = host.process ?? {};
     clock?.end();
-    if (member !== undefined) this.#network.leave(member.memberId);
+    if (memberId !== undefined) this.#network.leave(memberId);
     Object.assign(host, { process: undefined, disk: host.disk.killProcess(), store: host.store.copy() });
   }
 

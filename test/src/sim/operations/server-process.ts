@@ -217,7 +217,8 @@ function portsOf({ random, storage }: Infrastructure, { host, volume, log }: Lau
   };
 }
 
-function configOf(argv: readonly string[]): ServerConfig {
+/** Returns the configuration for these flags, without any listener or thread. */
+export function configOf(argv: readonly string[]): ServerConfig {
   const noFile = (): never => {
     throw new Error("the simulation has no config file");
   };
