@@ -27,7 +27,7 @@ export class ListenerOpening {
     });
   }
 
-  /** Whether clients can connect. */
+  /** Whether the listeners have begun to open, and are not being closed. */
   get isOpen(): boolean {
     return this.#opening !== undefined && !this.#isClosed;
   }
