@@ -58,9 +58,8 @@ export function bundle() {
   replaceFolder(clientBundle, (folder) => {
     runBundler("bundle-client.mjs", folder, { client: libraries.client });
     copyTypes(join(folder, "types"), { client: libraries.client });
-    // The client's types refer to the wire package's types, but users of the client do not need the wire package's doc
-    // comments.
-    removeComments(join(folder, "types/wire"));
+    // The client's types refer to these, but its users do not need their doc comments.
+    for (const part of ["wire", "proto/codec", "proto/generated"]) removeComments(join(folder, "types", part));
     indentWithTabs(join(folder, "types"));
     cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   });
