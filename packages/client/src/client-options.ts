@@ -47,7 +47,7 @@ export interface EtcdClientOptions {
   readonly keepaliveWithoutCalls?: boolean;
   /**
    * Whether writes of keys and leases carry request IDs where the cluster supports them. A write is then sent to
-   * another member if its own fails or is silent for 1.5 s, and is still applied at most once. Default: true.
+   * another member if its own fails, freezes or is cut off, and is still applied at most once. Default: true.
    */
   readonly requestIds?: boolean;
   /**

@@ -7,6 +7,7 @@ import { checkClientOptions, checkIdentity, type EtcdClientOptions, unusedClient
 import { KeyClient, type SharedParts } from "./key-client.ts";
 import { KeySpace, serializable } from "./kv/index.ts";
 import { LeaseKeeper } from "./lease/index.ts";
+import { retryUnavailable } from "./lock/index.ts";
 import { Caller, type CallOptions, callUsage, type Identity, type MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
 
@@ -126,6 +127,22 @@ export class EtcdClient extends KeyClient {
   crash(): ClientClosing {
     this.#parts.leases.sessions.crash();
     return this.close();
+  }
+
+  /**
+   * Repeats an idempotent operation through outages, for the long-running commands of `etcdctl`.
+   * @internal
+   */
+  retry<Result>(run: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+    return retryUnavailable(this.#caller, { run, signal });
+  }
+
+  /**
+   * Lets a client with a fixed token log in, but only to resend a write whose outcome is unknown. For the gRPC proxy.
+   * @internal
+   */
+  setSpareLogin(identity: Identity, isAllowed: () => boolean): void {
+    this.#caller.setSpareLogin(identity, isAllowed);
   }
 
   [Symbol.dispose](): void {

@@ -14,6 +14,7 @@ import {
   type LockOptions,
   type QueueParts,
   type TickClaim,
+  type Turn,
   takeTurn,
 } from "./lock/index.ts";
 import { Mirror, type MirrorOptions, Registration, type RegistrationOptions } from "./recipes/index.ts";
@@ -123,6 +124,18 @@ export class KeyClient extends KeyValues {
   /** Returns the election with the given name. Sends no request. */
   election(name: string): Election {
     return new Election(name, this.#queue);
+  }
+
+  /**
+   * Waits for the lock or election whose name, which may be any bytes, is this client's namespace. The caller must
+   * revoke the lease. For `etcdctl`.
+   * @internal
+   */
+  async takeTurn(value: Bytes, options: LockOptions): Promise<Turn> {
+    const parts = { ...this.#queue, awaitsForeignKeys: true };
+    const turn = (await takeTurn(parts, { name: "", value, waits: true, options }))!;
+    parts.leases.sessions.take(turn.lease);
+    return turn;
   }
 
   get #queue(): QueueParts {

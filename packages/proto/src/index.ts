@@ -56,7 +56,14 @@ export {
   wireErrors,
 } from "./errors/index.ts";
 export * from "./generated/index.ts";
-export { allMethods, type MethodRules, methodRulesOf, type RequestKind, type ServiceName } from "./method-table.ts";
+export {
+  allMethods,
+  type MethodRules,
+  methodRulesOf,
+  needsQuorum,
+  type RequestKind,
+  type ServiceName,
+} from "./method-table.ts";
 export { prefixEnd } from "./prefix-end.ts";
 export {
   type InternalRequestField,

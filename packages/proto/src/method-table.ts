@@ -31,6 +31,8 @@ export interface MethodRules {
   readonly retry: "never" | "repeat" | "resume";
   /** Set if a call may carry a request ID, with which it can be sent again and still takes effect at most once. */
   readonly takesRequestId?: true;
+  /** Set if a member serves the method without a quorum. For other methods, `needsQuorum` examines the request. */
+  readonly isLocal?: true;
   /** Set if every call of the method releases a resource. Such methods are exempt from rate limits. */
   readonly isRelease?: true;
   /** Set if etcd added the method after 3.4. */
@@ -53,7 +55,7 @@ export interface MethodRules {
   readonly hasPassword?: true;
   /**
    * Set if `etcd grpc-proxy` forwards the method unchanged, which is correct only if its messages contain no keys. The
-   * proxy serves any other method only if it has a handler for it.
+   * proxy has a handler of its own for every other method.
    */
   readonly isForwarded?: true;
 }
@@ -66,14 +68,23 @@ export type ServiceName = keyof Services;
 const reads = { isReadOnly: true, retry: "repeat" } as const;
 const writes = { isReadOnly: false, retry: "never" } as const;
 const named = { takesRequestId: true } as const;
+const local = { isLocal: true } as const;
 const forwarded = { isForwarded: true } as const;
 
 const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodRules> } = {
   Backup: {
-    Status: { permission: "root", kind: "admin", ...reads },
+    Status: { permission: "root", kind: "admin", ...reads, ...local, ...forwarded },
   },
   Doctor: {
-    Examine: { permission: "root", kind: "admin", ...reads, allowsLocalLogin: true, allowsLearner: true, ...forwarded },
+    Examine: {
+      permission: "root",
+      kind: "admin",
+      ...reads,
+      allowsLocalLogin: true,
+      allowsLearner: true,
+      ...forwarded,
+      ...local,
+    },
   },
   KV: {
     Range: { permission: "handler", kind: "read", ...reads, allowsLocalLogin: true },
@@ -92,7 +103,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     Compact: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Watch: {
-    Watch: { permission: "handler", kind: "watch", ...reads, retry: "resume" },
+    Watch: { permission: "handler", kind: "watch", ...reads, retry: "resume", ...local },
   },
   Lease: {
     LeaseGrant: {
@@ -133,10 +144,18 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       isProposedWithoutUser: true,
       ...forwarded,
     },
-    Status: { permission: "user", kind: "status", ...reads, allowsLocalLogin: true, ...forwarded, allowsLearner: true },
-    Defragment: { permission: "root", kind: "admin", ...writes, ...forwarded },
-    Hash: { permission: "root", kind: "admin", ...reads, ...forwarded },
-    HashKV: { permission: "root", kind: "admin", ...reads, allowsLocalLogin: true, ...forwarded },
+    Status: {
+      permission: "user",
+      kind: "status",
+      ...reads,
+      allowsLocalLogin: true,
+      ...forwarded,
+      allowsLearner: true,
+      ...local,
+    },
+    Defragment: { permission: "root", kind: "admin", ...writes, ...forwarded, ...local },
+    Hash: { permission: "root", kind: "admin", ...reads, ...forwarded, ...local },
+    HashKV: { permission: "root", kind: "admin", ...reads, allowsLocalLogin: true, ...forwarded, ...local },
     Snapshot: {
       permission: "root",
       kind: "admin",
@@ -146,6 +165,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       ...forwarded,
       allowsLearner: true,
       endsByItself: true,
+      ...local,
     },
     MoveLeader: { permission: "root", kind: "admin", ...writes, retry: "repeat", ...forwarded },
     Downgrade: {
@@ -161,7 +181,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     AuthEnable: { permission: "handler", kind: "admin", ...writes, ...forwarded },
     AuthDisable: { permission: "handler", kind: "admin", ...writes, ...forwarded },
     AuthStatus: { permission: "handler", kind: "admin", ...reads, isAfter34: true, ...forwarded },
-    Authenticate: { permission: "open", kind: "login", ...reads, ...forwarded, hasPassword: true },
+    Authenticate: { permission: "open", kind: "login", ...reads, hasPassword: true },
     UserAdd: { permission: "handler", kind: "admin", ...writes, ...forwarded, hasPassword: true },
     UserGet: { permission: "handler", kind: "admin", ...reads, ...forwarded },
     UserList: { permission: "handler", kind: "admin", ...reads, ...forwarded },
@@ -177,12 +197,12 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     RoleRevokePermission: { permission: "handler", kind: "admin", ...writes, ...forwarded },
   },
   Health: {
-    Check: { permission: "open", kind: "health", ...reads, ...forwarded },
-    List: { permission: "open", kind: "health", ...reads, isAfter34: true, ...forwarded },
-    Watch: { permission: "open", kind: "health", ...reads, retry: "never", ...forwarded },
+    Check: { permission: "open", kind: "health", ...reads, ...forwarded, ...local },
+    List: { permission: "open", kind: "health", ...reads, isAfter34: true, ...forwarded, ...local },
+    Watch: { permission: "open", kind: "health", ...reads, retry: "never", ...forwarded, ...local },
   },
   Audit: {
-    FindChanges: { permission: "root", kind: "admin", ...reads },
+    FindChanges: { permission: "root", kind: "admin", ...reads, ...local },
   },
   Inspect: {
     Contents: {
@@ -192,31 +212,40 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       retry: "never",
       allowsLocalLogin: true,
       allowsLearner: true,
+      ...local,
+      ...forwarded,
     },
-    Watched: { permission: "root", kind: "admin", ...reads },
+    Watched: { permission: "root", kind: "admin", ...reads, ...local },
   },
   Quota: {
-    Usage: { permission: "handler", kind: "read", ...reads },
-    Clients: { permission: "root", kind: "admin", ...reads, ...forwarded },
+    Usage: { permission: "handler", kind: "read", ...reads, ...local },
+    Clients: { permission: "root", kind: "admin", ...reads, ...forwarded, ...local },
     QuotaSet: { permission: "root", kind: "admin", ...writes },
     QuotaDelete: { permission: "root", kind: "admin", ...writes },
-    QuotaList: { permission: "user", kind: "admin", ...reads },
+    QuotaList: { permission: "user", kind: "admin", ...reads, ...local },
     RateLimitSet: { permission: "root", kind: "admin", ...writes, ...forwarded },
     RateLimitDelete: { permission: "root", kind: "admin", ...writes, ...forwarded },
-    RateLimitList: { permission: "root", kind: "admin", ...reads, ...forwarded },
+    RateLimitList: { permission: "root", kind: "admin", ...reads, ...forwarded, ...local },
   },
   Replica: {
-    Status: { permission: "user", kind: "status", ...reads },
-    Promote: { permission: "root", kind: "admin", ...writes },
+    Status: { permission: "user", kind: "status", ...reads, ...local, ...forwarded },
+    Promote: { permission: "root", kind: "admin", ...writes, ...forwarded },
   },
   Requests: {
-    Position: { permission: "open", kind: "health", ...reads, ...forwarded },
+    Position: { permission: "open", kind: "health", ...reads, ...forwarded, ...local },
   },
   Witness: {
-    Status: { permission: "root", kind: "status", ...reads, allowsLocalLogin: true },
-    Set: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
-    Remove: { permission: "root", kind: "admin", ...writes, retry: "repeat", isProposedWithoutUser: true },
-    Forget: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
+    Status: { permission: "root", kind: "status", ...reads, allowsLocalLogin: true, ...local, ...forwarded },
+    Set: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
+    Remove: {
+      permission: "root",
+      kind: "admin",
+      ...writes,
+      retry: "repeat",
+      isProposedWithoutUser: true,
+      ...forwarded,
+    },
+    Forget: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Election: {
     Campaign: { permission: "handler", kind: "write", ...writes, isComposed: true, isBlocking: true },
@@ -247,4 +276,19 @@ const strictest: MethodRules = { permission: "root", kind: "admin", ...writes };
 /** Returns the rules of the method at a gRPC path. An unknown method requires root and is never retried. */
 export function methodRulesOf(path: string): MethodRules {
   return rulesByPath.get(path) ?? strictest;
+}
+
+/** Returns whether a member needs a quorum to serve an encoded request. A malformed read needs none. */
+export function needsQuorum(path: string, message: Uint8Array): boolean {
+  const { KV, Cluster } = services;
+  try {
+    if (path === KV.Range.path || path === KV.RangeStream.path) return !KV.Range.request.decode(message).serializable;
+    if (path === Cluster.MemberList.path) return Cluster.MemberList.request.decode(message).linearizable;
+    if (path !== KV.Txn.path) return methodRulesOf(path).isLocal !== true;
+
+    const { success, failure } = KV.Txn.request.decode(message);
+    return [...success, ...failure].some(({ requestRange }) => requestRange?.serializable !== true);
+  } catch {
+    return false;
+  }
 }

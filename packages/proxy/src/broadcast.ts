@@ -46,7 +46,7 @@ class Broadcast {
 
   constructor(
     { request, nextRevision }: Listener,
-    { counts, onAdvance, onEnd }: { counts: SharingCounts; onAdvance: () => void; onEnd: () => void },
+    { counts, onAdvance, onEnd }: { counts: SharingCounts; onAdvance: () => void; onEnd: (error: EtcdError) => void },
   ) {
     this.#counts = counts;
     this.#onAdvance = onAdvance;
@@ -73,10 +73,7 @@ class Broadcast {
       onInterrupted: (error) => {
         for (const listener of [...this.listeners]) listener.interrupted(error);
       },
-      onEnd: (error) => {
-        onEnd();
-        for (const listener of [...this.listeners]) listener.end(error);
-      },
+      onEnd,
     });
   }
 
@@ -129,9 +126,7 @@ export class Broadcasts {
     const broadcast: Broadcast = new Broadcast(listener, {
       counts: this.#counts,
       onAdvance: () => this.#join(name, broadcast),
-      onEnd: () => {
-        if (this.#common.get(name) === broadcast) this.#common.delete(name);
-      },
+      onEnd: (error) => this.#fail(name, broadcast, error),
     });
     if (common === undefined) this.#common.set(name, broadcast);
     this.#place(listener, broadcast);
@@ -167,9 +162,24 @@ export class Broadcasts {
     if (common === undefined || common === broadcast || broadcast.listeners.size === 0) return;
     if (broadcast.subscription.nextRevision < common.subscription.nextRevision) return;
     this.#counts.coalescedWatchers += broadcast.listeners.size;
-    for (const listener of broadcast.listeners) this.#place(listener, common);
+    for (const listener of broadcast.listeners) {
+      listener.nextRevision = Math.max(listener.nextRevision, broadcast.subscription.nextRevision);
+      this.#place(listener, common);
+    }
     broadcast.listeners.clear();
     this.#end(name, broadcast);
+  }
+
+  /** Ends the watches of a failed broadcast. After a compaction, those that need only later revisions continue. */
+  #fail(name: string, broadcast: Broadcast, error: EtcdError): void {
+    this.#end(name, broadcast);
+
+    const { compactRevision = Number.POSITIVE_INFINITY } = error;
+    const firstAvailable = Math.max(compactRevision, broadcast.subscription.nextRevision + 1);
+    for (const listener of broadcast.listeners) {
+      if (listener.nextRevision >= firstAvailable) this.add(listener);
+      else listener.end(error);
+    }
   }
 
   #end(name: string, broadcast: Broadcast): void {

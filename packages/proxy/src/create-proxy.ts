@@ -7,7 +7,7 @@ import type { GrpcServer, WireClock } from "@etcd-ts/wire";
 import { serveAudit } from "./audit-proxy.ts";
 import type { SharingCounts } from "./broadcast.ts";
 import { type Registration, serveCluster } from "./cluster-proxy.ts";
-import { forwardStream, forwardUnary } from "./forward.ts";
+import { forwardLogins, forwardStream, forwardUnary } from "./forward.ts";
 import { Identities } from "./identities.ts";
 import { KvProxy } from "./kv-proxy.ts";
 import { LeaseProxy } from "./lease-proxy.ts";
@@ -46,6 +46,7 @@ export function createProxy({ server, client, clock, namespace, registration, or
   new KvProxy({ ...parts, order: ordersReads ? new ReadOrder() : undefined });
   new WatchProxy(parts);
   new LeaseProxy(parts);
+  forwardLogins(parts);
   serveLocks(parts);
   serveQuotas(parts);
   serveAudit(parts);

@@ -3,7 +3,7 @@
  * translated. The caller gets the member's response or error.
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
-import { grpcCodes, type MessageType, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
+import { grpcCodes, type MessageType, type MethodInfo, methodRulesOf, requestMetadata, services } from "@etcd-ts/proto";
 import {
   type GrpcServer,
   type GrpcStatus,
@@ -113,6 +113,19 @@ const same = <Message>(message: Message): Message => message;
 /** Forwards the calls of a unary method without decoding them. */
 export function forwardUnary(parts: ForwardParts, method: Pick<MethodInfo<never, never>, "path" | "kind">): void {
   translateUnary(parts, { method: rawMethod(method) });
+}
+
+/** Forwards logins unchanged, and reports those that succeed to `Identities`. */
+export function forwardLogins({ server, identities, clock }: ForwardParts): void {
+  const { Authenticate } = services.Auth;
+  const method = rawMethod(Authenticate);
+
+  serveUnary(server, method, async (request, call) => {
+    const response = await identities.of(call.metadata).client.call(method, request, optionsOf(call, clock));
+    const { name: username, password } = Authenticate.request.decode(request);
+    identities.recordLogin(Authenticate.response.decode(response).token, { username, password });
+    return response;
+  });
 }
 
 /** Forwards the calls of a server-streaming method without decoding them. */

@@ -10,6 +10,8 @@ const clientCountMax = 10_000;
 /** How often a token that is in use is presented to every member. It is a tenth of the default `--auth-token-ttl`. */
 const refreshIntervalMs = 30_000;
 const refreshTimeoutMs = 5_000;
+/** How long after a member last accepted a token its password may be used. The limit keeps old tokens invalid. */
+const spareLoginMs = 2 * refreshIntervalMs;
 
 /** One upstream identity, shared by all clients that present the same token. */
 export interface Identity {
@@ -19,6 +21,8 @@ export interface Identity {
 
 interface CachedIdentity extends Identity {
   refreshedMs: number;
+  /** When a member issued the token, or last accepted it in a refresh. */
+  acceptedMs: number;
 }
 
 /** An LRU cache of upstream clients, with one client for each token. */
@@ -35,13 +39,26 @@ export class Identities {
 
   /** Returns the identity for a request's metadata. */
   of(metadata: Metadata): Identity {
-    const token = metadata.get("token") ?? metadata.get("authorization") ?? "";
+    return this.#use(metadata.get("token") ?? metadata.get("authorization") ?? "");
+  }
+
+  /**
+   * Remembers the login that has returned a simple token. A member that has restarted since rejects that token, and a
+   * write that is resent to it cannot be left to the client, whose retry might be applied a second time.
+   */
+  recordLogin(token: string, login: { readonly username: string; readonly password: string }): void {
+    if (!isSimple(token)) return;
+    const identity = this.#use(token);
+    identity.client.setSpareLogin(login, () => this.#clock.nowMs() - identity.acceptedMs < spareLoginMs);
+  }
+
+  #use(token: string): CachedIdentity {
     const found = this.#speakers.get(token) ?? this.#create(token);
     this.#speakers.delete(token);
     this.#speakers.set(token, found);
     if (this.#speakers.size > clientCountMax) this.#forgetOldest();
 
-    if (token !== "") this.#refreshIfDue(found);
+    this.#refreshIfDue(found);
     return found;
   }
 
@@ -51,25 +68,26 @@ export class Identities {
   }
 
   #create(token: string): CachedIdentity {
-    return { token, client: this.#root.as(token === "" ? undefined : { token }), refreshedMs: this.#clock.nowMs() };
+    const nowMs = this.#clock.nowMs();
+    const client = this.#root.as(token === "" ? undefined : { token });
+    return { token, client, refreshedMs: nowMs, acceptedMs: nowMs };
   }
 
-  /**
-   * Keeps a simple token valid on every member. Each member expires it by its own last use, and the proxy has no
-   * password with which to log in again when it resends a write to another member.
-   */
+  /** Keeps a simple token valid on every member, each of which expires it by its own last use. */
   #refreshIfDue(identity: CachedIdentity): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs - identity.refreshedMs < refreshIntervalMs) return;
     identity.refreshedMs = nowMs;
 
-    // A JWT has three parts, and its use does not extend it.
     const { client, token } = identity;
-    if (token.split(".").length === 3) return;
+    if (!isSimple(token)) return;
 
+    const accept = (): void => {
+      identity.acceptedMs = nowMs;
+    };
     for (const endpoint of client.endpoints) {
       const options = { endpoint, timeoutMs: refreshTimeoutMs };
-      client.call(services.Cluster.MemberList, { linearizable: false }, options).catch(() => {});
+      client.call(services.Cluster.MemberList, { linearizable: false }, options).then(accept, () => {});
     }
   }
 
@@ -78,4 +96,9 @@ export class Identities {
     const [oldest = ""] = this.#speakers.keys();
     this.#speakers.delete(oldest);
   }
+}
+
+/** Returns false for a JWT, which has three parts, survives restarts, and is not extended by its use. */
+function isSimple(token: string): boolean {
+  return token !== "" && token.split(".").length !== 3;
 }

@@ -28,7 +28,6 @@ import {
 import type { Namespace } from "./namespace.ts";
 import type { RangeCache } from "./range-cache.ts";
 import type { ReadOrder } from "./read-order.ts";
-import { readRange } from "./read-range.ts";
 
 const { KV } = services;
 
@@ -91,9 +90,9 @@ export class KvProxy {
       const { client } = identities.of(call.metadata);
       const options = optionsOf(call, clock);
       const read = async (range: Partial<RangeRequest>) => {
-        let response = await readRange(client, range, { options, clock });
+        let response = await client.call(KV.Range, range, options);
         if (range.serializable && order?.allows(response.header) === false)
-          response = await readRange(client, { ...range, serializable: false }, { options, clock });
+          response = await client.call(KV.Range, { ...range, serializable: false }, options);
         return response;
       };
 

@@ -11,8 +11,6 @@ import type { Namespace } from "./namespace.ts";
 
 const { Lease } = services;
 const retryMs = 100;
-/** How long a member may leave keep-alives without a response, before they are sent to another member. */
-const silenceMs = 1_500;
 /** Number of consecutive connection failures after which the waiting clients get the error. */
 const attemptCountMax = 50;
 /** Maximum number of one client's keep-alives that await a response. Beyond it, reading from the client pauses. */
@@ -93,8 +91,6 @@ class Renewer {
   readonly #pending = new Set<{ readonly id: bigint; readonly listener: Listener }>();
   #stream: Stream | undefined;
   #timer: { cancel(): void } | undefined;
-  /** The timer that leaves a member which responds to nothing, because it is frozen or partitioned. */
-  #silenceTimer: { cancel(): void } | undefined;
   #failureCount = 0;
 
   constructor(client: EtcdClient, clock: WireClock) {
@@ -112,25 +108,12 @@ class Renewer {
     this.#pending.clear();
     this.#stream?.cancel();
     this.#stream = undefined;
-    this.#restartSilenceTimer();
   }
 
   renew(id: bigint, listener: Listener): void {
     this.#pending.add({ id, listener });
     if (this.#stream !== undefined) void this.#stream.send({ id });
     else if (this.#timer === undefined) this.#open();
-    if (this.#silenceTimer === undefined) this.#restartSilenceTimer();
-  }
-
-  #restartSilenceTimer(): void {
-    this.#silenceTimer?.cancel();
-    const stream = this.#stream;
-    const mayMove = stream !== undefined && this.#pending.size > 0 && this.#hasOtherMembers;
-    this.#silenceTimer = mayMove ? this.#clock.setTimer(silenceMs, () => stream.leave()) : undefined;
-  }
-
-  get #hasOtherMembers(): boolean {
-    return this.#client.endpoints.length > 1;
   }
 
   /** Reopens the stream, and resends the pending renewals of connected clients. A duplicate renewal is harmless. */
@@ -141,7 +124,6 @@ class Renewer {
     const stream = this.#client.stream(Lease.LeaseKeepAlive);
     this.#stream = stream;
     for (const { id } of this.#pending) void stream.send({ id });
-    this.#restartSilenceTimer();
     void this.#read(stream);
   }
 
@@ -150,9 +132,7 @@ class Renewer {
     try {
       for await (const response of stream) {
         this.#failureCount = 0;
-        if (this.#stream !== stream) continue;
-        this.#settleOldest(response);
-        this.#restartSilenceTimer();
+        if (this.#stream === stream) this.#settleOldest(response);
       }
     } catch (cause) {
       if (cause instanceof EtcdError) error = cause;
@@ -160,7 +140,6 @@ class Renewer {
 
     if (this.#stream !== stream) return;
     this.#stream = undefined;
-    this.#restartSilenceTimer();
 
     if (error.grpc !== grpcCodes.unavailable) {
       this.#settleOldest(error);

@@ -58,6 +58,13 @@ export class Namespace {
     return this.#keys.ownKeyOf(key);
   }
 
+  /** Removes the prefix from a range that starts in the namespace. If it ends beyond that, it gets no upper bound. */
+  ownRangeOf<Range extends Interval>(range: Range): Range {
+    const { key, rangeEnd } = range;
+    const isOpen = rangeEnd.length > 0 && !this.contains(rangeEnd);
+    return { ...range, key: this.ownKeyOf(key), rangeEnd: isOpen ? Uint8Array.of(0) : this.ownKeyOf(rangeEnd) };
+  }
+
   /** Returns the key-value pair with the prefix removed from its key. */
   ownPairOf(kv: KeyValue): KeyValue {
     return this.isRoot ? kv : { ...kv, key: this.ownKeyOf(kv.key) };

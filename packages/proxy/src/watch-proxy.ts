@@ -15,17 +15,18 @@ import {
 import { type GrpcStatus, retainable, type StreamCall } from "@etcd-ts/wire";
 import { Broadcasts, type Listener, type SharingCounts } from "./broadcast.ts";
 import { bytesName } from "./bytes-name.ts";
-import { type ForwardParts, statusOf } from "./forward.ts";
+import { type ForwardParts, statusOf, translateUnary } from "./forward.ts";
 import { fragmentsOf } from "./fragments.ts";
 import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 import { ProgressRounds, type ProgressWaiter } from "./progress-rounds.ts";
-import { readRange } from "./read-range.ts";
 
 /** The watch ID of responses that apply to no specific watch. */
 const noWatch = -1;
 /** How long the proxy looks for a member with a leader, before it ends the streams that require one. */
 const leaderSearchMs = 2_000;
+/** How much may be queued for a client that reads slowly, before its watches stop receiving events. */
+const backlogBytesMax = 4 * 1024 * 1024;
 
 /** Dependencies of the proxy's Watch service. */
 export interface WatchProxyParts extends ForwardParts {
@@ -48,12 +49,22 @@ export class WatchProxy {
   constructor(parts: WatchProxyParts) {
     this.#parts = parts;
     parts.server.stream(services.Watch.Watch.path, (call) => this.#serve(call));
+
+    const { namespace } = parts;
+    translateUnary(parts, {
+      method: services.Inspect.Watched,
+      inward: ({ ranges, others }) => ({
+        ranges: ranges.filter(({ key }) => namespace.contains(key)).map((range) => namespace.ownRangeOf(range)),
+        others,
+      }),
+    });
   }
 
   #serve(call: StreamCall): void {
     const stream = new ProxiedStream(call, { ...this.#parts, ...this.#upstreamOf(call) });
     call.limitStalls();
     call.onMessage((message) => stream.receive(message));
+    call.onWritable(() => stream.resume());
     // As on a member, a half-close does not end the watches.
     call.onCancel(() => stream.close());
   }
@@ -78,6 +89,10 @@ class ProxiedStream implements ProgressWaiter {
   readonly #call: StreamCall;
   readonly #parts: WatchProxyParts & Upstream;
   readonly #listeners = new Map<number, Listener>();
+  /** The watches that have left their broadcasts until the client has read its backlog. */
+  readonly #paused = new Set<Listener>();
+  /** The bytes that were sent since the stream last had room. */
+  #backlogBytes = 0;
   readonly #needsLeader: boolean;
   /** The header of the latest read, for the cluster ID, member ID and term of responses. */
   #header = emptyHeader;
@@ -117,6 +132,16 @@ class ProxiedStream implements ProgressWaiter {
     this.#leaderSearch?.cancel();
     for (const listener of this.#listeners.values()) this.#parts.broadcasts.remove(listener);
     this.#listeners.clear();
+    this.#paused.clear();
+  }
+
+  /** Lets the paused watches catch up from the cluster's history. Call it when the client has read its backlog. */
+  resume(): void {
+    this.#backlogBytes = 0;
+    if (this.#parts.client.isClosed) return;
+
+    for (const listener of this.#paused) this.#parts.broadcasts.add(listener);
+    this.#paused.clear();
   }
 
   offerProgress(revision: number): boolean {
@@ -139,7 +164,7 @@ class ProxiedStream implements ProgressWaiter {
    */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
-    const { client, clock, namespace, broadcasts } = this.#parts;
+    const { client, namespace, broadcasts } = this.#parts;
     const { key, rangeEnd, startRevision } = wanted;
 
     try {
@@ -147,7 +172,7 @@ class ProxiedStream implements ProgressWaiter {
       const own = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
       const interval = namespace.rangeOf(own);
       const range = { ...interval, countOnly: true, limit: 1 };
-      const { header = emptyHeader } = await readRange(client, range, { options: {}, clock });
+      const { header = emptyHeader } = await client.call(services.KV.Range, range);
       if (this.#isClosed) return;
       this.#header = header;
 
@@ -197,6 +222,10 @@ class ProxiedStream implements ProgressWaiter {
         const own = ownEvents(events, this.#parts.namespace);
         const pieces = request.fragment ? fragmentsOf(own) : [own];
         for (const piece of pieces) report(revision, { events: piece, fragment: piece !== pieces.at(-1) });
+
+        if (this.#backlogBytes <= backlogBytesMax || this.#isClosed) return;
+        this.#parts.broadcasts.remove(listener);
+        this.#paused.add(listener);
       },
       progress: (revision) => {
         if (request.progressNotify && revision >= listener.reportedRevision) report(revision, {});
@@ -247,8 +276,11 @@ class ProxiedStream implements ProgressWaiter {
   /** Removes a watch from the stream and from its broadcast, and returns it if it existed. */
   #drop(watchId: number): Listener | undefined {
     const listener = this.#listeners.get(watchId);
+    if (listener === undefined) return undefined;
+
     this.#listeners.delete(watchId);
-    if (listener !== undefined) this.#parts.broadcasts.remove(listener);
+    this.#paused.delete(listener);
+    this.#parts.broadcasts.remove(listener);
     return listener;
   }
 
@@ -262,7 +294,9 @@ class ProxiedStream implements ProgressWaiter {
   }
 
   #send(response: Partial<WatchResponse>): void {
-    if (!this.#isClosed) this.#call.send(WatchResponse.encode(WatchResponse.create(response)));
+    if (this.#isClosed) return;
+    const message = WatchResponse.encode(WatchResponse.create(response));
+    this.#backlogBytes = this.#call.send(message) ? 0 : this.#backlogBytes + message.length;
   }
 }
 

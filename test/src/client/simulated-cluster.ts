@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { EtcdClient, type EtcdClientOptions, type Target } from "@etcd-ts/client";
+import { createProxy } from "@etcd-ts/proxy";
 import { type MemberOptions, registerV3, silentLogger } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
-import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
+import { type ByteStream, GrpcServer, streamPair, type UnaryCall } from "@etcd-ts/wire";
 import { type Life, Network, SimulatedHost, World } from "../sim/index.ts";
 
 /** The kind of auth token: a simple one, which members keep in memory, or a JWT, which any role change invalidates. */
@@ -21,6 +22,14 @@ const passwords = {
   hash: async (text: string) => `#${text}`,
   matches: async (text: string, hash: string) => hash === `#${text}`,
 };
+
+/** The seed and the authentication of a cluster. With `none`, authentication stays disabled. */
+export interface ClusterOptions {
+  readonly seed: number;
+  readonly tokens: TokenKind | "none";
+  /** Lifetime of tokens. Default: `tokenTtlMs`. */
+  readonly ttlMs?: number;
+}
 
 interface Listener {
   readonly life: Life;
@@ -37,15 +46,21 @@ export class SimulatedCluster {
   readonly root: EtcdClient;
   /** The gRPC path and arrival time of every stream and every login that reached a member. */
   readonly requests: { readonly path: string; readonly atMs: number }[] = [];
-  readonly #tokens: TokenKind;
+  /** If set, decides when a member handles each unary call. */
+  schedule: ((call: UnaryCall, handle: () => void) => void) | undefined;
+  readonly #network: Network;
+  readonly #tokens: ClusterOptions["tokens"];
+  readonly #ttlMs: number;
   readonly #random: SeededRandom;
   readonly #listeners = new Map<number, Listener>();
   readonly #clients: EtcdClient[] = [];
 
-  private constructor({ seed, tokens }: { seed: number; tokens: TokenKind }) {
+  private constructor({ seed, tokens, ttlMs = tokenTtlMs }: ClusterOptions) {
     const { world } = this;
     const network = new Network(world, seed);
+    this.#network = network;
     this.#tokens = tokens;
+    this.#ttlMs = ttlMs;
     this.#random = new SeededRandom(seed);
     this.hosts = indexes.map(
       (index) =>
@@ -54,7 +69,7 @@ export class SimulatedCluster {
           network,
           index,
           seed: 16 * seed + index,
-          options: memberOptions(index),
+          options: memberOptions(index, ttlMs),
           v2Dialect: "2.3",
           onServing: (life) => this.#listen(index, life),
           onEnd: () => this.#disconnect(index),
@@ -66,7 +81,7 @@ export class SimulatedCluster {
   }
 
   /** Starts the members and enables authentication. */
-  static async start(options: { readonly seed: number; readonly tokens: TokenKind }): Promise<SimulatedCluster> {
+  static async start(options: ClusterOptions): Promise<SimulatedCluster> {
     const cluster = new SimulatedCluster(options);
     for (const host of cluster.hosts) host.start();
     await cluster.until(() => cluster.#listeners.size === indexes.length);
@@ -82,8 +97,8 @@ export class SimulatedCluster {
   /**
    * Returns a client that has all members as endpoints and logs in as `username`. The password equals the user name.
    */
-  client(username: string, options: Partial<EtcdClientOptions> = {}): EtcdClient {
-    const transport = { connect: async (target: Target) => this.#connect(target) };
+  client(username: string | undefined, options: Partial<EtcdClientOptions> = {}): EtcdClient {
+    const transport = { connect: async (target: Target) => this.connect(target) };
     const ports = {
       clock: this.world.clock,
       random: () => this.#random.below(1000) / 1000,
@@ -91,9 +106,35 @@ export class SimulatedCluster {
       ...options.ports,
     };
     const endpoints = indexes.map((index) => `m${index}`);
-    const client = new EtcdClient({ endpoints, auth: { username, password: username }, ...options, ports });
+    const login = username === undefined ? {} : { auth: { username, password: username } };
+    const client = new EtcdClient({ endpoints, ...login, ...options, ports });
     this.#clients.push(client);
     return client;
+  }
+
+  /** Starts a gRPC proxy on `upstream`, and returns a client of it that sends no request IDs and never retries. */
+  proxied(username: string | undefined, upstream: EtcdClient): EtcdClient {
+    const { clock } = this.world;
+    const server = new GrpcServer({ clock });
+    const registration = { advertisedUrl: "", resolverPrefix: "", ttlSeconds: 0, hostName: "" };
+    createProxy({ server, client: upstream, clock, namespace: "", registration });
+
+    const connect = async (): Promise<ByteStream> => {
+      const [near, far] = streamPair(clock);
+      server.accept(far);
+      return near;
+    };
+    const ports = { transport: { connect } };
+    return this.client(username, { endpoints: "proxy", requestIds: false, retryTimeoutMs: 0, ports });
+  }
+
+  /** Cuts a member off from its peers for `forMs`. Clients still reach it. */
+  cutOff(host: SimulatedHost, forMs: number): void {
+    const own = this.hosts.indexOf(host);
+    for (const peer of indexes.filter((index) => index !== own)) {
+      this.#network.cut([[own, peer]], forMs);
+      this.#network.cut([[peer, own]], forMs);
+    }
   }
 
   /** Returns the host of the member that a client prefers at present. */
@@ -151,7 +192,7 @@ export class SimulatedCluster {
       await access.addUser(name, { password: name });
       await access.grantRole(name, { role: name === "root" ? "root" : "app" });
     }
-    await access.enable();
+    if (this.#tokens !== "none") await access.enable();
   }
 
   #listen(index: number, life: Life): void {
@@ -164,12 +205,15 @@ export class SimulatedCluster {
         handler(call);
       };
     const methods: Pick<GrpcServer, "unary" | "stream"> = {
-      unary: (path, handler) => server.unary(path, path.endsWith("/Authenticate") ? counted(path, handler) : handler),
+      unary: (path, handler) => {
+        const handle = path.endsWith("/Authenticate") ? counted(path, handler) : handler;
+        server.unary(path, (call) => (this.schedule ? this.schedule(call, () => handle(call)) : handle(call)));
+      },
       stream: (path, handler) => server.stream(path, counted(path, handler)),
     };
     const signer = {
       refresh: () => false,
-      sign: async (user: object) => JSON.stringify({ ...user, expiresMs: clock.wallMs() + tokenTtlMs }),
+      sign: async (user: object) => JSON.stringify({ ...user, expiresMs: clock.wallMs() + this.#ttlMs }),
       verify: async (token: string) => JSON.parse(token),
     };
     const login = { passwords, random: this.#random, clock, trustsCertificates: false };
@@ -194,7 +238,7 @@ export class SimulatedCluster {
    * Opens an in-memory connection to a member. A paused member accepts it, as its kernel would, but gets no data until
    * it resumes.
    */
-  #connect({ host }: Target): ByteStream {
+  connect({ host }: Target): ByteStream {
     const listener = this.#listeners.get(Number(host.slice(1)));
     if (listener === undefined) throw new Error("connection refused");
     const { clock } = listener.life;
@@ -208,7 +252,7 @@ export class SimulatedCluster {
   }
 }
 
-function memberOptions(index: number): MemberOptions {
+function memberOptions(index: number, ttlMs: number): MemberOptions {
   return {
     name: `m${index}`,
     dataDir: "/data",
@@ -223,7 +267,7 @@ function memberOptions(index: number): MemberOptions {
     heartbeatMs: 100,
     electionMs: 1000,
     preVote: true,
-    authTokenTtlSeconds: tokenTtlMs / 1000,
+    authTokenTtlSeconds: ttlMs / 1000,
     snapshotCount: 10_000,
     snapshotCatchupEntries: 5000,
     maxSnapshots: 3,

@@ -49,6 +49,8 @@ export interface QueueParts {
   readonly values: KeyValues;
   readonly keys: KeySpace;
   readonly leases: LeaseKeeper;
+  /** Whether a key that belongs to no waiter is waited for like any other, as in Go's client. */
+  readonly awaitsForeignKeys?: boolean;
   watch(target: KeyTarget, options: WatchOptions): Watcher;
 }
 
@@ -83,7 +85,7 @@ export interface Turn {
  */
 export async function takeTurn(
   parts: QueueParts,
-  request: { readonly name: string; readonly value: string; readonly waits: boolean; readonly options: LockOptions },
+  request: { readonly name: string; readonly value: Bytes; readonly waits: boolean; readonly options: LockOptions },
 ): Promise<Turn | undefined> {
   const { waits, options } = request;
   const name = checkName(request.name);
@@ -160,9 +162,10 @@ interface Place {
  * Creates the waiter's key. The key is unique to the lease, so the request is safe to retry after an unknown outcome.
  */
 async function enter(
-  { values, caller }: QueueParts,
+  parts: QueueParts,
   { lease, name, value, deadline }: { lease: Lease; name: string; value: Uint8Array; deadline: Deadline },
 ): Promise<Place> {
+  const { values, caller } = parts;
   const key = `${name}/${lease.id.toString(16)}`;
   const first = readHolder(name);
   const transaction = values
@@ -178,7 +181,7 @@ async function enter(
 
   const [holder] = done.results[1].entries;
   const isFirst = holder?.createRevision === revision;
-  if (!isFirst) checkHolder(caller, { name, holder, deadline });
+  if (!isFirst) checkHolder(parts, { name, holder, deadline });
   return { key, revision, isFirst };
 }
 
@@ -188,9 +191,10 @@ function readHolder(name: string): Operation<Page> {
 
 /** Throws if the first key of the queue has no lease, and warns if it has a lease but belongs to no waiter. */
 function checkHolder(
-  { warnings }: Caller,
+  { caller: { warnings }, awaitsForeignKeys }: QueueParts,
   { name, holder, deadline }: { name: string; holder: Entry | undefined; deadline: Deadline },
 ): void {
+  if (awaitsForeignKeys) return;
   refusePermanent(name, holder);
 
   deadline.obstacle = holder !== undefined && isForeign(name, holder) ? describeForeign(name, holder) : undefined;
@@ -227,7 +231,7 @@ async function waitForEarlier(
     if (last === undefined) return;
 
     const [holder = last] = done.results[1].entries;
-    checkHolder(caller, { name, holder, deadline });
+    checkHolder(parts, { name, holder, deadline });
 
     // If the preceding key does not belong to a waiter, wait for the holder's key instead. The holder may still delete
     // that foreign key, so it is checked only once it is first in the queue.

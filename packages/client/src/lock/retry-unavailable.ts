@@ -1,6 +1,6 @@
-/** Retries the requests of locks and elections, all of which are idempotent, during an outage. */
+/** Retries idempotent requests, such as those of locks and elections, during an outage. */
 import { grpcCodes } from "@etcd-ts/proto";
-import { Backoff, type Caller, EtcdError } from "../rpc/index.ts";
+import { Backoff, type Caller, EtcdError, isStaleToken } from "../rpc/index.ts";
 
 /**
  * Repeats a request, with backoff, while the cluster is unavailable. Rejects when the signal aborts, which it must do
@@ -15,13 +15,17 @@ export async function retryUnavailable<Result>(
     try {
       return await run();
     } catch (error) {
-      if (!(error instanceof EtcdError && isOutage(error))) throw error;
+      if (!(error instanceof EtcdError)) throw error;
+      // A stream whose token was rejected logs in when it is opened again.
+      if (!isOutage(error) && !(isStaleToken(error) && caller.hasPassword)) throw error;
     }
     await caller.pause(backoff.next(), signal);
   }
 }
 
 /** A member without a leader ends a write after its own timeout, by default 7 s, and reports an exceeded deadline. */
-function isOutage({ grpc, code }: EtcdError): boolean {
+function isOutage({ grpc, code, endpoint }: EtcdError): boolean {
+  // A member that shuts down may cancel or reset its calls.
+  if (code === "canceled" || grpc === grpcCodes.internal) return endpoint !== undefined;
   return grpc === grpcCodes.unavailable || code === "deadlineExceeded";
 }

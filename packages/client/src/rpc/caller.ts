@@ -15,7 +15,6 @@ import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
 import { NamedWrite } from "./named-write.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
-import { SilenceTimer } from "./silence-timer.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
 
@@ -57,18 +56,22 @@ export class Caller {
 
     const targets = options.endpoints.map((endpoint) => this.#targetOf(endpoint));
     const pool = shared ?? new ConnectionPool(targets, { ports, settings: options });
-    const authenticate = (name: string, password: string) => this.#authenticate(name, password);
-    const credentials = new Credentials(options.identity, { authenticate, pool });
+    const credentials = this.#credentialsOf(options.identity, pool);
     const { clock, random } = ports;
     const { retryTimeoutMs, keepaliveTimeoutMs } = options;
     const underWay: CallContext["underWay"] = new Set();
-    const silence = new SilenceTimer(clock, underWay);
-    this.#context = { clock, random, pool, credentials, retryTimeoutMs, keepaliveTimeoutMs, underWay, silence };
+    this.#context = { clock, random, pool, credentials, retryTimeoutMs, keepaliveTimeoutMs, underWay };
   }
 
   /** Returns a caller with other credentials that shares this caller's connections. */
   as(identity: Identity | undefined): Caller {
     return new Caller({ ...this.#options, identity }, this.ports, this.#context.pool);
+  }
+
+  /** Sets the login for `CallContext.spareCredentials`. It is used only while `isAllowed` returns true. */
+  setSpareLogin(identity: Identity, isAllowed: () => boolean): void {
+    const credentials = this.#credentialsOf(identity, this.#context.pool);
+    this.#context.spareCredentials = () => (isAllowed() ? credentials : undefined);
   }
 
   /** Whether `close` has been called. */
@@ -204,8 +207,7 @@ export class Caller {
     for (const run of this.#closeListeners) run(closedError());
     for (const call of [...this.#context.underWay]) call.cancel(closedError());
 
-    const { pool, underWay, silence } = this.#context;
-    silence.cancel();
+    const { pool, underWay } = this.#context;
 
     const finish = (): void => {
       // Cancel the remaining calls: one of `pool.lastCalls` may have timed out and left a login request in flight.
@@ -216,6 +218,10 @@ export class Caller {
     if (pool.lastCalls.size === 0) finish();
     else this.#closed = Promise.all(pool.lastCalls).then(finish);
     return this.#closed;
+  }
+
+  #credentialsOf(identity: Identity | undefined, pool: ConnectionPool): Credentials {
+    return new Credentials(identity, { authenticate: (name, password) => this.#authenticate(name, password), pool });
   }
 
   #targetOf(endpoint: string): Target {
@@ -239,8 +245,7 @@ export class Caller {
    * credentials also works with a cluster that does not require them.
    */
   async #authenticate(name: string, password: string): Promise<string | undefined> {
-    const anonymous = { authenticate: () => Promise.resolve(undefined), pool: this.#context.pool };
-    const context = { ...this.#context, credentials: new Credentials(undefined, anonymous) };
+    const context = { ...this.#context, credentials: this.#credentialsOf(undefined, this.#context.pool) };
     const method = services.Auth.Authenticate;
     const message = method.request.encode(method.request.create({ name, password }));
     try {

@@ -6,7 +6,8 @@ import type { ClientPorts, Target } from "../ports/index.ts";
 import { Connection, type ConnectionSettings } from "./connection.ts";
 import { EtcdError } from "./etcd-error.ts";
 import type { HistoryPoint } from "./history-point.ts";
-import type { MemberLink } from "./member-link.ts";
+import type { MonitorPool, ProbeRoute } from "./link-monitor.ts";
+import { RetryBudget } from "./retry-budget.ts";
 
 /** Delay after which the next member is tried in parallel with a pending connection attempt. */
 const staggerMs = 300;
@@ -41,6 +42,7 @@ export class ConnectionPool {
    * restored from a backup.
    */
   lossCount = 0;
+  readonly budget = new RetryBudget();
 
   constructor(targets: readonly Target[], { ports, settings }: { ports: ClientPorts; settings: ConnectionSettings }) {
     this.#ports = ports;
@@ -103,12 +105,6 @@ export class ConnectionPool {
     if (this.#connections[0] === connection) this.#rotate(1);
   }
 
-  /** Makes a member the preferred one. */
-  prefer(connection: Connection): void {
-    const index = this.#connections.indexOf(connection);
-    if (index > 0) this.#rotate(index);
-  }
-
   /** Records the header of a response in `lastSeen`, if it has one with a revision. */
   observe(response: unknown): void {
     const { header } = response as { readonly header?: HistoryPoint };
@@ -122,25 +118,22 @@ export class ConnectionPool {
   }
 
   #connection(target: Target): Connection {
-    const onUnresponsive = (link: MemberLink): void => this.#failOver(connection, link);
-    const onLost = (): void => void this.lossCount++;
-    const connection = new Connection(target, { ports: this.#ports, settings: this.#settings, onUnresponsive, onLost });
+    const pool: MonitorPool = {
+      others: () => this.#connections.filter((other) => other !== connection),
+      bypass: () => new Connection(target, { ...parts, onLost: () => {} }),
+      leave: (link, better) => {
+        if (connection.client === link) connection.drain();
+        this.#prefer(better);
+      },
+    };
+    const parts = { ports: this.#ports, settings: this.#settings, pool };
+    const connection = new Connection(target, { ...parts, onLost: () => void this.lossCount++ });
     return connection;
   }
 
-  /**
-   * Fails over from an unresponsive link. Calls move only once another link is open: if every member is slow, they keep
-   * waiting.
-   */
-  #failOver(connection: Connection, link: MemberLink): void {
-    if (connection.client === link) {
-      connection.retire();
-      this.avoid(connection);
-    }
-    this.find().then(
-      () => link.failOver(),
-      () => {},
-    );
+  #prefer(route: ProbeRoute | undefined): void {
+    const index = this.#connections.indexOf(route as Connection);
+    if (index > 0) this.#rotate(index);
   }
 
   #rotate(count: number): void {
@@ -172,7 +165,7 @@ export class ConnectionPool {
           if (isFound) return;
           isFound = true;
           timer?.cancel();
-          this.prefer(candidate);
+          this.#prefer(candidate);
           resolve(candidate);
         }, lose);
         timer = this.#ports.clock.setTimer(staggerMs, tryNext);

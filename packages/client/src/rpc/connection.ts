@@ -6,6 +6,7 @@ import { grpcCodes } from "@etcd-ts/proto";
 import type { ByteStream } from "@etcd-ts/wire";
 import type { ClientPorts, Target } from "../ports/index.ts";
 import { EtcdError } from "./etcd-error.ts";
+import type { MonitorPool } from "./link-monitor.ts";
 import { MemberLink } from "./member-link.ts";
 import { authorityOf } from "./parse-endpoint.ts";
 
@@ -26,8 +27,7 @@ export interface ConnectionSettings {
 export interface ConnectionParts {
   readonly ports: ClientPorts;
   readonly settings: ConnectionSettings;
-  /** Called when the member stopped responding on a link. */
-  readonly onUnresponsive: (link: MemberLink) => void;
+  readonly pool: MonitorPool;
   /** Called when the current link stops taking calls. */
   readonly onLost: () => void;
 }
@@ -104,13 +104,15 @@ export class Connection {
    * accepts those.
    */
   #handshake(stream: ByteStream): Promise<MemberLink> {
-    const { ports, settings, onUnresponsive } = this.#parts;
+    const { ports, settings, pool } = this.#parts;
     const { connectTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs } = settings;
     return new Promise((resolve, reject) => {
       const link: MemberLink = new MemberLink(stream, {
         clock: ports.clock,
         authority: authorityOf(this.target),
         scheme: this.target.isSecure ? "https" : "http",
+        // A member without a leader refuses the calls of this user agent, which retries them elsewhere.
+        ...(pool.others().length > 0 && { userAgent: "etcd-ts-client" }),
         limits: {
           keepaliveIntervalMs,
           keepaliveTimeoutMs,
@@ -121,7 +123,7 @@ export class Connection {
           this.#client = link;
           resolve(link);
         },
-        onUnresponsive: () => onUnresponsive(link),
+        pool,
         onUnusable: () => {
           this.#forget(link);
           const text = `${link.lostText}${stream.alpnProtocol === false ? missingAlpnHint : ""}`;

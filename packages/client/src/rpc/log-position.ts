@@ -1,14 +1,15 @@
 /**
- * Tracks, for one HTTP/2 connection, whether its member honours them, and a recent position in the log, which goes
- * with every ID. The knowledge ends with the connection, because the member may come back as another release.
+ * Tracks, for one HTTP/2 connection, whether its member honours request IDs, and a recent position in the log, which
+ * goes with every ID. The knowledge ends with the connection, because the member may come back as another
+ * release.
  *
  * The ages below only keep a position recent enough for a resend to be accepted. An old position is never unsafe.
  */
 import { emptyBytes, grpcCodes, services } from "@etcd-ts/proto";
 import type { GrpcClient, UnaryResult, WireClock } from "@etcd-ts/wire";
 
-/** How long a member may leave a request without a response before another member is tried. */
-export const resendAfterMs = 1_500;
+/** How long writes wait for a new position, before they are sent with the old one or without an ID. */
+const timeoutMs = 5_000;
 /** The age from which a position is renewed in the background. */
 const renewAfterMs = 1_000;
 /** The age from which a write waits for a new position. */
@@ -26,7 +27,7 @@ export class LogPosition {
   readonly #clock: WireClock;
   #renewAtMs = Number.NEGATIVE_INFINITY;
   #expiresMs = Number.NEGATIVE_INFINITY;
-  #renewing: Promise<boolean> | undefined;
+  #renewing: Promise<void> | undefined;
 
   constructor(link: Pick<GrpcClient, "unary">, clock: WireClock) {
     this.#link = link;
@@ -34,10 +35,10 @@ export class LogPosition {
   }
 
   /**
-   * Renews `value` if that is due. Returns undefined if it can be used now. Otherwise returns a promise of whether the
-   * member has responded in time, which never rejects.
+   * Renews `value` if that is due. Returns undefined if it can be used now. Otherwise returns a promise, which never
+   * rejects.
    */
-  prepare(nowMs: number): Promise<boolean> | undefined {
+  prepare(nowMs: number): Promise<void> | undefined {
     if (nowMs < this.#renewAtMs) return undefined;
 
     // Once a write waits, later ones wait too, so that they stay in order.
@@ -51,12 +52,12 @@ export class LogPosition {
     this.#expiresMs = Number.NEGATIVE_INFINITY;
   }
 
-  async #renew(askedMs: number): Promise<boolean> {
+  async #renew(askedMs: number): Promise<void> {
     const result = await new Promise<UnaryResult>((resolve) => {
-      this.#link.unary(Position.path, emptyBytes, { timeoutMs: resendAfterMs }, resolve);
+      this.#link.unary(Position.path, emptyBytes, { timeoutMs }, resolve);
     });
     this.#renewing = undefined;
-    if (!result.ok && result.code === grpcCodes.deadlineExceeded) return false;
+    if (!result.ok && result.code === grpcCodes.deadlineExceeded) return;
 
     this.value = result.ok ? positionIn(result.message) : undefined;
     if (this.value !== undefined) {
@@ -67,7 +68,6 @@ export class LogPosition {
       this.#renewAtMs = this.#clock.nowMs() + (isUnimplemented ? unimplementedMs : renewAfterMs);
       this.#expiresMs = Number.POSITIVE_INFINITY;
     }
-    return true;
   }
 }
 

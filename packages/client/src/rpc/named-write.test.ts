@@ -14,13 +14,13 @@ import { ManualClock } from "@etcd-ts/wire/testing";
 import { EtcdClient, type EtcdClientOptions } from "../index.ts";
 import { FakeMembers } from "../testing/index.ts";
 
-const { Auth, Health, KV, Lease, Requests } = services;
+const { Auth, KV, Lease, Requests } = services;
 
 /**
  * What a member does with its successive writes. `old` as the first item makes it a member that does not know request
- * IDs.
+ * IDs. `hang` and `slow` both leave a write open, but a member that starts with `hang` completes no probe either.
  */
-type Script = ("old" | "ok" | "hang" | "crash" | "audit" | EtcdErrorCode | `final ${EtcdErrorCode}`)[];
+type Script = ("old" | "ok" | "hang" | "slow" | "crash" | "audit" | EtcdErrorCode | `final ${EtcdErrorCode}`)[];
 
 /** Returns a client of scripted members, and the writes that they receive, as "host id position". */
 function fixture(t: TestContext, scripts: Record<string, Script>, options: Partial<EtcdClientOptions> = {}) {
@@ -31,12 +31,13 @@ function fixture(t: TestContext, scripts: Record<string, Script>, options: Parti
   const counts = { ids: 0, positions: 0 };
 
   for (const [host, script] of Object.entries(scripts)) {
+    const isCutOff = script[0] === "hang";
     const write = (call: UnaryCall) => {
       const { metadata } = call;
       seen.push([host, metadata.get("etcd-request-id"), metadata.get("etcd-request-position")].join(" ").trim());
 
       const action = script.length > 1 ? script.shift()! : script[0]!;
-      if (action === "hang") hanging.push(call);
+      if (action === "hang" || action === "slow") hanging.push(call);
       else if (action === "crash") members.remove(host);
       else if (action === "ok") succeed(call);
       else fail(call, action);
@@ -49,7 +50,7 @@ function fixture(t: TestContext, scripts: Record<string, Script>, options: Parti
 
       const token = Auth.Authenticate.response.encode({ header: undefined, token: "token" });
       server.unary(Auth.Authenticate.path, (call) => call.reply(token));
-      server.unary(Health.Check.path, (call) => call.reply(new Uint8Array()));
+      server.unary(KV.Range.path, (call) => isCutOff || call.reply(new Uint8Array()));
       for (const { path } of [KV.Put, Lease.LeaseGrant]) server.unary(path, write);
     });
   }
@@ -144,23 +145,47 @@ for (const [title, scripts, outcome, expected] of cases) {
   });
 }
 
-test("after 1.5 s of silence a write goes to the next member too, and the first result wins", async (t) => {
-  const { client, seen, hanging, pass, outcomeOf } = fixture(t, { a: ["hang"], b: ["hang"] });
+test("a write leaves a member that completes nothing after 1.5 s, and its first attempt is cancelled", async (t) => {
+  const { client, seen, hanging, pass, outcomeOf } = fixture(t, { a: ["hang"], b: ["hang"], c: ["ok"] });
   const put = client.put("a", "1");
   await pass(1_450);
   assert.equal(seen.length, 1);
-  await pass(4_000);
-  assert.deepEqual(seen, ["a id1 p1", "b id1 p1"]);
 
-  succeed(hanging[0]!);
+  await pass(300);
+  assert.deepEqual(seen, ["a id1 p1", "c id1 p1"]);
   assert.equal(await outcomeOf(put), "ok");
-  await pass(100);
-  assert.ok(hanging[1]!.cancelled);
-  assert.match(client.endpoints[0]!, /a/);
+  assert.ok(hanging[0]!.cancelled);
+});
+
+const patient: Record<string, Record<string, Script>> = {
+  "its member completes probes": { a: ["slow"], b: ["ok"] },
+  "no member completes a probe": { a: ["hang"], b: ["hang"] },
+};
+
+for (const [title, scripts] of Object.entries(patient)) {
+  test(`a write is not resent while ${title}`, async (t) => {
+    const { client, seen, hanging, pass, outcomeOf } = fixture(t, scripts);
+    const put = client.put("a", "1");
+    await pass(6_000);
+    succeed(hanging[0]!);
+
+    assert.equal(await outcomeOf(put), "ok");
+    assert.deepEqual(seen, ["a id1 p1"]);
+  });
+}
+
+test("writes on which members time out are resent ten times in all, and once more for 20 successes", async (t) => {
+  const { client, seen, put, outcomeOf } = fixture(t, { a: ["timeout"], b: ["timeout"] });
+  for (let count = 0; count < 5; count++) assert.match(await put(), /^timeout/);
+  assert.equal(seen.splice(0).length, 5 + 10);
+
+  for (let count = 0; count < 20; count++) await outcomeOf(client.get("a"));
+  await put();
+  assert.equal(seen.length, 2);
 });
 
 test("resending ends at the deadline, or else after retryTimeoutMs", async (t) => {
-  const { client, clock, outcomeOf, put } = fixture(t, { a: ["timeout"], b: ["timeout"] }, { retryTimeoutMs: 3_000 });
+  const { client, clock, outcomeOf, put } = fixture(t, { a: ["timeoutDueToLeaderFail"] }, { retryTimeoutMs: 3_000 });
   const startMs = clock.nowMs();
   assert.match(await outcomeOf(client.put("a", "1", { timeoutMs: 1_000 })), /^deadlineExceeded/);
   assert.ok(clock.nowMs() - startMs < 1_100);
@@ -169,7 +194,7 @@ test("resending ends at the deadline, or else after retryTimeoutMs", async (t) =
   assert.ok(clock.nowMs() - startMs > 4_000 && clock.nowMs() - startMs < 5_000);
 });
 
-test("an abort cancels every attempt", async (t) => {
+test("an abort cancels the open attempt", async (t) => {
   const { client, hanging, pass, outcomeOf } = fixture(t, { a: ["hang"], b: ["hang"] });
   const abort = new AbortController();
   const put = client.put("a", "1", { signal: abort.signal });
@@ -178,7 +203,7 @@ test("an abort cancels every attempt", async (t) => {
 
   assert.match(await outcomeOf(put), /^canceled/);
   await pass(100);
-  assert.equal(hanging.filter(({ cancelled }) => cancelled).length, 2);
+  assert.equal(hanging.filter(({ cancelled }) => cancelled).length, 1);
 });
 
 test("writes share a position, and an idle client fetches a new one first", async (t) => {

@@ -1,10 +1,9 @@
 /**
- * A write that carries a request ID, and so can be sent again when its member fails or stays silent (ADR 0037). Each
- * attempt is a `UnaryCall`, which itself retries only what no member has processed. Earlier attempts stay open, and the
- * first result wins.
+ * A write that carries a request ID, and so can be sent again when its member fails (ADR 0037). Each attempt is a
+ * `UnaryCall`, which itself retries only what no member has processed.
  *
  * Invariant: while an attempt with an ID may take effect, the write is sent only with that ID, and only to members that
- * honour it. Bounds: at most one open attempt for each endpoint; no new attempt after the deadline or `retryTimeoutMs`.
+ * honour it. Bounds: one open attempt; no new attempt after the deadline or `retryTimeoutMs`.
  */
 import { grpcCodes, methodRulesOf, requestMetadata, wireErrors } from "@etcd-ts/proto";
 import { Backoff } from "./backoff.ts";
@@ -13,17 +12,17 @@ import type { Connection } from "./connection.ts";
 import type { RequestName } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
 import { leavesDoubt, nextStep } from "./resend-rules.ts";
+import { isStaleToken } from "./retry-rules.ts";
 import { type CallContext, type Naming, UnaryCall, type UnaryRequest } from "./unary-call.ts";
 
 const backoff = { minMs: 25, maxMs: 500 } as const;
 
 /** An in-flight write with a request ID, including all its attempts. */
 export class NamedWrite<Response> implements Naming<Response> {
-  readonly #context: CallContext;
+  #context: CallContext;
   readonly #request: UnaryRequest<Response>;
   readonly #randomId: () => string;
   readonly #startedMs: number;
-  #attempts: UnaryCall<Response>[] = [];
   /** The name that the application has chosen. The write is never sent under another, or without one. */
   readonly #ownName: RequestName | undefined;
   #name: RequestName | undefined;
@@ -44,11 +43,11 @@ export class NamedWrite<Response> implements Naming<Response> {
 
   /** Makes the first attempt, at the preferred member. */
   start(): void {
-    this.#open(this.#request).start();
+    new UnaryCall(this.#context, this.#request, this).start();
   }
 
   nameFor(attempt: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined {
-    if (this.#ownName === undefined && this.#doubt === undefined && this.#attempts.length === 1) {
+    if (this.#ownName === undefined && this.#doubt === undefined) {
       // Nothing can take effect yet, so this attempt is free to choose.
       this.#name = position === undefined ? undefined : { id: this.#randomId(), position };
       this.#request.onSend?.();
@@ -59,36 +58,29 @@ export class NamedWrite<Response> implements Naming<Response> {
   }
 
   onFinalError(attempt: UnaryCall<Response>, error: EtcdError): void {
-    if (this.#ownName !== undefined) return this.#fail(error);
+    if (this.#ownName !== undefined) return attempt.cancel(error);
 
     // The attempt may go on under a new ID, for example after it has logged in again.
-    this.#closeAllBut(attempt);
     this.#doubt = undefined;
     this.#name = undefined;
   }
 
-  onSilence(attempt: UnaryCall<Response>): void {
-    if (this.#attempts.length < this.#context.pool.size && !this.#isOverdue) this.#resend(attempt.connection, 0);
-  }
-
-  onSuccess(attempt: UnaryCall<Response>, response: Response): void {
-    // A resend has made another member the preferred one, which may be the one that has failed.
-    if (this.#attempts.length > 1) this.#context.pool.prefer(attempt.connection!);
-    this.#closeAllBut(undefined);
-    this.#request.resolve(response);
-  }
-
   onFailure(attempt: UnaryCall<Response>, error: EtcdError): void {
-    if (!this.#attempts.includes(attempt)) return;
-    this.#attempts = this.#attempts.filter((open) => open !== attempt);
-    if (this.#name === undefined || attempt.isCancelled) return this.#fail(error);
+    if (this.#name === undefined || attempt.isCancelled) return this.#request.reject(error);
+
+    if (error.code === "timeout" && !this.#context.pool.budget.spend()) return this.#request.reject(error);
+
+    const spare = this.#doubt !== undefined && isStaleToken(error) ? this.#context.spareCredentials?.() : undefined;
+    if (spare !== undefined && spare !== this.#context.credentials) {
+      this.#context = { ...this.#context, credentials: spare };
+      return this.#resend(undefined, 0);
+    }
 
     const isInDoubt = attempt.mayBeProcessed && leavesDoubt(error);
     const step = nextStep({
       error,
       isInDoubt,
       wasInDoubt: this.#doubt !== undefined,
-      hasOpenAttempts: this.#attempts.length > 0,
       hasUntriedMembers: (isInDoubt ? this.#refusalCount : ++this.#refusalCount) < this.#context.pool.size,
       isOverdue: this.#isOverdue,
     });
@@ -99,11 +91,9 @@ export class NamedWrite<Response> implements Naming<Response> {
         this.#backoff ??= new Backoff(this.#context.random, backoff);
         return this.#resend(attempt.connection, this.#backoff.next());
       case "restart":
-        return this.#ownName === undefined ? this.#restart(attempt.connection, error) : this.#fail(error);
-      case "wait":
-        return;
+        return this.#ownName === undefined ? this.#restart(attempt.connection, error) : this.#request.reject(error);
       case "fail":
-        return this.#fail(error);
+        return this.#request.reject(error);
       case "unknown":
         return this.#giveUp(error);
     }
@@ -117,14 +107,14 @@ export class NamedWrite<Response> implements Naming<Response> {
 
   #resend(failed: Connection | undefined, delayMs: number): void {
     if (failed !== undefined) this.#context.pool.avoid(failed);
-    this.#open(this.#remaining()).start(delayMs);
+    new UnaryCall(this.#context, this.#remaining(), this).start(delayMs);
   }
 
   /** Begins again, once with a new position, and then as a write without an ID. */
   #restart(refusing: Connection | undefined, error: EtcdError): void {
     refusing?.client?.position.expire();
     this.#name = undefined;
-    if (error.code === "requestIdTooOld" && this.#restartCount++ === 0) this.#open(this.#remaining()).start();
+    if (error.code === "requestIdTooOld" && this.#restartCount++ === 0) this.#resend(undefined, 0);
     else this.#continueUnnamed();
   }
 
@@ -137,23 +127,11 @@ export class NamedWrite<Response> implements Naming<Response> {
     if (isRepeatable && !this.#isOverdue) return this.#continueUnnamed();
 
     const text = `the request may or may not have been applied: a further attempt failed with "${cause.message}"`;
-    this.#fail(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: cause.endpoint, cause }));
+    this.#request.reject(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: cause.endpoint, cause }));
   }
 
   #continueUnnamed(): void {
-    this.#closeAllBut(undefined);
     new UnaryCall(this.#context, this.#remaining()).start();
-  }
-
-  #fail(error: EtcdError): void {
-    this.#closeAllBut(undefined);
-    this.#request.reject(error);
-  }
-
-  #open(request: UnaryRequest<Response>): UnaryCall<Response> {
-    const attempt = new UnaryCall(this.#context, request, this);
-    this.#attempts.push(attempt);
-    return attempt;
   }
 
   /** Returns the request with the time that is left until its deadline. */
@@ -163,12 +141,6 @@ export class NamedWrite<Response> implements Naming<Response> {
 
     const timeoutMs = this.#startedMs + options.timeoutMs - this.#context.clock.nowMs();
     return { ...this.#request, options: { ...options, timeoutMs } };
-  }
-
-  #closeAllBut(kept: UnaryCall<Response> | undefined): void {
-    const attempts = this.#attempts;
-    this.#attempts = kept === undefined ? [] : [kept];
-    for (const attempt of attempts) if (attempt !== kept) attempt.abandon();
   }
 }
 

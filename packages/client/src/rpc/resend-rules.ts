@@ -11,20 +11,18 @@ import type { EtcdError } from "./etcd-error.ts";
  *
  * - `resend`: make another attempt, at the next member.
  * - `restart`: no attempt has had an effect, or can have one. Begin again without this ID.
- * - `wait`: another attempt is still open.
  * - `fail`: report the attempt's error.
  * - `unknown`: report that the write may or may not have been applied.
  */
-export type NextStep = "resend" | "restart" | "wait" | "fail" | "unknown";
+export type NextStep = "resend" | "restart" | "fail" | "unknown";
 
 /** A failed attempt, and the state of its write. */
 export interface FailedAttempt {
   readonly error: EtcdError;
   /** Whether the request of this attempt may have reached the log. */
   readonly isInDoubt: boolean;
-  /** Whether that is so for an earlier attempt that has ended. */
+  /** Whether that is so for an earlier attempt. */
   readonly wasInDoubt: boolean;
-  readonly hasOpenAttempts: boolean;
   /** Whether some member has not refused the write yet. */
   readonly hasUntriedMembers: boolean;
   /** Whether the write's deadline, or its time for retries, has passed. */
@@ -53,17 +51,16 @@ export function leavesDoubt(error: EtcdError): boolean {
 
 /** Returns what to do after an attempt has failed with an error that is not the result of the request. */
 export function nextStep(attempt: FailedAttempt): NextStep {
-  const { error, isInDoubt, wasInDoubt, hasOpenAttempts, hasUntriedMembers, isOverdue } = attempt;
+  const { error, isInDoubt, wasInDoubt, hasUntriedMembers, isOverdue } = attempt;
   if (isInDoubt) return isOverdue ? "fail" : "resend";
 
   // This attempt was refused. If it was the only one, the refusal is true of the whole write.
-  if (!wasInDoubt && !hasOpenAttempts) {
+  if (!wasInDoubt) {
     if (error.code === "requestIdTooOld" || error.code === "requestIdUnsupported") return "restart";
     return isRefusedLocally(error) && hasUntriedMembers && !isOverdue ? "resend" : "fail";
   }
 
   // Another member may still have the result, or a leader.
   if (!isOverdue && hasUntriedMembers) return "resend";
-  if (!isOverdue && hasOpenAttempts) return "wait";
   return error.code === "requestResultLost" ? "fail" : "unknown";
 }

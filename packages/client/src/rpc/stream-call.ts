@@ -9,7 +9,7 @@ import type { ClientStream } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import { EtcdError } from "./etcd-error.ts";
-import type { MemberLink } from "./member-link.ts";
+import type { LinkMonitor, MonitoredCall } from "./link-monitor.ts";
 import { isMovable, isStaleToken } from "./retry-rules.ts";
 import { type CallContext, cancelled, errorOf } from "./unary-call.ts";
 import { errorOfCancel } from "./watch-cancel.ts";
@@ -38,11 +38,11 @@ export class StreamCall<Request, Response> {
   readonly #early: Uint8Array[] = [];
   #stream: ClientStream | undefined;
   #connection: Connection | undefined;
-  /**
-   * The link that carries the stream and is checked for responsiveness. Undefined if there is no other member to fail
-   * over to.
-   */
-  #monitored: MemberLink | undefined;
+  /** The monitor of the stream's link. Undefined if the stream cannot fail over. */
+  #monitor: LinkMonitor | undefined;
+  readonly #monitored: MonitoredCall;
+  /** The number of requests minus that of responses. */
+  #pendingCount = 0;
   /** The token that was sent when the stream was opened. */
   #token: string | undefined;
   #isFinished = false;
@@ -57,6 +57,10 @@ export class StreamCall<Request, Response> {
   constructor(context: CallContext, request: StreamRequest<Request, Response>) {
     this.#context = context;
     this.#request = request;
+
+    // Only lease renewals get exactly one response each.
+    const isOpenEnded = request.method.path !== services.Lease.LeaseKeepAlive.path;
+    this.#monitored = { waitedSteps: undefined, isOpenEnded, sizeBytes: 0, move: this.#onMove };
   }
 
   /** The endpoint of the member that serves the stream; undefined until it is connected. */
@@ -78,7 +82,8 @@ export class StreamCall<Request, Response> {
     const { request: type } = this.#request.method;
     const message = type.encode(type.create(request));
     if (this.#isEnded) return true;
-    this.#monitored?.expectResponse();
+    this.#pendingCount++;
+    this.#monitor?.expect(this.#monitored);
     if (this.#stream !== undefined) return this.#stream.send(message);
     this.#early.push(message);
     return true;
@@ -113,6 +118,7 @@ export class StreamCall<Request, Response> {
    * same one.
    */
   leave(error: EtcdError): void {
+    this.#monitor?.check();
     if (this.#connection !== undefined) {
       this.#connection.retire();
       this.#context.pool.avoid(this.#connection);
@@ -154,7 +160,8 @@ export class StreamCall<Request, Response> {
         onEnd: (end) => {
           if (end.code === grpcCodes.ok) return this.#end(undefined);
           const error = errorOf(end, target.url);
-          if (error.grpc === grpcCodes.unavailable || error.code === "notSupportedForLearner") pool.avoid(connection);
+          const isSuspect = error.grpc === grpcCodes.unavailable || error.grpc === grpcCodes.deadlineExceeded;
+          if (isSuspect || error.code === "notSupportedForLearner") pool.avoid(connection);
           this.#end(error);
         },
       },
@@ -162,11 +169,8 @@ export class StreamCall<Request, Response> {
     this.#stream = stream;
     credentials.recheck(() => this.cancel(new EtcdError(wireErrors.invalidAuthToken, { endpoint: target.url })));
 
-    if (only === undefined && pool.size > 1) {
-      this.#monitored = client;
-      client.expectResponse();
-      if (isMovable(method.path)) client.movable.add(this.#onMove);
-    }
+    if (only === undefined && pool.size > 1 && isMovable(method.path)) this.#monitor = client.monitor;
+    if (this.#pendingCount > 0) this.#monitor?.expect(this.#monitored);
 
     if (this.#isPaused) stream.pauseReading();
     for (const message of this.#early.splice(0)) stream.send(message);
@@ -175,6 +179,9 @@ export class StreamCall<Request, Response> {
 
   #receive(message: Uint8Array): void {
     if (this.#isEnded) return;
+
+    const expectsMore = --this.#pendingCount > 0 && !this.#monitored.isOpenEnded;
+    this.#monitored.waitedSteps = expectsMore ? 0 : undefined;
 
     let response: Response;
     try {
@@ -200,7 +207,7 @@ export class StreamCall<Request, Response> {
     if (this.#isEnded) return;
     this.#isEnded = true;
     if (error !== undefined && isStaleToken(error)) this.#context.credentials.expire(this.#token);
-    this.#monitored?.movable.delete(this.#onMove);
+    this.#monitor?.remove(this.#monitored);
     this.#context.underWay.delete(this);
     this.#request.options.signal?.removeEventListener("abort", this.#onAbort);
     this.#request.listener.onEnd(error);

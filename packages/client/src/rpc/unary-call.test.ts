@@ -4,7 +4,7 @@ import { PutResponse, services } from "@etcd-ts/proto";
 import { EtcdClient } from "../index.ts";
 import { FakeMembers } from "../testing/index.ts";
 
-const { KV, Health } = services;
+const { KV } = services;
 
 for (const [fault, code] of [
   ["has no leader", "noLeader"],
@@ -14,17 +14,18 @@ for (const [fault, code] of [
     const members = new FakeMembers();
     let appliedCount = 0;
     members.add("bad", (server) => {
-      server.unary(Health.Check.path, () => {});
+      server.unary(KV.Range.path, () => {});
       server.unary(KV.Put.path, (call) => {
         if (code === "noLeader") call.fail({ code: 14, message: "etcdserver: no leader" });
       });
     });
-    members.add("good", (server) =>
+    members.add("good", (server) => {
+      server.unary(KV.Range.path, (call) => call.reply(new Uint8Array()));
       server.unary(KV.Put.path, (call) => {
         appliedCount++;
         call.reply(PutResponse.encode(PutResponse.create()));
-      }),
-    );
+      });
+    });
     const keepalive = { keepaliveIntervalMs: 0, keepaliveTimeoutMs: 50 };
     using client = new EtcdClient({ endpoints: "bad,good,", ports: members.ports, ...keepalive });
 

@@ -2,17 +2,16 @@
  * A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or
  * listener.
  */
-import { grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
+import { grpcCodes, type MethodInfo, methodRulesOf, needsQuorum, requestMetadata } from "@etcd-ts/proto";
 import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import type { Credentials, RequestName } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
-import { resendAfterMs } from "./log-position.ts";
+import type { MonitoredCall } from "./link-monitor.ts";
 import type { MemberLink } from "./member-link.ts";
 import { isMovable, remedyFor } from "./retry-rules.ts";
-import type { MaybeSilent, SilenceTimer } from "./silence-timer.ts";
 
 /** The client state that all calls share. */
 export interface CallContext {
@@ -25,8 +24,9 @@ export interface CallContext {
   /** How long a write without a deadline still waits at a member that was found unresponsive. */
   readonly keepaliveTimeoutMs: number;
   /** In-flight calls, which are cancelled when the client is closed. */
-  readonly underWay: Set<MaybeSilent & { cancel(error: EtcdError): void }>;
-  readonly silence: SilenceTimer;
+  readonly underWay: Set<{ cancel(error: EtcdError): void }>;
+  /** Returns the credentials with which a write that may take effect is resent to a member that rejects its token. */
+  spareCredentials?: () => Credentials | undefined;
 }
 
 /** The request, options and callbacks of a unary call. */
@@ -46,8 +46,7 @@ export interface UnaryRequest<Response> {
 }
 
 /**
- * A write with a request ID, as seen by the calls that are its attempts. It gets their outcomes instead of `resolve`
- * and `reject`.
+ * A write with a request ID, as seen by the calls that are its attempts. It gets their errors instead of `reject`.
  */
 export interface Naming<Response> {
   /**
@@ -56,12 +55,10 @@ export interface Naming<Response> {
    */
   nameFor(call: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined;
   /**
-   * Reports that the request was applied with an error, which no other attempt can change. Unless abandoned, the call
+   * Reports that the request was applied with an error, which no other attempt can change. Unless cancelled, the call
    * then handles it.
    */
   onFinalError(call: UnaryCall<Response>, error: EtcdError): void;
-  onSilence(call: UnaryCall<Response>): void;
-  onSuccess(call: UnaryCall<Response>, response: Response): void;
   onFailure(call: UnaryCall<Response>, error: EtcdError): void;
 }
 
@@ -103,18 +100,17 @@ export class UnaryCall<Response> {
   #oldRevisionCount = 0;
   /** The attempt in flight, if there is one. */
   #sent: { readonly connection: Connection; readonly link: MemberLink; readonly atMs: number } | undefined;
-  /** The attempt whose silence was reported last. */
-  #silent: object | undefined;
   #lastError: EtcdError | undefined;
   #wireCall: ClientCall | undefined;
   #timer: { cancel(): void } | undefined;
   #isSettled = false;
-  #onMove: (() => void) | undefined;
+  /** The link at which the call waits for a position or a response, if there is another member to move to. */
+  #monitored: (MonitoredCall & { readonly link: MemberLink }) | undefined;
   readonly #onAbort = (): void => {
     const { signal } = this.#request.options;
     // Treat `AbortSignal.timeout` like a deadline: the member may be unresponsive.
     const isTimeout = (signal?.reason as Error | undefined)?.name === "TimeoutError";
-    if (isTimeout && this.#sent !== undefined) this.#context.pool.avoid(this.#sent.connection);
+    if (isTimeout) this.#avoidMember();
     this.cancel(cancelled(signal));
   };
 
@@ -144,11 +140,6 @@ export class UnaryCall<Response> {
     this.#end(error);
   }
 
-  /** Cancels the call without reporting an outcome. */
-  abandon(): void {
-    if (this.#settle()) this.#wireCall?.cancel();
-  }
-
   #end(error: EtcdError): void {
     if (!this.#settle()) return;
     this.#wireCall?.cancel();
@@ -173,7 +164,7 @@ export class UnaryCall<Response> {
   }
 
   /** Returns a promise if the call needs a log position that the link does not have yet (`LogPosition.prepare`). */
-  #positionWait(link: MemberLink): Promise<boolean> | undefined {
+  #positionWait(link: MemberLink): Promise<void> | undefined {
     return this.#naming === undefined ? undefined : link.position.prepare(this.#context.clock.nowMs());
   }
 
@@ -187,16 +178,19 @@ export class UnaryCall<Response> {
       if (credentials.needsToken) await credentials.renew(credentials.token);
       const found = connection ?? (await pool.find());
       this.connection = found;
-      const positionWait = this.#positionWait(await found.open());
-      const isSilent = positionWait !== undefined && !(await positionWait);
-      this.#timer?.cancel();
+      const link = await found.open();
       if (this.#isSettled) return;
 
-      // Nothing has been sent to a member that does not even report its position, so each other member can be tried
-      // once.
-      if (!isSilent || this.#attemptCount >= pool.size) return this.#send(found);
-      pool.avoid(found);
-      this.#attempt();
+      const positionWait = this.#positionWait(link);
+      if (positionWait !== undefined) {
+        const attemptCount = this.#attemptCount;
+        this.#monitor(link);
+        await positionWait;
+        if (this.#isSettled || this.#attemptCount !== attemptCount) return;
+      }
+
+      this.#endAttempt();
+      this.#send(found);
     } catch (error) {
       this.#timer?.cancel();
       if (this.#isSettled) return;
@@ -207,8 +201,8 @@ export class UnaryCall<Response> {
 
   #send(connection: Connection): void {
     const { client, target } = connection;
-    const { method, message, only } = this.#request;
-    const { clock, credentials, pool } = this.#context;
+    const { method, message } = this.#request;
+    const { clock, credentials } = this.#context;
 
     if (client === undefined) {
       const text = `connection error: lost ${target.url}`;
@@ -232,7 +226,11 @@ export class UnaryCall<Response> {
     this.#wireCall = client.unary(method.path, message, this.#headersOf(name, timeoutMs), (result) => {
       if (this.#sent !== sent) return;
       this.#endAttempt();
-      if (result.ok) return this.#succeed(result.message);
+      if (result.ok) {
+        client.monitor.onSuccess(method.path, message);
+        return this.#succeed(result.message);
+      }
+      if (result.code === grpcCodes.deadlineExceeded) client.monitor.check();
 
       const { isUnprocessed } = result;
       const error = errorOf(result, target.url);
@@ -241,19 +239,36 @@ export class UnaryCall<Response> {
       if (!this.#isSettled) this.#fail(error, { isUnprocessed, connection, token, sentMs: sent.atMs });
     });
     if (token !== undefined) credentials.recheck(() => this.#sent === sent && this.#repeat());
-    if (only !== undefined || pool.size === 1) return;
-    client.expectResponse();
-    if (this.#isNamed) this.#context.silence.arm();
+    this.#monitor(client);
+  }
 
-    // Fail over at most once: a request that is expensive enough to stall a member must not stall every member in turn.
-    if (this.#hasMoved) return;
+  #monitor(link: MemberLink): void {
+    const { method, message, only } = this.#request;
+    if (only !== undefined || this.#context.pool.size === 1) return;
 
-    this.#onMove = () => {
-      if (this.#isNamed || !isMovable(method.path)) return this.#limitWait();
+    const isOpenEnded = methodRulesOf(method.path).isBlocking === true;
+    this.#monitored = { link, waitedSteps: 0, isOpenEnded, sizeBytes: message.length, move: () => this.#move() };
+    link.monitor.expect(this.#monitored);
+  }
+
+  /** Leaves a member that the failure detector has found bad, as far as that is safe for this call. */
+  #move(): void {
+    const { method, message } = this.#request;
+    if (this.#sent === undefined) return this.#repeat();
+    if (this.#isNamed) return this.#endInDoubt();
+
+    if (isMovable(method.path)) {
+      // Move at most once: a request that is expensive enough to stall a member must not stall every member in turn.
+      if (!this.#hasMoved) this.#repeat();
       this.#hasMoved = true;
-      this.#repeat();
-    };
-    client.movable.add(this.#onMove);
+    } else if (needsQuorum(method.path, message)) this.#limitWait(this.#sent.link);
+  }
+
+  /** Sends the next call to another member, because this one has used up its time while it waited for its member. */
+  #avoidMember(): void {
+    if (this.#monitored === undefined) return;
+    this.#monitored.link.monitor.check();
+    this.#context.pool.avoid(this.connection!);
   }
 
   #headersOf(name: RequestName | undefined, timeoutMs: number | undefined): Parameters<MemberLink["unary"]>[2] {
@@ -271,35 +286,20 @@ export class UnaryCall<Response> {
     return { timeoutMs, metadata: credentials.metadataOf({ ...options, metadata }) };
   }
 
-  /** Implements `MaybeSilent`: reports a request with an ID, once, when it has had no response for `resendAfterMs`. */
-  checkSilence(nowMs: number): number {
-    const sent = this.#sent;
-    if (sent === undefined || !this.#isNamed || this.#silent === sent) return Number.POSITIVE_INFINITY;
-    if (nowMs < sent.atMs + resendAfterMs) return sent.atMs + resendAfterMs;
-
-    this.#silent = sent;
-    this.#naming?.onSilence(this);
-    return Number.POSITIVE_INFINITY;
-  }
-
-  /**
-   * Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been
-   * applied.
-   */
-  #limitWait(): void {
+  /** Fails a write without a deadline, unless its member recovers. It is not repeated: it may have been applied. */
+  #limitWait({ monitor }: MemberLink): void {
     const { clock, keepaliveTimeoutMs } = this.#context;
-    const sent = this.#sent;
     const hasDeadline = this.#dueMs !== Number.POSITIVE_INFINITY;
-    if (sent === undefined || hasDeadline || keepaliveTimeoutMs === Number.POSITIVE_INFINITY) return;
+    if (hasDeadline || keepaliveTimeoutMs === Number.POSITIVE_INFINITY) return;
 
-    const giveUp = (): void => {
-      if (this.#sent !== sent || !sent.link.isSilent) return;
-      const text = "the member does not respond, so the request may or may not have been applied";
-      this.#end(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: sent.connection.target.url }));
-    };
     // Decide once pending input is read, so that a stall of this process is not mistaken for a silent member.
     this.#timer?.cancel();
-    this.#timer = clock.setTimer(keepaliveTimeoutMs, () => clock.endOfTurn(giveUp));
+    this.#timer = clock.setTimer(keepaliveTimeoutMs, () => clock.endOfTurn(() => monitor.isBad && this.#endInDoubt()));
+  }
+
+  #endInDoubt(): void {
+    const text = "the member does not respond, so the request may or may not have been applied";
+    this.#end(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: this.connection?.target.url }));
   }
 
   /** Cancels the current attempt, which is not expected to get a response, and starts a new attempt. */
@@ -310,7 +310,8 @@ export class UnaryCall<Response> {
   }
 
   #endAttempt(): void {
-    if (this.#onMove !== undefined) this.#sent?.link.movable.delete(this.#onMove);
+    this.#monitored?.link.monitor.remove(this.#monitored);
+    this.#monitored = undefined;
     this.#sent = undefined;
     this.#timer?.cancel();
   }
@@ -319,6 +320,7 @@ export class UnaryCall<Response> {
     this.#settle();
     const { pool } = this.#context;
     pool.lastError = undefined;
+    pool.budget.earn();
 
     const { method, only, resolve } = this.#request;
     let response: Response;
@@ -330,8 +332,7 @@ export class UnaryCall<Response> {
     }
 
     if (only === undefined) pool.observe(response);
-    if (this.#naming === undefined) resolve(response);
-    else this.#naming.onSuccess(this, response);
+    resolve(response);
   }
 
   #fail(
@@ -413,6 +414,7 @@ export class UnaryCall<Response> {
   }
 
   #expire(): void {
+    this.#avoidMember();
     const status = { grpc: grpcCodes.deadlineExceeded, text: "context deadline exceeded" };
     this.cancel(new EtcdError(status, { cause: this.#lastError ?? this.#context.pool.lastError }));
   }

@@ -1,5 +1,5 @@
 /** The state of one watch, independent of the stream that currently carries it. */
-import { type Event, WatchCreateRequest } from "@etcd-ts/proto";
+import { type Event, WatchCreateRequest, type WatchResponse } from "@etcd-ts/proto";
 import { checkFunction, checkMessage, checkRecord } from "../arguments/index.ts";
 import type { EtcdError, HistoryPoint } from "../rpc/index.ts";
 
@@ -41,6 +41,12 @@ export class Subscription {
    * @internal
    */
   isConfirmed = false;
+  /**
+   * Called with each response as the member sent it, except that which confirms the creation. The watch may be resumed
+   * after a cancellation.
+   * @internal
+   */
+  onResponse: ((response: WatchResponse) => void) | undefined;
 
   constructor(request: WatchCreateRequest, listener: WatchListener) {
     const checked = checkMessage(WatchCreateRequest, { value: request, name: "request" });

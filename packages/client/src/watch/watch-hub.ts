@@ -100,6 +100,14 @@ export class WatchHub {
     for (const stream of this.#streams) stream.requestProgress(done);
   }
 
+  /**
+   * Requests a progress response for each watch's `onResponse`, for `etcdctl watch`.
+   * @internal
+   */
+  relayProgress(): void {
+    for (const stream of this.#streams) stream.relayProgress();
+  }
+
   #place(subscription: Subscription): void {
     if (this.#current === undefined && this.#timer !== undefined) this.#waiting.add(subscription);
     else (this.#current ?? this.#open()).add(subscription);
@@ -128,6 +136,10 @@ export class WatchHub {
   }
 
   #cancelled(stream: WatchStream, { subscription, error }: { subscription: Subscription; error: EtcdError }): void {
+    // etcd 3.4 reports a stale token as a denied permission. A read tells the two apart, and logs in if needed.
+    const mayBeStale = error.code === "permissionDenied" && this.#caller.hasPassword && !subscription.isConfirmed;
+    if (mayBeStale) return void this.#confirm(stream, subscription, { needsNewStream: true });
+
     if (!this.#canRetry(subscription, error)) return this.#end(subscription, error);
     if (this.#current === stream) this.#current = undefined;
     if (stream.size === 0) this.#close(stream);
@@ -138,7 +150,7 @@ export class WatchHub {
    * Uses a linearizable read to find out why the watch's member is at a lower revision than expected. Resumes the watch
    * if the member only lags, and ends it if the cluster was restored. Never rejects.
    */
-  async #confirm(stream: WatchStream, subscription: Subscription): Promise<void> {
+  async #confirm(stream: WatchStream, subscription: Subscription, { needsNewStream = false } = {}): Promise<void> {
     if (stream.size === 0) this.#close(stream);
     const reading = new AbortController();
     const { signal } = reading;
@@ -157,6 +169,7 @@ export class WatchHub {
     if ((result.header?.revision ?? 0) < subscription.reachedRevision)
       return this.#end(subscription, new EtcdError(wireErrors.historyChanged));
 
+    if (needsNewStream && this.#current === stream) this.#current = undefined;
     subscription.isConfirmed = true;
     this.#place(subscription);
   }

@@ -49,6 +49,8 @@ export class WatchStream {
   /** Number of progress requests without a response. Members drop or merge some. */
   #unansweredCount = 0;
   #onBookmark: ((revision: number) => void) | undefined;
+  /** The number of progress responses that `relayProgress` still expects. */
+  #relayCount = 0;
   #isClosed = false;
 
   constructor(caller: Caller, listener: WatchStreamListener) {
@@ -92,6 +94,13 @@ export class WatchStream {
     this.#bookmarks.request();
   }
 
+  /** Requests progress from a member of any version, and passes the response to each watch's `onResponse`. */
+  relayProgress(): void {
+    this.#relayCount++;
+    this.#unansweredCount++;
+    this.#call.send({ progressRequest: {} });
+  }
+
   /** Cancels a watch, if it is on this stream. */
   remove(subscription: Subscription): void {
     if (!this.#placements.has(subscription)) return;
@@ -123,7 +132,7 @@ export class WatchStream {
 
   #receive(response: WatchResponse): void {
     const { watchId, created, canceled, header } = response;
-    if (watchId === everyWatch && !created && !canceled) return this.#bookmark(header);
+    if (watchId === everyWatch && !created && !canceled) return this.#bookmark(response);
     const placement = created ? this.#creating.shift() : this.#byId.get(watchId);
     if (placement === undefined) return;
 
@@ -132,6 +141,7 @@ export class WatchStream {
       if (!canceled) this.#call.send({ cancelRequest: { watchId } });
     } else if (canceled) {
       this.#detach(subscription);
+      subscription.onResponse?.(response);
       this.#listener.onCancelled(subscription, errorOfCancel(response));
     } else if (created) {
       this.#establish(placement, response);
@@ -139,6 +149,7 @@ export class WatchStream {
       this.hasDelivered = true;
       subscription.observe(header);
       deliver(subscription, response);
+      subscription.onResponse?.(response);
     }
   }
 
@@ -169,7 +180,13 @@ export class WatchStream {
     subscription.listener.onStart(subscription.nextRevision - 1);
   }
 
-  #bookmark(header: WatchResponse["header"]): void {
+  #bookmark(response: WatchResponse): void {
+    if (this.#relayCount > 0) {
+      this.#relayCount--;
+      for (const { subscription } of this.#byId.values()) subscription.onResponse?.(response);
+    }
+
+    const { header } = response;
     const revision = header?.revision ?? 0;
     // If several requests are open, this response may belong to an earlier one, and so predate a watch. Only a revision
     // above the one at which the watch was created rules that out.

@@ -6,7 +6,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { V3Methods } from "./call-gate.ts";
 import { withLeaderlessRefusals } from "./leaderless-refusals.ts";
 
-const { KV, Lease, Maintenance } = services;
+const { Auth, KV, Lease, Maintenance } = services;
 const goRetry = "there is no connection available";
 const goClient = { "user-agent": "grpc-go/1.83.2", "client-api-version": "3.7" };
 const grpcJs = { "user-agent": "grpc-node-js/1.14.7" };
@@ -54,11 +54,12 @@ function fixture() {
   return { clock, member, leaders, send, resume: () => waiting.splice(0).forEach((run) => void run()) };
 }
 
-test("only writes and linearizable ranges are refused", () => {
+test("only calls that need a quorum are refused", () => {
   const { send } = fixture();
   const range = (serializable: boolean) => RangeRequest.encode(RangeRequest.create({ serializable }));
 
-  for (const { path } of [KV.Put, KV.DeleteRange, Lease.LeaseGrant]) assert.equal(send({ path }).outcome, goRetry);
+  for (const { path } of [KV.Put, KV.DeleteRange, KV.Compact, Lease.LeaseGrant, Auth.Authenticate, Auth.UserList])
+    assert.equal(send({ path }).outcome, goRetry);
   assert.equal(send({ path: KV.Range.path, message: range(false) }).outcome, goRetry);
 
   assert.equal(send({ path: KV.Range.path, message: range(true) }).outcome, "handled");
@@ -108,4 +109,12 @@ test("another library gets REFUSED_STREAM once, and only if it will retry", () =
   assert.equal(send({ headers: grpcJs, message: new Uint8Array(300_000) }).outcome, "handled");
   for (const agent of ["grpc-node-js/1.7.3", "tonic/0.12.3", ""])
     assert.equal(send({ headers: { "user-agent": agent }, message: Uint8Array.of(2) }).outcome, "handled");
+});
+
+test("this project's client is refused once, unless its call requires a leader", () => {
+  const { send } = fixture();
+  const headers = { "user-agent": "etcd-ts-client" };
+  assert.equal(send({ headers: { ...headers, hasleader: "true" } }).outcome, "handled");
+  assert.equal(send({ headers }).outcome, "REFUSED_STREAM");
+  assert.equal(send({ headers }).outcome, "handled");
 });

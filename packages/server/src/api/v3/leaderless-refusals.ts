@@ -1,16 +1,16 @@
 /**
- * Sends unmodified gRPC clients to another member while this one has no leader, for example because it is partitioned.
- * Writes and linearizable ranges are refused before any handler has seen them, in a way that the client's library
+ * Sends gRPC clients to another member while this one has no leader, for example because it is partitioned.
+ * Unary calls that need a quorum are refused before any handler has seen them, in a way that the client's library
  * retries by itself. A refused request has no effect, so safety depends on none of the heuristics here.
  *
  * A client with one endpoint must not fail sooner than with etcd, where a request waits for a leader. So nothing is
  * refused for three election timeouts, only libraries that are known to retry are refused, and a request that comes
  * back to this member is accepted before its library runs out of retries.
  */
-import { grpcCodes, methodRulesOf, RangeRequest, services } from "@etcd-ts/proto";
+import { grpcCodes, needsQuorum } from "@etcd-ts/proto";
 import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
 import type { Clock } from "../../ports/index.ts";
-import { kindOfTxn, type V3Methods } from "./call-gate.ts";
+import type { V3Methods } from "./call-gate.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** How long a request is remembered after its first refusal, so that its retries are recognized. */
@@ -41,12 +41,12 @@ export interface LeaderlessParts {
   readonly clock: Pick<Clock, "nowMs">;
 }
 
-/** Returns a view of `server` that puts the refusals in front of each unary handler that may need a leader. */
+/** Returns a view of `server` that puts the refusals in front of each unary handler. */
 export function withLeaderlessRefusals(server: V3Methods, { member, clock }: LeaderlessParts): V3Methods {
   const refusals = new Refusals(clock);
 
   const guarded = (handler: (call: UnaryCall) => void) => (call: UnaryCall) => {
-    if (member.leaderId !== 0n || !isRetried(call) || !needsLeader(call)) return handler(call);
+    if (member.leaderId !== 0n || !isRetried(call) || !needsQuorum(call.path, call.message)) return handler(call);
 
     const { leaders } = member.cluster;
     const decide = (): void => {
@@ -63,10 +63,7 @@ export function withLeaderlessRefusals(server: V3Methods, { member, clock }: Lea
   };
 
   return {
-    unary: (path, handler) => {
-      const mayNeedLeader = methodRulesOf(path).kind === "write" || path === services.KV.Range.path;
-      server.unary(path, mayNeedLeader ? guarded(handler) : handler);
-    },
+    unary: (path, handler) => server.unary(path, guarded(handler)),
     stream: (path, handler) => server.stream(path, handler),
   };
 }
@@ -107,18 +104,11 @@ function isGoClient({ metadata }: UnaryCall): boolean {
 
 function isRetried(call: UnaryCall): boolean {
   if (isGoClient(call)) return true;
-  return call.message.length <= replayBytesMax && retryingLibraries.test(call.metadata.get("user-agent") ?? "");
-}
 
-function needsLeader({ path, message }: UnaryCall): boolean {
-  if (path === services.KV.Txn.path) return kindOfTxn(message) === "write";
-  if (path !== services.KV.Range.path) return true;
-  try {
-    return !RangeRequest.decode(message).serializable;
-  } catch {
-    // The handler reports the decoding error.
-    return false;
-  }
+  const agent = call.metadata.get("user-agent") ?? "";
+  // This project's client acts on the gate's "no leader" itself.
+  if (agent === "etcd-ts-client") return call.metadata.get("hasleader") !== "true";
+  return call.message.length <= replayBytesMax && retryingLibraries.test(agent);
 }
 
 /**
