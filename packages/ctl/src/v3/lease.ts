@@ -5,7 +5,6 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { grantView, keepAliveView, leaseName, leasesView, revokeView, timeToLiveView } from "../print/index.ts";
 import { clampInteger, parseInteger } from "../text/index.ts";
-import { Backoff } from "./backoff.ts";
 import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
@@ -77,10 +76,9 @@ const keepAliveCommand: Command<Session> = {
     const isOnce = session.flags.isOn("once");
 
     const client = await session.client();
-    const backoff = new Backoff(client, { shell: session.shell });
     let timeoutMs: number | undefined;
     for (;;) {
-      const response = await backoff
+      const response = await client
         .retry(() => renewLease(client, { id, timeoutMs }))
         .catch((error: unknown) => Promise.reject(session.failure(error, unhurried)));
       if (response.ttl <= 0) break;

@@ -2,14 +2,12 @@
  * `etcdctl lock` and `etcdctl elect`: acquire a lock or a leadership, which has one holder at a time. If the holder
  * loses it, the command stops the program that it runs, and fails.
  */
-import { services } from "@etcd-ts/client";
-import { RangeResponse } from "@etcd-ts/proto";
+import { EtcdError, services } from "@etcd-ts/client";
+import { grpcCodes, RangeResponse, wireErrors } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { rangeView } from "../print/index.ts";
-import { bytesOf, textOf } from "../text/index.ts";
-import { Backoff } from "./backoff.ts";
-import { Contender, type ContenderOptions } from "./contender.ts";
+import { bytesOf, goQuote, textOf } from "../text/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -30,14 +28,17 @@ function interruptSignal({ shell }: Session): AbortSignal {
 /** A lock or a leadership that has been acquired. */
 interface Turn {
   readonly key: Uint8Array;
-  /** A fencing token: it is higher for each later holder. */
-  readonly revision: number;
+  /** The response to a read of the key. Its revision is a fencing token: it is higher for each later holder. */
+  readonly owner: RangeResponse;
   readonly lost: AbortSignal;
   readonly interrupt: AbortSignal;
 }
 
 /** Options for the lock or election to wait for, and the action to run once it is acquired. */
-interface TurnOptions extends ContenderOptions {
+interface TurnOptions {
+  readonly name: string;
+  readonly value: string;
+  readonly ttlSeconds: number;
   /** The action to run while the lock or leadership is held. It must return soon after `lost` aborts. */
   readonly hold: (turn: Turn) => Promise<void>;
   /** The prefix of the error message that reports the loss of the lock or leadership. */
@@ -48,33 +49,44 @@ interface TurnOptions extends ContenderOptions {
  * Acquires the lock or leadership, runs `hold`, and releases it. If the lock was lost, throws an error that says so.
  * Otherwise throws the first error that occurred, if any.
  */
-async function takeTurn(session: Session, { hold, errorPrefix, ...options }: TurnOptions): Promise<void> {
+async function takeTurn(session: Session, { hold, errorPrefix, name, value, ttlSeconds }: TurnOptions): Promise<void> {
   // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt exits the
   // program.
-  await session.client();
+  const client = await session.client();
   const interrupt = interruptSignal(session);
+  const expired = (detail = "") => new ExitError(exitCodes.error, `${errorPrefix}session expired${detail}`);
 
-  const contender = await Contender.create(session, options);
-  const { key, lost } = contender;
+  const { lease, key: suffix } = await client
+    .namespace(bytesOf(name))
+    .takeTurn(bytesOf(value), { ttlSeconds, signal: interrupt })
+    .catch((error: EtcdError) => {
+      throw error.code === "mutexSessionExpired" ? expired() : session.failure(error);
+    });
+  const key = bytesOf(name + suffix);
+  const lost = lease.signal;
+
   const failures: unknown[] = [];
   try {
-    const revision = await contender.win(interrupt);
-    if (revision === undefined) throw new ExitError(exitCodes.error, "context canceled");
-    await hold({ key, revision, lost, interrupt });
+    const signal = AbortSignal.any([interrupt, lost]);
+    const owner = await client.retry(() => client.call(services.KV.Range, { key }, { signal }), signal);
+    if (owner.kvs.length === 0) throw expired();
+    await hold({ key, owner, lost, interrupt });
   } catch (error) {
-    failures.push(error);
+    failures.push(session.failure(error));
   }
 
-  await contender.resign().catch((error: unknown) => failures.push(error));
-  if (lost.aborted) throw new ExitError(exitCodes.error, `${errorPrefix}${String(lost.reason)}`);
+  if (lost.aborted)
+    throw expired(lost.reason.code === "mutexSessionExpired" ? `: key ${goQuote(key)} was deleted` : "");
+
+  // Stop the renewals and the watch of the key, and revoke within the command timeout instead of the lease's TTL.
+  lease.release();
+  lease.lose(new EtcdError(wireErrors.leaseNotFound));
+  await session.call(services.Lease.LeaseRevoke, { id: lease.id }).catch((error: unknown) => failures.push(error));
   if (failures.length > 0) throw failures[0];
 }
 
 /** Prints the holder's key, and waits until the lock or leadership is lost, or the user interrupts. */
-async function showAndWait(session: Session, { key, lost, interrupt }: Turn): Promise<void> {
-  const owner = await session.call(services.KV.Range, { key });
-  if (owner.kvs.length === 0) throw new ExitError(exitCodes.error, "lock lost on init");
-
+async function showAndWait(session: Session, { owner, lost, interrupt }: Turn): Promise<void> {
   session.show(rangeView(owner));
   await new Promise<void>((resolve) => {
     for (const signal of [lost, interrupt]) {
@@ -102,7 +114,7 @@ export const lockCommand: Command<Session> = {
       errorPrefix: "",
       async hold(turn) {
         if (program.length === 0) return showAndWait(session, turn);
-        const env = { ETCD_LOCK_KEY: textOf(turn.key), ETCD_LOCK_REV: String(turn.revision) };
+        const env = { ETCD_LOCK_KEY: textOf(turn.key), ETCD_LOCK_REV: String(turn.owner.header?.revision ?? 0) };
         const { code, reason } = await session.shell.run(program, env, turn.lost);
         if (reason !== undefined) throw new ExitError(code ?? exitCodes.error, reason);
       },
@@ -114,27 +126,31 @@ export const lockCommand: Command<Session> = {
 async function observe(session: Session, name: Uint8Array): Promise<void> {
   const client = await session.client();
   const signal = interruptSignal(session);
-  const backoff = new Backoff(client, { shell: session.shell, signal });
   let shownRevision = 0;
-  while (!signal.aborted) {
-    const stream = client.stream(services.Election.Observe, { signal });
-    try {
-      void stream.send({ name });
-      stream.finish();
 
+  const follow = async (): Promise<never> => {
+    const stream = client.stream(services.Election.Observe, { signal, requireLeader: true });
+    void stream.send({ name });
+    stream.finish();
+
+    try {
       for await (const { header, kv } of stream) {
         // Every new stream starts with the current leader, who may have been shown already.
         if (kv?.modRevision === shownRevision) continue;
-        backoff.reset();
         shownRevision = kv?.modRevision ?? 0;
         session.show(rangeView(RangeResponse.create({ header, kvs: kv === undefined ? [] : [kv] })));
       }
-
-      await backoff.wait();
     } catch (error) {
-      await backoff.recover(error).catch((cause: unknown) => Promise.reject(session.failure(cause)));
+      if (!(error instanceof EtcdError && error.code === "lostWatcher")) throw error;
+      // The member's internal watch was refused. If the token is stale, a read logs in again.
+      await client.namespace(name).get("/", { signal });
     }
-  }
+    throw new EtcdError({ grpc: grpcCodes.unavailable, text: "the member ended the stream" });
+  };
+
+  await client.retry(follow, signal).catch((error: unknown) => {
+    if (!signal.aborted) throw session.failure(error);
+  });
 }
 
 /** Defines the command `etcdctl elect`. */

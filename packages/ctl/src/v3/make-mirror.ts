@@ -6,15 +6,14 @@ import { type KeyValue, type MethodInfo, RequestOp, type WatchResponse } from "@
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { bytesOf, goQuote, joinBytes, prefixEnd } from "../text/index.ts";
-import { Backoff } from "./backoff.ts";
 import { fetchIdentity } from "./connect.ts";
 import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
-import { ResumedWatch } from "./resumed-watch.ts";
 import type { Session } from "./session.ts";
 import { prefixRange } from "./sources/source.ts";
+import { watchResponses } from "./watch-responses.ts";
 
 const pageKeys = 1_000;
 const reportMs = 30_000;
@@ -164,7 +163,7 @@ class Mirror {
   async follow(startRevision: number): Promise<void> {
     const { source, operationsMax } = this.#options;
     const request = { key: this.#key, rangeEnd: this.#rangeEnd, startRevision };
-    for await (const response of new ResumedWatch(source, { request, shell: this.#session.shell })) {
+    for await (const response of watchResponses(source, request)) {
       refuseLoss(response);
       let batch: RequestOp[] = [];
       let revision = 0;
@@ -237,7 +236,7 @@ class Mirror {
     { method, request }: { method: MethodInfo<Request, Response>; request: Partial<Request> },
   ): Promise<Response> {
     if (this.#copied === 0) return client.call(method, request);
-    return new Backoff(client, { shell: this.#session.shell }).retry(() => client.call(method, request));
+    return client.retry(() => client.call(method, request));
   }
 
   #put({ key, value, lease }: KeyValue): RequestOp {

@@ -13,7 +13,12 @@ test("a watch reports once that no member is reachable, and keeps retrying", asy
     env: {},
     isTerminal: false,
     err: (piece) => complaints.push(String(piece)),
-    sleep: () => (triesLeft-- > 0 ? Promise.resolve() : Promise.reject(new Error("enough"))),
+    openTransport: () => ({
+      connect() {
+        if (triesLeft-- > 0) return Promise.reject(new Error("ENOTDIR"));
+        throw new Error("enough");
+      },
+    }),
   };
   await runEtcdctl(shell as Shell).catch(() => {});
   assert.equal(triesLeft, -1);

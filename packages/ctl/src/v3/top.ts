@@ -11,8 +11,8 @@ import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts
 import { clientTable, readClientReports } from "./busiest-clients.ts";
 import { helpTitles } from "./help-titles.ts";
 import { type MemberFigures, readMemberFigures } from "./member-figures.ts";
-import { ResumedWatch } from "./resumed-watch.ts";
 import type { Session } from "./session.ts";
+import { watchResponses } from "./watch-responses.ts";
 import { countWatchers, readWatchedKeys } from "./watched-keys.ts";
 
 /** Maximum number of prefixes to look for. More would be slow to find and too many to read. */
@@ -171,7 +171,6 @@ class KeySpace {
    * Rejects if the watch is refused.
    */
   async follow(firstRevision: number): Promise<never> {
-    const { shell } = this.#session;
     const client = await this.#session.client();
     const range = {
       key: this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix,
@@ -179,7 +178,7 @@ class KeySpace {
     };
 
     for (let startRevision = firstRevision; ; startRevision = (await this.count()) + 1) {
-      for await (const response of new ResumedWatch(client, { request: { ...range, startRevision }, shell })) {
+      for await (const response of watchResponses(client, { ...range, startRevision })) {
         const { canceled, compactRevision, cancelReason } = response;
         if (canceled && compactRevision === 0) throw new ExitError(exitCodes.error, cancelReason);
         this.#note(response);

@@ -1,5 +1,6 @@
 /** `etcdctl watch`: prints events, or runs a program for each. With `-i`, it reads more watches from standard input. */
-import { errorCodeOfText, type WatchCreateRequest, type WatchResponse } from "@etcd-ts/proto";
+import type { EtcdError } from "@etcd-ts/client";
+import { errorCodeOfText, grpcCodes, type WatchCreateRequest, type WatchResponse } from "@etcd-ts/proto";
 import { type Command, type Flag, FlagValues, parseFlags } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { eventName, watchView } from "../print/index.ts";
@@ -8,9 +9,9 @@ import { decodeFlags, decoderOf } from "./decode.ts";
 import { errorText } from "./error-text.ts";
 import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
-import { ResumedWatch } from "./resumed-watch.ts";
 import type { Session } from "./session.ts";
 import { splitLine } from "./split-line.ts";
+import { watchResponses } from "./watch-responses.ts";
 
 const watchFlags: readonly Flag[] = [
   { name: "interactive", short: "i", kind: "bool", preset: "false", usage: "Interactive mode" },
@@ -84,23 +85,20 @@ function watchRequest(flags: FlagValues, range: readonly string[]): Partial<Watc
 interface Following {
   readonly request: Partial<WatchCreateRequest>;
   readonly program: readonly string[];
-  /** Called with the `ResumedWatch` as soon as it is constructed, before its stream is opened. */
-  readonly onOpen?: (watch: ResumedWatch) => void;
 }
 
 /** Prints events until the server cancels the watch. */
-async function followWatch(session: Session, { request, program, onOpen }: Following): Promise<void> {
+async function followWatch(session: Session, { request, program }: Following): Promise<void> {
   const { shell } = session;
   let isCut = false;
-  const onCut = ({ message }: Error): void => {
-    if (!isCut) shell.err(`Warning: the watch will resume when a member is reachable: ${message}\n`);
+  const onCut = (error: EtcdError | undefined): void => {
+    if (isCut || error?.grpc !== grpcCodes.unavailable) return;
+    shell.err(`Warning: the watch will resume when a member is reachable: ${error.message}\n`);
     isCut = true;
   };
   const client = await session.client();
-  const watch = new ResumedWatch(client, { request, shell, onCut });
-  onOpen?.(watch);
   try {
-    for await (const response of watch) {
+    for await (const response of watchResponses(client, request, onCut)) {
       isCut = false;
       const { events, canceled, header } = response;
       if (canceled) shell.err(`watch was canceled (${reasonOf(response)})\n`);
@@ -145,8 +143,7 @@ async function runForEvents(
  */
 async function readWatches(session: Session): Promise<void> {
   const { shell } = session;
-  const open = new Set<ResumedWatch>();
-  await session.client();
+  const client = await session.client();
   let fail: (error: unknown) => void = () => {};
   const failed = new Promise<never>((_, reject) => {
     fail = reject;
@@ -158,12 +155,12 @@ async function readWatches(session: Session): Promise<void> {
     }
     const words = splitLine(line.text);
     if (words.length === 0) shell.err(`Invalid command: ${line.text} (watch and progress supported)\n`);
-    else if (words[0] === "progress") for (const watch of open) watch.requestProgress();
+    else if (words[0] === "progress") client.watches.relayProgress();
     else if (words[0] !== "watch") shell.err(`Invalid command ${line.text} (only support watch)\n`);
     else {
       const following = parseWatchLine(session, words);
       if (typeof following === "string") shell.err(`Invalid command ${line.text} (${following})\n`);
-      else followWatch(session, { ...following, onOpen: (watch) => void open.add(watch) }).catch(fail);
+      else followWatch(session, following).catch(fail);
     }
   }
 }
