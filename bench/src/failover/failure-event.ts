@@ -24,6 +24,8 @@ export interface FailureEvent {
   readonly fault: Fault;
   /** Cuts or restores all links between the victim and its peers. Clients still reach it. */
   readonly network: Pick<Arena, "cut" | "heal">;
+  /** Gives the cluster's own clients a new token, because a restarted member has forgotten the old one. */
+  readonly logIn?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -45,6 +47,7 @@ export async function writeThroughFailure(event: FailureEvent, writers: readonly
 
   // The victim may still hold copies of writes, so count only after it has returned and has written something itself.
   await repair(event);
+  await event.logIn?.();
   const { client } = event.victim;
   await eventually("the victim writes again", () => client.call("KV.Put", { key: Buffer.from("returned") }, 2_000));
   return Promise.all(tallies.map((tally) => tally.count(client)));

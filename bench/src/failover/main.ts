@@ -8,6 +8,7 @@ import {
   bin,
   type ClusterMember,
   EtcdClient,
+  eventually,
   isInstalled,
   memberBehind,
   numberOption,
@@ -21,8 +22,8 @@ import {
 import { markdownTable } from "../comparison.ts";
 import { totalOf } from "../leader-failover.ts";
 import { median } from "../median.ts";
-import { type Fault, faults, writeThroughFailure } from "./failure-event.ts";
-import { goWriter, ourWriter, type Writer } from "./writers.ts";
+import { type FailureEvent, type Fault, faults, writeThroughFailure } from "./failure-event.ts";
+import { goWriter, ourWriter, updatingWriter, type Writer } from "./writers.ts";
 
 /** A kind of client, which is a row of the table for each fault. */
 interface ClientKind {
@@ -43,6 +44,8 @@ interface Row {
 interface Settings {
   readonly counts: Readonly<Record<Fault, number>>;
   readonly arena: Arena;
+  /** The password of root. If it is empty, authentication stays disabled. */
+  readonly password: string;
   /** The program that `bench/go-writers` builds, if it is installed. */
   readonly goWriters: string | undefined;
 }
@@ -51,11 +54,12 @@ interface Settings {
  * Runs the benchmark and prints its table. Returns 1 if a resent write failed, or any write was lost or applied twice.
  */
 export async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args, ["exec", "etcd", "go-writers", "arena", ...faults]);
+  const options = parseOptions(args, ["exec", "etcd", "go-writers", "arena", "password", ...faults]);
   const countOf = (fault: Fault) => numberOption(options, fault, 20);
   const settings = {
     counts: { kills: countOf("kills"), freezes: countOf("freezes"), partitions: countOf("partitions") },
     arena: openArena(textOption(options, "arena", "simulated")),
+    password: textOption(options, "password", ""),
     goWriters: ifInstalled(textOption(options, "go-writers", "go-writers"), "-help"),
   };
   const ours = ifInstalled(textOption(options, "exec", bin("etcd")), "--version");
@@ -80,25 +84,57 @@ function ifInstalled(program: string, argument: string): string | undefined {
 }
 
 async function measureOurs(binary: string, settings: Settings): Promise<Row[]> {
-  const { goWriters, arena } = settings;
+  const { arena, password } = settings;
   const cluster = await ProcessCluster.start(3, { binary, place: (name) => arena.place(name) });
   const proxy = await startProxy(["--endpoints", cluster.endpoints]);
   const proxied = new EtcdClient(proxy.endpoint);
 
-  const kinds: ClientKind[] = [{ title: "etcd-ts client, etcd-ts", isResent: true, open: ourWriter }];
-  if (goWriters !== undefined)
-    kinds.push(
-      { title: "Go client, gRPC proxy, etcd-ts", isResent: true, open: () => goWriter(goWriters, [proxy.endpoint]) },
-      { title: "Go client, etcd-ts", isResent: false, open: (endpoints) => goWriter(goWriters, endpoints) },
+  const logIn = async (): Promise<void> => {
+    if (password === "") return;
+    const { token } = await eventually("root logs in", () =>
+      proxied.call("Auth.Authenticate", { name: "root", password }),
     );
+    cluster.useToken(token);
+    proxied.token = token;
+  };
 
   try {
-    return await runEvents(cluster, { settings, kinds, chooseVictim: () => memberBehind(proxied, cluster) });
+    if (password !== "") await enableAuth(proxied, password);
+    await logIn();
+
+    const kinds = kindsOf(settings, proxy.endpoint);
+    return await runEvents(cluster, { settings, kinds, logIn, chooseVictim: () => memberBehind(proxied, cluster) });
   } finally {
     proxied.close();
     await proxy.stop();
     await cluster.stop();
   }
+}
+
+async function enableAuth(client: EtcdClient, password: string): Promise<void> {
+  await client.call("Auth.UserAdd", { name: "root", password });
+  await client.call("Auth.UserGrantRole", { user: "root", role: "root" });
+  await client.call("Auth.AuthEnable", {});
+}
+
+/** Returns the clients that write to etcd-ts. `proxy` is the endpoint of its gRPC proxy. */
+function kindsOf({ goWriters, password }: Settings, proxy: string): ClientKind[] {
+  if (password !== "") {
+    const auth = { username: "root", password };
+    const plain = { auth, requestIds: false, retryTimeoutMs: 0 };
+    return [
+      { title: "update, password, etcd-ts", isResent: true, open: (endpoints) => updatingWriter(endpoints, { auth }) },
+      { title: "update, password, gRPC proxy, etcd-ts", isResent: true, open: () => updatingWriter([proxy], plain) },
+    ];
+  }
+
+  const ours = { title: "etcd-ts client, etcd-ts", isResent: true, open: ourWriter };
+  if (goWriters === undefined) return [ours];
+  return [
+    ours,
+    { title: "Go client, gRPC proxy, etcd-ts", isResent: true, open: () => goWriter(goWriters, [proxy]) },
+    { title: "Go client, etcd-ts", isResent: false, open: (endpoints) => goWriter(goWriters, endpoints) },
+  ];
 }
 
 async function measureEtcd(binary: string, settings: Settings): Promise<Row[]> {
@@ -120,14 +156,14 @@ async function measureEtcd(binary: string, settings: Settings): Promise<Row[]> {
   }
 }
 
-interface Series {
+interface Series extends Pick<FailureEvent, "logIn"> {
   readonly settings: Settings;
   readonly kinds: readonly ClientKind[];
   chooseVictim(event: number): Promise<ClusterMember>;
 }
 
 /** Runs the events of every fault. The victim is the leader in every third event, as a random member would be. */
-async function runEvents(cluster: ProcessCluster, { settings, kinds, chooseVictim }: Series): Promise<Row[]> {
+async function runEvents(cluster: ProcessCluster, { settings, kinds, logIn, chooseVictim }: Series): Promise<Row[]> {
   const rows: Row[] = [];
 
   for (const fault of faults) {
@@ -141,7 +177,7 @@ async function runEvents(cluster: ProcessCluster, { settings, kinds, chooseVicti
       else if ((await cluster.leader()) === victim) await cluster.lead(others[0]!);
 
       const writers = kinds.map((kind) => kind.open([victim, ...others].map(({ endpoint }) => endpoint)));
-      const outcomes = await writeThroughFailure({ cluster, victim, fault, network: settings.arena }, writers);
+      const outcomes = await writeThroughFailure({ cluster, victim, fault, logIn, network: settings.arena }, writers);
       for (const writer of writers) writer.close();
 
       ofFault.forEach(({ events }, index) => void events.push(outcomes[index]!));

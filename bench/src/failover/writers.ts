@@ -3,7 +3,7 @@
  * retries.
  */
 import { createInterface } from "node:readline";
-import { EtcdClient, services } from "@etcd-ts/client";
+import { EtcdClient, type EtcdClientOptions, services } from "@etcd-ts/client";
 import { Compare, CompareTarget, PutRequest, RequestOp } from "@etcd-ts/proto";
 import { Program } from "@etcd-ts/test";
 
@@ -18,13 +18,27 @@ export interface Writer {
 }
 
 /** Returns this project's client with all the endpoints. It starts at the first one. */
-export function ourWriter(endpoints: readonly string[]): Writer {
+function openClient(endpoints: readonly string[], options: Partial<EtcdClientOptions> = {}): EtcdClient {
   // A client picks its first member at random.
-  const client = new EtcdClient({ endpoints });
-  if (client.endpoints[0] !== endpoints[0] && !client.endpoints[0]!.endsWith(`/${endpoints[0]}`)) {
-    void client.close();
-    return ourWriter(endpoints);
-  }
+  const client = new EtcdClient({ ...options, endpoints });
+  if (client.endpoints[0] === endpoints[0] || client.endpoints[0]!.endsWith(`/${endpoints[0]}`)) return client;
+
+  void client.close();
+  return openClient(endpoints, options);
+}
+
+/** Returns a writer that reads each key, and then increments it with this project's client. */
+export function updatingWriter(endpoints: readonly string[], options: Partial<EtcdClientOptions>): Writer {
+  const client = openClient(endpoints, options);
+  const create = async (key: string): Promise<void> => {
+    await client.json<number>().update(key, (count) => (count ?? 0) + 1, { timeoutMs: deadlineMs });
+  };
+  return { create, close: () => void client.close() };
+}
+
+/** Returns a writer that sends one transaction for each key with this project's client. */
+export function ourWriter(endpoints: readonly string[]): Writer {
+  const client = openClient(endpoints);
 
   const create = async (name: string): Promise<void> => {
     const key = Buffer.from(name);
