@@ -8,4 +8,6 @@ export const requestMetadata = {
   position: "etcd-request-position",
   /** In the trailers of an error: `final` if the error is the result of the request, and not only of this attempt. */
   outcome: "etcd-request-outcome",
+  /** Marks a call that is meant for one member, which therefore does not send it elsewhere while it has no leader. */
+  pinned: "etcd-pinned",
 } as const;

@@ -123,11 +123,12 @@ export class Credentials {
   }
 
   /** Returns the gRPC metadata of a call, or undefined if there is none. */
-  metadataOf({ requireLeader, metadata }: CallOptions): Metadata | undefined {
-    if (this.#token === undefined && requireLeader !== true && metadata === undefined) return undefined;
+  metadataOf({ requireLeader, metadata, endpoint }: CallOptions): Metadata | undefined {
+    if ((this.#token ?? metadata ?? endpoint) === undefined && requireLeader !== true) return undefined;
     const entries = Object.entries(metadata ?? {});
     if (this.#token !== undefined) entries.push(["token", this.#token]);
     if (requireLeader === true) entries.push(["hasleader", "true"]);
+    if (endpoint !== undefined) entries.push([requestMetadata.pinned, "true"]);
     return Metadata.of(entries);
   }
 

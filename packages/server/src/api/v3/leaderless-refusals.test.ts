@@ -111,10 +111,11 @@ test("another library gets REFUSED_STREAM once, and only if it will retry", () =
     assert.equal(send({ headers: { "user-agent": agent }, message: Uint8Array.of(2) }).outcome, "handled");
 });
 
-test("this project's client is refused once, unless its call requires a leader", () => {
+test("this project's client is refused once, unless its call is pinned or requires a leader", () => {
   const { send } = fixture();
   const headers = { "user-agent": "etcd-ts-client" };
   assert.equal(send({ headers: { ...headers, hasleader: "true" } }).outcome, "handled");
+  assert.equal(send({ headers: { ...headers, "etcd-pinned": "true" } }).outcome, "handled");
   assert.equal(send({ headers }).outcome, "REFUSED_STREAM");
   assert.equal(send({ headers }).outcome, "handled");
 });

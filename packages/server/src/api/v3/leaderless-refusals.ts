@@ -7,7 +7,7 @@
  * refused for three election timeouts, only libraries that are known to retry are refused, and a request that comes
  * back to this member is accepted before its library runs out of retries.
  */
-import { grpcCodes, needsQuorum } from "@etcd-ts/proto";
+import { grpcCodes, needsQuorum, requestMetadata } from "@etcd-ts/proto";
 import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
 import type { Clock } from "../../ports/index.ts";
 import type { V3Methods } from "./call-gate.ts";
@@ -104,6 +104,7 @@ function isGoClient({ metadata }: UnaryCall): boolean {
 
 function isRetried(call: UnaryCall): boolean {
   if (isGoClient(call)) return true;
+  if (call.metadata.get(requestMetadata.pinned) !== undefined) return false;
 
   const agent = call.metadata.get("user-agent") ?? "";
   // This project's client acts on the gate's "no leader" itself.
