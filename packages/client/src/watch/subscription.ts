@@ -43,7 +43,8 @@ export class Subscription {
   isConfirmed = false;
   /**
    * Called with each response as the member sent it, except that which confirms the creation. The watch may be resumed
-   * after a cancellation.
+   * after a cancellation. If this is set, the member alone decides whether the watch continues after a restore, as
+   * with Go's client.
    * @internal
    */
   onResponse: ((response: WatchResponse) => void) | undefined;

@@ -165,12 +165,13 @@ export class WatchStream {
     placement.createdRevision = header?.revision;
     this.#byId.set(watchId, placement);
 
-    if (header !== undefined && seen !== undefined && isOtherCluster(header, seen)) {
+    const checksHistory = header !== undefined && subscription.onResponse === undefined;
+    if (checksHistory && seen !== undefined && isOtherCluster(header, seen)) {
       this.remove(subscription);
       return this.#listener.onCancelled(subscription, new EtcdError(wireErrors.historyChanged));
     }
 
-    if (header !== undefined && header.revision < subscription.reachedRevision && !isConfirmed) {
+    if (checksHistory && header.revision < subscription.reachedRevision && !isConfirmed) {
       this.remove(subscription);
       return this.#listener.onBehind(subscription);
     }
