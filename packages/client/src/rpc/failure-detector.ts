@@ -24,7 +24,7 @@ const outageIntervalSteps = 4;
 /** The outcome of a probe. `throttled` is a refusal by a rate limit or by load shedding. */
 export type ProbeResult = "completed" | "throttled" | "noLeader" | "failed";
 
-/** What to do after a step: nothing, `probe` the member, `compare` it by probing all members, or `move` its calls. */
+/** The action after a step: `probe` the member, `compare` it by probing all members, or `move` its calls. */
 export type DetectorAction = "none" | "probe" | "compare" | "move";
 
 /** A member without a leader is better than a frozen one, because it serves serializable reads. */
