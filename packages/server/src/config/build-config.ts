@@ -14,6 +14,7 @@ import { readBackup } from "./backup-config.ts";
 import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
+import type { Environment } from "./environment.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
 import { readInitialRoot } from "./initial-root-config.ts";
 import { readJoin, readPeerAuth } from "./join-config.ts";
@@ -42,6 +43,7 @@ const hourMs = 3_600_000;
 const bcryptCostDefault = 10;
 
 interface BuildOptions {
+  readonly env: Environment;
   readonly warn: (line: string) => void;
   /** This host's externally reachable address, for members that listen on 0.0.0.0; undefined if it is unknown. */
   readonly defaultHost: string | undefined;
@@ -78,7 +80,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!join.ok) return join;
   const witnessUrl = readWitnessUrl(settings);
   if (!witnessUrl.ok) return witnessUrl;
-  const initialRoot = readInitialRoot(settings, options.warn);
+  const initialRoot = readInitialRoot(settings, options);
   if (!initialRoot.ok) return initialRoot;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);

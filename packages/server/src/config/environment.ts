@@ -11,6 +11,9 @@ import { type FlagRow, flagRows } from "./flag-table.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+/** The variables with which Bitnami's image sets the root password. They apply even with a config file. */
+export const rootVariables = { password: "ETCD_ROOT_PASSWORD", file: "ETCD_ROOT_PASSWORD_FILE" } as const;
+
 /** Returns the name of a flag's environment variable. */
 export function environmentName(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
@@ -33,6 +36,7 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
   const flags: TypedFlag[] = [];
   for (const [key, text] of Object.entries(env).sort(([left], [right]) => (left < right ? -1 : 1))) {
     if (!key.startsWith("ETCD_") || text === undefined) continue;
+    if (key === rootVariables.password || key === rootVariables.file) continue;
     const row = rows.get(key);
     if (key === "ETCD_VERSION") {
       if (text !== "") warn(`cannot set special environment variable: ${key}=${text}`);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { parseYaml } from "../adapters/index.ts";
 import { parseConfig } from "./parse-config.ts";
 
@@ -41,4 +42,20 @@ test("a misspelled initial-root-password-file in the config file is an error, be
 
 test("a replica ignores --initial-root-password-file, because it has the users of its primary", () => {
   assert.equal(read([byPassword, "--replica-of=file:///archive"]), undefined);
+});
+
+test("the variables of Bitnami's image set the root password, also with a config file, unless the flag does", () => {
+  const rootOf = (argv: string[], env: Record<string, string>) => {
+    const result = parseConfig({ argv, env, readFile: () => Buffer.from("name: m"), parseYaml, build });
+    assert.ok("config" in result);
+    assert.doesNotMatch(inspect(result, { depth: null }), /secret|unrecognized/);
+    return result.config.initialRoot;
+  };
+
+  const env = { ETCD_ROOT_PASSWORD: "secret" };
+  assert.equal(rootOf([], env)?.password?.(), "secret");
+  assert.equal(rootOf(["--config-file=f"], env)?.password?.(), "secret");
+  assert.deepEqual(rootOf([byPassword], env), { passwordFile: "root.txt" });
+  assert.deepEqual(rootOf([], { ...env, ETCD_ROOT_PASSWORD_FILE: "/root" }), { passwordFile: "/root" });
+  assert.equal(rootOf([], { ETCD_ROOT_PASSWORD: "" }), undefined);
 });

@@ -1,36 +1,40 @@
 /** Reads the flags that give a new cluster its root user, and refuses settings with which nobody could log in. */
+
 import { isSecure, type Parsed, quote } from "../state/membership/index.ts";
+import { type Environment, rootVariables } from "./environment.ts";
 import type { Settings } from "./settings.ts";
 
 /** The root user of a new cluster. */
 export interface InitialRootConfig {
   /** The path of the file with root's password. Without a password, root can log in only with a client certificate. */
   readonly passwordFile: string | undefined;
-  /** Returns the password from the secret of a Helm release, in place of a file. */
-  readonly podPassword?: () => string;
+  /** Returns the password from the environment, in place of a file. It is a function so that no log can print it. */
+  readonly password?: () => string;
 }
 
 /** Returns the root user of a new cluster, or undefined if it starts without authentication. */
 export function readInitialRoot(
   settings: Settings,
-  warn: (line: string) => void,
+  { warn, env }: { readonly warn: (line: string) => void; readonly env: Environment },
 ): Parsed<InitialRootConfig | undefined> {
   const method = settings.text("initial-root-auth");
-  const passwordFile = settings.text("initial-root-password-file") || undefined;
-  if (method === "" && passwordFile === undefined) return { ok: true, value: undefined };
+  const passwordFile = settings.text("initial-root-password-file") || env[rootVariables.file] || undefined;
+  const password = (passwordFile === undefined && env[rootVariables.password]) || undefined;
+  const hasPassword = passwordFile !== undefined || password !== undefined;
+  if (method === "" && !hasPassword) return { ok: true, value: undefined };
 
   if (method !== "" && method !== "certificate") {
     const advice = 'use "certificate", or --initial-root-password-file for a password';
     return { ok: false, error: `unknown --initial-root-auth ${quote(method)}: ${advice}` };
   }
-  const lockout = method === "" ? undefined : certificateLockout(settings, passwordFile !== undefined);
+  const lockout = method === "" ? undefined : certificateLockout(settings, hasPassword);
   if (lockout !== undefined) return { ok: false, error: `--initial-root-auth certificate ${lockout}` };
 
   if (settings.text("replica-of") !== "") {
     warn("--initial-root-auth and --initial-root-password-file are ignored: a replica has the users of its primary");
     return { ok: true, value: undefined };
   }
-  return { ok: true, value: { passwordFile } };
+  return { ok: true, value: password === undefined ? { passwordFile } : { passwordFile, password: () => password } };
 }
 
 /**

@@ -180,7 +180,7 @@ test("environment variables set flags, and setting both a flag and its environme
 });
 
 test("unrecognized environment variables are reported without their values", () => {
-  const foreign = { ETCD_PORT: "tcp://1.2.3.4", ETCD_ROOT_PASSWORD: "secret", OTHER: "x", ETCDCTL_API: "3" };
+  const foreign = { ETCD_PORT: "tcp://1.2.3.4", ETCD_USER_PASSWORD: "secret", OTHER: "x", ETCDCTL_API: "3" };
   const old = { ETCD_PROXY: "off", ETCD_DEBUG: "true", ETCD_LOG_PACKAGE_LEVELS: "", ETCD_VERSION: "3.4" };
   const renamed = { ETCD_LOG_OUTPUT: "stdout" };
   const env = { ...foreign, ...old, ...renamed };
@@ -189,7 +189,7 @@ test("unrecognized environment variables are reported without their values", () 
     "unrecognized environment variable: ETCD_LOG_OUTPUT (renamed to ETCD_LOG_OUTPUTS)",
     "unrecognized environment variable: ETCD_PORT",
     "unrecognized environment variable: ETCD_PROXY",
-    "unrecognized environment variable: ETCD_ROOT_PASSWORD",
+    "unrecognized environment variable: ETCD_USER_PASSWORD",
     "cannot set special environment variable: ETCD_VERSION=3.4",
   ]);
   assert.equal(accepted("", { env }).log.level, "info");

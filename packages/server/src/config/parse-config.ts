@@ -132,7 +132,7 @@ function finish(
   if (!settings.ok) return refused(settings.error);
   const refusal = checkSettings(settings.value, { isFile: given.some(({ source }) => source === file) });
   if (refusal !== undefined) return refused(refusal);
-  const config = buildConfig(settings.value, { warn, defaultHost: input.defaultHost });
+  const config = buildConfig(settings.value, { warn, env: input.env, defaultHost: input.defaultHost });
   return config.ok ? { ok: true, config: config.value, warnings } : refused(config.error);
 }
 

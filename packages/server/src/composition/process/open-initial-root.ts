@@ -14,8 +14,8 @@ export async function openInitialRoot(
   { disk, passwords }: { readonly disk: Disk; readonly passwords: Passwords },
 ): Promise<InitialRoot | undefined> {
   if (config.initialRoot === undefined) return undefined;
-  const { passwordFile, podPassword } = config.initialRoot;
-  if (podPassword !== undefined) return { hashPassword: async () => passwords.hash(checked(podPassword())) };
+  const { passwordFile, password: given } = config.initialRoot;
+  if (given !== undefined) return { hashPassword: async () => passwords.hash(checked(given())) };
   if (passwordFile === undefined) return {};
 
   const read = () =>
@@ -30,5 +30,7 @@ export async function openInitialRoot(
 
 function checked(password: string): string {
   if (password !== "" && new TextEncoder().encode(password).length <= passwordBytesMax) return password;
-  throw new Error(`the password in the chart's rootPasswordSecret must have 1 to ${passwordBytesMax} bytes`);
+  throw new Error(
+    `the password in ETCD_ROOT_PASSWORD or the chart's rootPasswordSecret must have 1 to ${passwordBytesMax} bytes`,
+  );
 }

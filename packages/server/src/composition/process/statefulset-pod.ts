@@ -189,10 +189,10 @@ export class StatefulSetPod {
   }
 
   #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {
-    const podPassword = this.#pod.rootPassword;
+    const password = this.#pod.rootPassword;
     return {
       ...this.#config,
-      initialRoot: podPassword === undefined ? this.#config.initialRoot : { passwordFile: undefined, podPassword },
+      initialRoot: password === undefined ? this.#config.initialRoot : { passwordFile: undefined, password },
       join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0, replicas: size },
     };
   }
