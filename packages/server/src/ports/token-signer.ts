@@ -16,6 +16,8 @@ export interface SignedUser {
   readonly username: string;
   /** The auth revision at which the token was issued. Tokens of an older revision are rejected. */
   readonly revision: number;
+  /** Identifies the password with which the user logged in. Tokens from Go etcd and other issuers lack it. */
+  readonly passwordStamp?: string | undefined;
 }
 
 /** The claims of a successfully verified token. */

@@ -1,6 +1,6 @@
 /**
  * Signs and verifies JSON Web Tokens (JWT), and reloads the key files when they change. Tokens are interchangeable with
- * etcd's: the claims are `username`, `revision` and `exp`.
+ * etcd's: the claims are `username`, `revision` and `exp`. Go etcd ignores the additional claim `password_stamp`.
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
@@ -83,20 +83,21 @@ export class JwtSigner implements TokenSigner {
         algorithms: [config.method],
         currentDate: new Date(clock.wallMs()),
       });
-      const { username, revision, exp } = payload;
+      const { username, revision, exp, password_stamp: passwordStamp } = payload;
       if (typeof username !== "string" || typeof revision !== "number") return undefined;
-      return { username, revision, expiresMs: exp === undefined ? undefined : exp * 1000 };
+      const found = { username, revision, expiresMs: exp === undefined ? undefined : exp * 1000 };
+      return typeof passwordStamp === "string" ? { ...found, passwordStamp } : found;
     } catch (error) {
       if (error instanceof this.#jose.errors.JOSEError || error instanceof TypeError) return undefined;
       throw error;
     }
   }
 
-  async #sign({ username, revision }: SignedUser, second: number): Promise<string> {
+  async #sign({ username, revision, passwordStamp }: SignedUser, second: number): Promise<string> {
     const { signing } = this.#keys;
     if (signing === undefined) throw etcdError("authVerifyOnly");
     const { method, ttlMs } = this.#parts.config;
-    const claims = { username, revision, exp: Math.floor(second + ttlMs / 1000) };
+    const claims = { username, revision, exp: Math.floor(second + ttlMs / 1000), password_stamp: passwordStamp };
     return new this.#jose.SignJWT(claims).setProtectedHeader({ alg: method, typ: "JWT" }).sign(signing);
   }
 }

@@ -4,14 +4,15 @@ import { WatchFixture } from "../../state/mvcc/watch/testing/index.ts";
 import { ChangeStreams } from "./change-stream.ts";
 
 const pauseMs = 1_000;
+const login = { username: "" };
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), fromRevision: 0 };
 
 function follow(t: TestContext, store: WatchFixture, fromRevision = 0) {
   const gone = new AbortController();
   t.after(() => gone.abort());
   const keys = { key: new TextEncoder().encode("a"), rangeEnd: new TextEncoder().encode("b") };
-  const streams = new ChangeStreams(store);
-  const news = streams.follow({ ...keys, fromRevision, signal: gone.signal });
+  const streams = new ChangeStreams(store, new Set());
+  const news = streams.follow({ ...keys, fromRevision, login, signal: gone.signal });
   const hasBegun = news.next();
   const next = async () => {
     await hasBegun;
@@ -107,7 +108,7 @@ test("endAll() ends all open and future change streams, whether they are waiting
   const store = new WatchFixture();
   const { next, news, streams, hasBegun } = follow(t, store);
   await hasBegun;
-  const waiting = streams.follow({ ...everything, signal: new AbortController().signal });
+  const waiting = streams.follow({ ...everything, login, signal: new AbortController().signal });
   await waiting.next();
   const ends = [waiting.next()];
   store.write("a=1");
@@ -119,7 +120,10 @@ test("endAll() ends all open and future change streams, whether they are waiting
     [false, true],
   );
   assert.equal((await waiting.next()).done, true);
-  assert.equal((await streams.follow({ ...everything, signal: new AbortController().signal }).next()).done, true);
+  assert.equal(
+    (await streams.follow({ ...everything, login, signal: new AbortController().signal }).next()).done,
+    true,
+  );
   assert.equal(store.clock.pendingTimers, 0);
 });
 

@@ -2,9 +2,11 @@
  * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers add little load to
  * a busy member. If there are too many changes, some are skipped and the gap is reported.
  */
+
 import { WatchResponse } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpRequest } from "../../ports/index.ts";
+import type { Auth, Login } from "../../state/auth/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
@@ -28,11 +30,14 @@ const valueBytesMax = 120;
 const deletion = 1;
 
 type Hub = FullMember["watchHub"];
+type OpenReads = Pick<Auth["openReads"], "add" | "delete">;
 
 /** The keys whose changes to stream, and when to stop. */
 export interface FollowRequest extends KeyRange {
   /** The first revision to send; 0 means from now on. */
   readonly fromRevision: number;
+  /** The reader, whose loss of access ends the stream. */
+  readonly login: Login;
   readonly signal: HttpRequest["signal"];
 }
 
@@ -40,10 +45,12 @@ export interface FollowRequest extends KeyRange {
 export class ChangeStreams {
   readonly #hub: Hub;
   readonly #clock: Clock;
+  readonly #reads: OpenReads;
   readonly #open = new Set<Follower>();
   #isOver = false;
 
-  constructor({ hub, clock }: { readonly hub: Hub; readonly clock: Clock }) {
+  constructor({ hub, clock }: { readonly hub: Hub; readonly clock: Clock }, reads: OpenReads) {
+    this.#reads = reads;
     this.#hub = hub;
     this.#clock = clock;
   }
@@ -52,10 +59,12 @@ export class ChangeStreams {
    * Yields an empty response at once, then batches of new changes, with a pause after each. It ends when the signal is
    * aborted.
    */
-  async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesReport, void, undefined> {
+  async *follow({ signal, login, ...wanted }: FollowRequest): AsyncGenerator<ChangesReport, void, undefined> {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
     const close = () => follower.close();
+    const read = { login, ranges: () => [wanted], end: close };
+    this.#reads.add(read);
     this.#open.add(follower);
     signal.addEventListener("abort", close, { once: true });
     try {
@@ -69,6 +78,7 @@ export class ChangeStreams {
     } finally {
       signal.removeEventListener("abort", close);
       this.#open.delete(follower);
+      this.#reads.delete(read);
       close();
     }
   }
@@ -76,11 +86,6 @@ export class ChangeStreams {
   /** Ends all current and future streams, because a stopping member does not wait for its readers. */
   endAll(): void {
     this.#isOver = true;
-    this.endOpen();
-  }
-
-  /** Ends the streams that are open now; their readers connect again, and are authorized again. */
-  endOpen(): void {
     for (const follower of this.#open) follower.close();
   }
 }
@@ -135,12 +140,13 @@ class Follower {
     const changes = this.#changes.splice(0, count);
     const taken = { revision: changes.at(-1)?.revision ?? this.#revision, changes, isCut: this.#isCut };
     this.#isCut = false;
-    if (this.#stream.paused && this.#changes.length === 0) this.#goOn();
+    if (!this.#isClosed && this.#stream.paused && this.#changes.length === 0) this.#goOn();
     return taken;
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#changes.length = 0;
     this.#stream.close();
     this.#wake?.();
     this.#endRest?.();

@@ -231,7 +231,8 @@ export class DashboardApi {
     const keys = keysBelow(prefix);
     const refusal = await this.#parts.guard.refusalToRead(request, keys);
     if (refusal !== undefined) return refusal;
-    return jsonLines(this.#parts.changes.follow({ ...keys, fromRevision, signal: request.signal }));
+    const login = this.#parts.guard.loginOf(request);
+    return jsonLines(this.#parts.changes.follow({ ...keys, fromRevision, login, signal: request.signal }));
   }
 
   #watchers(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {

@@ -5,7 +5,7 @@
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
-import type { Auth } from "../../state/auth/index.ts";
+import type { Auth, Login } from "../../state/auth/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import { errorResponse } from "./json-responses.ts";
 
@@ -20,8 +20,8 @@ export interface KeyRange {
 export interface RequestGuardParts {
   readonly gateway: HttpRoute;
   readonly auth: Auth;
-  /** Returns the name of the authenticated user who sent a request, or an empty string. */
-  userOf(request: HttpRequest): string;
+  /** Returns the login of a request's sender, which is anonymous unless the credentials are valid. */
+  loginOf(request: HttpRequest): Login;
   /** Returns whether the sender of a request may read these keys, without making a call. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean;
 }
@@ -34,6 +34,10 @@ export class RequestGuard {
 
   constructor(parts: RequestGuardParts) {
     this.#parts = parts;
+  }
+
+  loginOf(request: HttpRequest): Login {
+    return this.#parts.loginOf(request);
   }
 
   /** Returns the error response for an unauthenticated caller, or undefined to allow the request. */
@@ -60,7 +64,7 @@ export class RequestGuard {
   maySeeRequestsOf(request: HttpRequest, user: string | undefined): boolean {
     const { store } = this.#parts.auth;
     if (!store.isEnabled) return true;
-    const caller = this.#parts.userOf(request);
+    const caller = this.loginOf(request).username;
     return caller !== "" && (caller === user || store.permissionsOf(caller)?.isRoot === true);
   }
 

@@ -14,7 +14,6 @@ import {
   parameterError,
   redirectToLeader,
   treeError,
-  whenAllowed,
   writeError,
 } from "./legacy-responses.ts";
 import { watchKeys } from "./legacy-watch.ts";
@@ -30,8 +29,8 @@ export function serveKeys(
   const serve = handlerFor(call, handlers);
   if (serve === undefined) return undefined;
   const recursive = call.values.get("recursive") === "true";
-  const allowed = parts.guard.mayAccess(request, { path: key, recursive });
-  return whenAllowed(allowed, { serve: () => serve(call), refuse: () => accessError(call) });
+  const outcomes = { serve: () => serve(call), refuse: () => accessError(call) };
+  return parts.guard.protect(request, { path: key, recursive }, outcomes);
 }
 
 const handlers: Handlers<KeysCall> = new Map([

@@ -13,11 +13,11 @@ import {
   withCleanPaths,
   withDecodablePaths,
 } from "../http/index.ts";
-import { type ClusterMember, propose } from "../v2/index.ts";
+import { type ClusterMember, propose, whenAllowed } from "../v2/index.ts";
 import { changedConfig, parseFields, readClusterConfig, recordClusterConfig } from "./cluster-config.ts";
 import { type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
 import { leaderOf } from "./legacy-pages.ts";
-import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-responses.ts";
+import { accessError, bareRedirect, textResponse } from "./legacy-responses.ts";
 import type { LegacyOptions } from "./legacy-routes.ts";
 import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 

@@ -2,10 +2,12 @@
  * Builds the responses of releases before 2.0: the headers of events, text responses, errors with an `errorCode`, and
  * redirects to the leader.
  */
+
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, parentPath, type V2Failure } from "../../state/v2/index.ts";
 import { escapeHtml, failureBody, type RedirectForm } from "../http/index.ts";
+import type { Answer } from "../v2/index.ts";
 import { guessedType, type LegacyParts } from "./legacy-dialect.ts";
 
 /** Returns a text response with the content type that Go would detect. */
@@ -49,20 +51,6 @@ export function writeError(failure: V2Failure, parts: LegacyParts & { makesNode:
 export function accessError(parts: LegacyParts): HttpResponse {
   return numberedError({ code: 110, cause: "Insufficient credentials", index: 0 }, parts);
 }
-
-/**
- * Calls `serve` if `allowed` is or resolves to true, and otherwise `refuse`. The call is synchronous if `allowed` is a
- * boolean.
- */
-export function whenAllowed(
-  allowed: boolean | Promise<boolean>,
-  { serve, refuse }: { serve: () => Answer; refuse: () => HttpResponse },
-): Answer {
-  if (typeof allowed !== "boolean") return allowed.then((is) => (is ? serve() : refuse()));
-  return allowed ? serve() : refuse();
-}
-
-type Answer = HttpResponse | Promise<HttpResponse>;
 
 /** Functions that serve calls, by HTTP method. */
 export type Handlers<Call> = ReadonlyMap<string, (call: Call) => Answer>;

@@ -2,6 +2,7 @@
  * The client routes of a release before 2.0. Like the router of those releases, it matches on path and method, and
  * responds with 404 to anything else.
  */
+
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
   type CorsForm,
@@ -16,10 +17,11 @@ import {
   withDecodablePaths,
 } from "../http/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
+import { whenAllowed } from "../v2/index.ts";
 import { guessedType, type LegacyDialect, type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
 import { serveKeys } from "./legacy-keys.ts";
 import { showLeader, showLeaderStats, showMachines, showSelfStats, showStoreStats } from "./legacy-pages.ts";
-import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-responses.ts";
+import { accessError, bareRedirect, textResponse } from "./legacy-responses.ts";
 import { serveV1Keys, serveV1Watch } from "./v1-keys.ts";
 
 /** Options of the 0.x client routes: the member, its auth guard, and the release to emulate. */

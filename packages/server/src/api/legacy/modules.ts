@@ -50,11 +50,11 @@ type ModuleHandler = (request: HttpRequest, key: string) => HttpResponse | Promi
 /** Wraps a handler in the auth guard. Locks are keys, and need the same permissions. */
 function withGuard(serve: ModuleHandler, guard: V2AuthGuard): ModuleHandler {
   return (request, key) => {
-    const allowed = guard.mayAccess(request, { path: `${lockKeys}${key}`, recursive: false });
-    if (allowed === true) return serve(request, key);
-    return Promise.resolve(allowed).then(async (is) =>
-      is ? await (serve(request, key) ?? pageNotFound()) : moduleError(110, "Insufficient credentials"),
-    );
+    const outcomes = {
+      serve: () => serve(request, key) ?? pageNotFound(),
+      refuse: () => moduleError(110, "Insufficient credentials"),
+    };
+    return guard.protect(request, { path: `${lockKeys}${key}`, recursive: false }, outcomes);
   };
 }
 

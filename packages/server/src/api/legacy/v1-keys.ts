@@ -15,7 +15,6 @@ import {
   redirectToLeader,
   textResponse,
   treeError,
-  whenAllowed,
   writeError,
 } from "./legacy-responses.ts";
 import { watchRulesOf } from "./legacy-watch.ts";
@@ -41,8 +40,8 @@ function guarded(
   call: KeysCall,
   { key, serve, ...effect }: { key: string; writes?: boolean; serve: () => HttpResponse | Promise<HttpResponse> },
 ): HttpResponse | Promise<HttpResponse> {
-  const allowed = call.guard.mayAccess(call.request, { path: key, recursive: false, ...effect });
-  return whenAllowed(allowed, { serve, refuse: () => accessError(call) });
+  const access = { path: key, recursive: false, ...effect };
+  return call.guard.protect(call.request, access, { serve, refuse: () => accessError(call) });
 }
 
 /** Serves `/v1/watch`: responds with the next change or, for a POST, with the first change from a given index on. */

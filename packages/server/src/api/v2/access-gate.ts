@@ -6,6 +6,7 @@
  * `AuthBarrier`). A read that takes time (a long poll, a stream, a quorum read) is authorized again before it returns
  * data, if that state has changed meanwhile.
  */
+
 import type { Clock, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
 import {
   type AccessRule,
@@ -17,6 +18,7 @@ import {
 } from "../http/index.ts";
 import type { AuthBarrier } from "./auth-barrier.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
+import { type Answer, type Outcomes, whenAllowed, whileAllowed } from "./authorized-answer.ts";
 
 /** The authentication state of v3. */
 export interface V3Login {
@@ -51,8 +53,6 @@ interface Gated {
   readonly route: RouteRule;
   readonly rule: AccessRule;
 }
-
-type Answer = HttpResponse | Promise<HttpResponse>;
 
 const logIntervalMs = 60_000;
 
@@ -96,9 +96,11 @@ export class AccessGate {
   }
 
   #ifAllowed(gated: Gated, handler: HttpHandler): Answer {
-    const allowed = this.#allows(gated);
-    if (allowed === true) return handler(gated.request);
-    return allowed.then((is) => (is ? handler(gated.request) : this.#reject(gated)));
+    return whenAllowed(this.#allows(gated), this.#outcomes(gated, handler));
+  }
+
+  #outcomes(gated: Gated, handler: HttpHandler): Outcomes {
+    return { serve: () => handler(gated.request), refuse: () => this.#reject(gated) };
   }
 
   async #changeWhenCaughtUp(gated: Gated, handler: HttpHandler): Promise<HttpResponse> {
@@ -114,39 +116,13 @@ export class AccessGate {
   }
 
   #read(gated: Gated, handler: HttpHandler): Answer {
-    const state = this.#state;
-    const reply = this.#ifAllowed(gated, handler);
-    if (!(reply instanceof Promise)) return this.#watched(reply, { gated, state });
-    return reply.then(async (response) => {
-      if (this.#state === state || isStream(response.body)) return this.#watched(response, { gated, state });
-      return (await this.#allows(gated)) ? response : this.#reject(gated);
-    });
-  }
-
-  /**
-   * Wraps a streamed response so that its body ends before the first piece that the client is no longer authorized to
-   * read.
-   */
-  #watched(response: HttpResponse, { gated, state }: { gated: Gated; state: number }): HttpResponse {
-    if (!isStream(response.body)) return response;
-
-    const pieces = response.body[Symbol.asyncIterator]();
-    let allowedIn = state;
-
-    const end = async (): Promise<IteratorResult<Uint8Array>> => {
-      await pieces.return?.();
-      return { done: true, value: undefined };
+    let checkedIn: number | undefined;
+    const allows = () => {
+      if (checkedIn === this.#state) return true;
+      checkedIn = this.#state;
+      return this.#allows(gated);
     };
-
-    const check = (piece: IteratorResult<Uint8Array>) => {
-      const now = this.#state;
-      if (piece.done === true || now === allowedIn) return piece;
-      allowedIn = now;
-      return Promise.resolve(this.#allows(gated)).then((is) => (is ? piece : end()), end);
-    };
-
-    const body = { [Symbol.asyncIterator]: () => ({ next: () => pieces.next().then(check), return: end }) };
-    return { ...response, body };
+    return whileAllowed(allows, this.#outcomes(gated, handler));
   }
 
   #reject({ request, route }: Gated): HttpResponse {
@@ -166,8 +142,4 @@ export class AccessGate {
     const cause = "Insufficient credentials";
     return route.hasErrorCodes ? failureResponse({ code: 110, cause, index: 0 }, {}) : messageResponse(401, cause);
   }
-}
-
-function isStream(body: HttpResponse["body"]): body is AsyncIterable<Uint8Array> {
-  return typeof body !== "string" && !(body instanceof Uint8Array);
 }

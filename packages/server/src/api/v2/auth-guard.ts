@@ -2,10 +2,12 @@
  * Authorization for the HTTP APIs before v3. One guard serves every listener and dialect, so that all enforce the same
  * rules. A client without credentials is a guest; one with an invalid `Authorization` header has no access.
  */
+
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
 import { certificateNameOf, parseBasicCredentials } from "../http/index.ts";
 import { allowsNothing, guestRole, rootRole, type V2Role, type V2User } from "./auth-records.ts";
 import type { V2AuthStore } from "./auth-store.ts";
+import { type Answer, type Outcomes, whenAllowed, whileAllowed } from "./authorized-answer.ts";
 
 /** The keys that a request reads or writes. */
 export interface KeyAccess {
@@ -44,9 +46,14 @@ export class V2AuthGuard {
     return this.#store.isEnabled;
   }
 
-  /** Returns whether a request may access a key. The result is synchronous while authentication is disabled. */
-  mayAccess(request: HttpRequest, access: KeyAccess): boolean | Promise<boolean> {
-    return this.#store.isEnabled ? this.#mayAccess(request, access) : true;
+  /**
+   * Serves a request if it may access a key, and a watch only for as long as it may. The check is synchronous while
+   * authentication is disabled.
+   */
+  protect(request: HttpRequest, access: KeyAccess, outcomes: Outcomes): Answer {
+    const writes = access.writes ?? (request.method !== "GET" && request.method !== "HEAD");
+    const mayAccess = () => !this.#store.isEnabled || this.#mayAccess(request, { ...access, writes });
+    return writes ? whenAllowed(mayAccess(), outcomes) : whileAllowed(mayAccess, outcomes);
   }
 
   /**
@@ -80,13 +87,11 @@ export class V2AuthGuard {
     return hash !== undefined && this.#remembered.has(`${hash}\n${password}`) ? name : "";
   }
 
-  async #mayAccess(request: HttpRequest, access: KeyAccess): Promise<boolean> {
-    const writes = access.writes ?? (request.method !== "GET" && request.method !== "HEAD");
+  async #mayAccess(request: HttpRequest, access: Required<KeyAccess>): Promise<boolean> {
     const user = await this.#userOf(request);
-    if (user !== undefined)
-      return (user.roles ?? []).some((name) => allows(this.#store.role(name), { ...access, writes }));
+    if (user !== undefined) return (user.roles ?? []).some((name) => allows(this.#store.role(name), access));
     if (request.headers["authorization"] !== undefined) return false;
-    return allows(this.#store.role("guest"), { ...access, writes });
+    return allows(this.#store.role("guest"), access);
   }
 
   /**
@@ -116,7 +121,7 @@ export class V2AuthGuard {
   }
 }
 
-function allows(role: V2Role | undefined, { path, recursive, writes }: KeyAccess & { writes: boolean }): boolean {
+function allows(role: V2Role | undefined, { path, recursive, writes }: Required<KeyAccess>): boolean {
   if (role === undefined) return false;
   if (role.role === rootRole.role) return true;
   const patterns = (writes ? role.permissions.write : role.permissions.read) ?? [];

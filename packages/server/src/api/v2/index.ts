@@ -3,6 +3,7 @@ export { AuthBarrier } from "./auth-barrier.ts";
 export type { KeyAccess } from "./auth-guard.ts";
 export { V2AuthGuard } from "./auth-guard.ts";
 export { V2AuthStore } from "./auth-store.ts";
+export { type Answer, whenAllowed } from "./authorized-answer.ts";
 export { withBusyResponse } from "./busy-response.ts";
 export type { V2MemberParts } from "./create-v2-member.ts";
 export { createV2Member, v2MemberOf } from "./create-v2-member.ts";

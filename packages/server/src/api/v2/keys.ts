@@ -67,11 +67,9 @@ export function createKeys(
     const parsed = parseKeysRequest({ method, path, form, nowMs: member.nowMs(), knowsNoValue: dialect.knowsNoValue });
     if (isProblem(parsed)) return refuse(parsed, parts);
 
-    const allowed = guard.mayAccess(request, { path, recursive: parsed.request.recursive });
     const call = { member, dialect, guard, meter, parsed, encode };
-    if (allowed === true) return serve(request, call);
-    if (allowed === false) return refuse(noAccess, parts);
-    return allowed.then((may) => (may ? serve(request, call) : refuse(noAccess, parts)));
+    const outcomes = { serve: () => serve(request, call), refuse: () => refuse(noAccess, parts) };
+    return guard.protect(request, { path, recursive: parsed.request.recursive }, outcomes);
   };
 }
 

@@ -25,7 +25,7 @@ function fixture() {
     leaderId: 1n,
     applyMonitor: new ApplyMonitor(silentLogger, 1),
     admission: new Admission(),
-    auth: { store: { onEnabled() {}, user: () => undefined } },
+    auth: { store: { user: () => undefined } },
     linearizableRead() {},
     cluster: { leaders },
   };

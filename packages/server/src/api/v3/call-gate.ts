@@ -9,9 +9,8 @@
  * - The checks of `Admission` (rate limits, load shedding) run last and may delay a call. Its observers see the result
  *   of every call.
  *
- * There are two differences from etcd. A call that arrives during an election waits, where etcd rejects it:
+ * A call that arrives during an election waits, where etcd rejects it:
  * rejected clients stop watching permanently, and a graceful shutdown makes them reconnect exactly during an election.
- * And watches that are open when authentication is enabled are ended, because they were never authorized.
  *
  * Accepted calls go to the handler that the service's file registered, for example `kv.ts` for Put.
  */
@@ -53,7 +52,7 @@ export interface GateMember {
   readonly leaderId: bigint;
   readonly applyMonitor: Pick<V3Member["applyMonitor"], "isStalled" | "onStalled">;
   readonly admission: Pick<Admission, "admit" | "finish" | "reportLateBytes">;
-  readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled" | "user"> };
+  readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "user"> };
   linearizableRead(done: (error?: Error) => void): void;
   readonly cluster: {
     readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing" | "awaitLeader">;
@@ -69,15 +68,6 @@ export interface CallGateParts {
   readonly callers: GateCallers;
   readonly log: Logger;
 }
-
-/**
- * The status that ends open watches when authentication is enabled. Clients retry on `unavailable`, from their last
- * revision.
- */
-const loginNeeded = {
-  code: grpcCodes.unavailable,
-  message: "etcdserver: authentication was enabled, log in and watch again",
-};
 
 const applyStalled = {
   code: grpcCodes.unavailable,
@@ -109,9 +99,6 @@ export class CallGate implements V3Methods {
     });
     member.applyMonitor.onStalled(() => {
       for (const stream of this.#streams.all()) if (isWatch(stream)) stream.lose(applyStalled);
-    });
-    member.auth.store.onEnabled(() => {
-      for (const stream of this.#streams.all()) if (isWatch(stream)) stream.lose(loginNeeded);
     });
   }
 
@@ -283,10 +270,6 @@ function needsLeader(call: ServerCall): boolean {
   return call.metadata.get("hasleader") === "true";
 }
 
-/**
- * Returns whether a call is a watch. A watch is authorized only when it is created; other streams are authorized for
- * each request.
- */
 function isWatch({ path }: ServerCall): boolean {
   return methodRulesOf(path).kind === "watch";
 }

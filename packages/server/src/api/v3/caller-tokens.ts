@@ -4,7 +4,7 @@
  */
 
 import type { Clock, TokenSigner, VerifiedToken } from "../../ports/index.ts";
-import { type Auth, digestPrefix, type Requester } from "../../state/auth/index.ts";
+import { type Auth, digestPrefix, isLoginValid, type Requester } from "../../state/auth/index.ts";
 import type { V3Member } from "./v3-member.ts";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -109,6 +109,9 @@ export class SignedTokens implements CallerTokens {
       this.#verified.delete(token);
       return undefined;
     }
+
+    // Only a change since the login can revoke it. A member that lags may still have the previous password.
+    if (found.revision < this.#auth.revision && !isLoginValid(this.#auth, found)) return undefined;
     return { username: found.username, authRevision: found.revision };
   }
 
@@ -127,6 +130,7 @@ export class SignedTokens implements CallerTokens {
   }
 
   issue(username: string): Promise<string> {
-    return this.#signer.sign({ username, revision: this.#auth.revision });
+    const passwordStamp = this.#auth.passwordStampOf(username);
+    return this.#signer.sign({ username, revision: this.#auth.revision, passwordStamp });
   }
 }

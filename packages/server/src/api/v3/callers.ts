@@ -8,7 +8,14 @@
 import { etcdError, services, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
 import { type Client, clientAddressOf } from "../../member/index.ts";
-import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../state/auth/index.ts";
+import {
+  type Auth,
+  type AuthRefusal,
+  type Login,
+  type NamedKeys,
+  nobody,
+  type Requester,
+} from "../../state/auth/index.ts";
 import { certificateName, spiffeIdIn } from "../http/index.ts";
 import type { CallPeer } from "./caller.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
@@ -81,6 +88,13 @@ export class Callers {
     return client;
   }
 
+  /** Returns the login of a call, which is anonymous unless the credentials are valid. */
+  loginOf(call: Calling): Login {
+    const username = this.#userOf(call);
+    const hasToken = username !== "" && tokenIn(call.metadata) !== undefined;
+    return { username, passwordStamp: hasToken ? this.#auth.store.passwordStampOf(username) : undefined };
+  }
+
   #userOf(call: Calling): string {
     if (!this.#auth.store.isEnabled) return "";
     const token = tokenIn(call.metadata);
@@ -88,9 +102,21 @@ export class Callers {
     return this.tokens.requesterOf(token)?.username ?? this.local?.userOf(token) ?? "";
   }
 
-  /** Requires the caller to be an authenticated user. */
-  mustBeKnown(call: Calling): void {
+  /** Requires a valid token or certificate, even if it names no existing user. */
+  mustHaveName(call: Calling): void {
     if (this.of(call).username === "" && this.isEnabled) throw etcdError("userEmpty");
+  }
+
+  /** Requires the caller to be an authenticated user who still exists. */
+  mustBeKnown(call: Calling): void {
+    if (this.isEnabled) refuse(this.#refusalUnlessKnown(this.of(call)));
+  }
+
+  #refusalUnlessKnown({ username, authRevision }: Requester): AuthRefusal {
+    const { store } = this.#auth;
+    if (username === "") return "userEmpty";
+    // A JWT can name a user whose creation this member has not applied yet.
+    return store.user(username) !== undefined || authRevision > store.revision ? undefined : "permissionDenied";
   }
 
   /** Requires the caller to have the role `root`. */
@@ -122,7 +148,7 @@ export class Callers {
   mustUseLease(call: Calling, id: bigint): void {
     if (!this.isEnabled) return;
     const by = this.of(call);
-    refuse(by.username === "" ? "userEmpty" : this.#auth.authorizer.refusalOfLeaseUse(by, id));
+    refuse(this.#refusalUnlessKnown(by) ?? this.#auth.authorizer.refusalOfLeaseUse(by, id));
   }
 
   #authorizeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {

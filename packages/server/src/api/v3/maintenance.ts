@@ -27,7 +27,8 @@ export function maintenanceHandlers(router: V3Router, member: V3Member): Omit<Ha
     // As in etcd, listing alarms also goes through the Raft log, so the result is current and the call fails without a
     // quorum.
     Alarm: unary(({ action }, reply, call) => {
-      if (action === AlarmAction.GET) router.callers.mustBeKnown(call);
+      // `endpoint health` lists the alarms, often with a certificate that is no user's. `/health` shows them too.
+      if (action === AlarmAction.GET) router.callers.mustHaveName(call);
       else router.callers.mustBeRoot(call);
       member.propose("alarm", call.message, (error, response) => {
         if (response !== undefined && !isOf34(member)) response.header = member.header(member.store.currentRevision);

@@ -86,7 +86,7 @@ export class RootLogin {
     const { tokens } = this.#parts;
     await tokens.learn(token);
     const requester = tokens.requesterOf(token);
-    // A JWT stays valid after a password change, so its auth revision must be the current one.
+    // A JWT from another issuer stays valid after a password change, so its auth revision must be the current one.
     return requester?.authRevision === this.revision && this.#hasRootRole(requester.username);
   }
 

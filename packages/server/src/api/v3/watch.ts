@@ -3,6 +3,7 @@
  * it. Under backpressure, no further requests are read, and the hub stops sending events and later catches up from
  * history.
  */
+
 import {
   EtcdError,
   etcdError,
@@ -14,7 +15,8 @@ import {
 } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import type { Client } from "../../member/index.ts";
-import type { WatchSink } from "../../state/mvcc/watch/index.ts";
+import type { OpenRead } from "../../state/auth/index.ts";
+import type { WatchSink, WatchStream } from "../../state/mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
 import { streaming } from "./stream.ts";
@@ -38,6 +40,7 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
       const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
       const client = () => router.callers.clientOf(call);
       const allowance = watchAllowanceOf(router, member, call);
+      const access = watchAccessOf(router, member, { call, stream, close: () => close() });
       // Limit unread data, so that events for a slow reader are batched into fewer responses.
       call.limitUnread();
       /**
@@ -58,6 +61,7 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
           member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
           if (refusal === undefined) stream.create(request.createRequest);
           else stream.refuse(refusal);
+          if (stream.size > 0) access.track();
         } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
         else if (request.progressRequest !== undefined) stream.progress();
         allowance.hold(stream.size);
@@ -68,6 +72,7 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
         abandonWait?.();
         stream.close();
         allowance.hold(0);
+        access.release();
       };
       return {
         onRequest(request) {
@@ -141,6 +146,34 @@ function refusalOf({ callers }: V3Router, call: StreamCall, { key, rangeEnd }: W
   const keys = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
   const refusal = refusalIn(() => callers.mustRead(call, keys));
   return refusal && formatStatus(refusal instanceof EtcdError ? refusal : etcdError("permissionDenied"));
+}
+
+/**
+ * Ends a stream when its caller may no longer read one of its watches. The status is `unavailable`, so that the client
+ * logs in again and resumes the others. Call `track` once the stream has a watch, and `release` when it ends.
+ */
+function watchAccessOf(
+  { callers }: V3Router,
+  { auth }: V3Member,
+  { call, stream, close }: { call: StreamCall; stream: WatchStream; close(): void },
+): { track(): void; release(): void } {
+  let read: OpenRead | undefined;
+
+  const end = () => {
+    const reason = read?.login.username === "" ? "authentication was enabled" : "access was revoked";
+    close();
+    call.end({ code: grpcCodes.unavailable, message: `etcdserver: ${reason}, log in and watch again` });
+  };
+
+  const track = () => {
+    if (read !== undefined) return;
+    read = { login: callers.loginOf(call), ranges: () => stream.ranges(), end };
+    auth.openReads.add(read);
+  };
+
+  // An anonymous stream ends with `auth enable` even if it has no watch, because it could never create one.
+  if (!callers.isEnabled) track();
+  return { track, release: () => read && auth.openReads.delete(read) };
 }
 
 /** Counts the watches of one stream toward its client's limit of open watches. */

@@ -142,7 +142,7 @@ export class ClientServer {
     const dashboard = this.dashboard?.pages({
       gateway: createGateway({ calls, log }),
       offered,
-      userOf: (request) => callers.clientOf(gatewayCallerOf(request)).user,
+      loginOf: (request) => callers.loginOf(gatewayCallerOf(request)),
       mayRead: (request, keys) => callers.mayRead(gatewayCallerOf(request), keys),
     });
     const shared = { config, ...v2, gateway, refusesCommonNames, clock, log, meter, dashboard, access };

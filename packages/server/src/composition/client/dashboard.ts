@@ -43,7 +43,7 @@ export interface DashboardParts {
 }
 
 /** The APIs that the dashboard uses in addition to its own. */
-export interface DashboardApis extends Pick<RequestGuardParts, "gateway" | "mayRead" | "userOf"> {
+export interface DashboardApis extends Pick<RequestGuardParts, "gateway" | "mayRead" | "loginOf"> {
   /** The APIs exposed to the dashboard page, by name: `v3`, `v2`. */
   readonly offered: Readonly<Record<string, HttpRoute | undefined>>;
 }
@@ -66,8 +66,7 @@ export class Dashboard {
     this.slow = new SlowRequests(clock, parts.userOf);
     this.#owners = new LeaseOwners(member, clock);
     member.admission.addObserver(this.#owners.observe);
-    this.#changes = new ChangeStreams({ hub: member.watchHub, clock });
-    member.auth.store.onEnabled(() => this.#changes.endOpen());
+    this.#changes = new ChangeStreams({ hub: member.watchHub, clock }, member.auth.openReads);
     this.#peers = this.#connect(peers);
     this.#reports = new ReportCollector({ client: this.#peers, clock, clusterId: member.clusterId });
     member.report.provide(dashboardSection, () => reportOf(member, parts.auditFailure?.()));

@@ -10,8 +10,10 @@
  * The exception is `settlePassword`, which stores a hash that this member computed, after the entry and without a new
  * revision.
  */
+
 import { authpb, EMPTY_BYTES, type EtcdErrorCode } from "@etcd-ts/proto";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
+import { sha1Prefix64 } from "../../lib/sha1.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
 import { NamedRecords, nameBytesMax } from "./named-records.ts";
 import { UserPermissions } from "./user-permissions.ts";
@@ -37,7 +39,7 @@ export class AuthStore {
   readonly #roles: NamedRecords<authpb.Role>;
   /** A cache of each user's permissions, computed on first use after a change. */
   readonly #permissions = new Map<string, UserPermissions>();
-  readonly #onEnabled: (() => void)[] = [];
+  readonly #onChange: (() => void)[] = [];
   #isEnabled = false;
   #revision = 0;
 
@@ -56,21 +58,27 @@ export class AuthStore {
     this.#users.reload();
     this.#roles.reload();
     this.#permissions.clear();
-    const wasEnabled = this.#isEnabled;
     this.#isEnabled = this.#backend.get(buckets.auth, enabledKey())?.[0] === 1;
     const revision = this.#backend.get(buckets.auth, revisionKey());
     // A fresh store is at auth revision 1, as in etcd. Members that started from different values would disagree
     // forever.
     if (revision === undefined) this.#setRevision(1);
     else this.#revision = Number(new DataView(revision.buffer, revision.byteOffset).getBigUint64(0));
-    if (this.#isEnabled && !wasEnabled) this.#notifyEnabled();
+    this.#notify();
   }
 
-  /**
-   * Calls `run` whenever authentication becomes enabled, by an entry or a snapshot, before any later entry is applied.
-   */
+  /** Calls `run` after each change, by an entry or a snapshot, before any later entry is applied. */
+  onChange(run: () => void): void {
+    this.#onChange.push(run);
+  }
+
+  /** Like `onChange`, but only for a change that enables authentication. */
   onEnabled(run: () => void): void {
-    this.#onEnabled.push(run);
+    let wasEnabled = this.#isEnabled;
+    this.onChange(() => {
+      if (this.#isEnabled && !wasEnabled) run();
+      wasEnabled = this.#isEnabled;
+    });
   }
 
   /** Whether requests are authenticated and authorized. */
@@ -85,6 +93,14 @@ export class AuthStore {
 
   user(name: string): Readonly<authpb.User> | undefined {
     return this.#users.get(name);
+  }
+
+  /**
+   * Returns a text that changes whenever a user's password is set. It is a digest of the salted hash, and does not help
+   * to guess the password.
+   */
+  passwordStampOf(name: string): string {
+    return sha1Prefix64(this.#users.get(name)?.password ?? EMPTY_BYTES).toString(16);
   }
 
   role(name: string): Readonly<authpb.Role> | undefined {
@@ -118,7 +134,7 @@ export class AuthStore {
     if (root === undefined) return "rootUserNotExist";
     if (!root.roles.includes(rootName)) return "rootRoleNotExist";
     this.#setEnabled(true);
-    this.#notifyEnabled();
+    this.#notify();
     return undefined;
   }
 
@@ -240,13 +256,14 @@ export class AuthStore {
     this.#backend.put(buckets.auth, enabledKey(), Uint8Array.of(isEnabled ? 1 : 0));
   }
 
-  #notifyEnabled(): void {
-    for (const run of this.#onEnabled) run();
+  #notify(): void {
+    for (const run of this.#onChange) run();
   }
 
   #changed(): undefined {
     this.#permissions.clear();
     this.#setRevision(this.#revision + 1);
+    this.#notify();
   }
 
   #setRevision(revision: number): void {

@@ -1,8 +1,10 @@
 /** Combines the components that authenticate and authorize users. */
+
 import type { Backend, Clock, Logger, Passwords } from "../../ports/index.ts";
 import { AuthStore } from "./auth-store.ts";
 import { Authorizer, type LeasedKeys } from "./authorizer.ts";
 import { ClearPasswords } from "./clear-passwords.ts";
+import { OpenReads } from "./open-reads.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
 /** The components that authenticate and authorize users. */
@@ -10,6 +12,7 @@ export interface Auth {
   /** Users and roles: replicated and stored. */
   readonly store: AuthStore;
   readonly authorizer: Authorizer;
+  readonly openReads: OpenReads;
   /** The tokens of logged-in users, which are kept only in memory. */
   readonly tokens: SimpleTokens;
   readonly clearPasswords: ClearPasswords;
@@ -40,6 +43,7 @@ export function openAuth({ backend, leases, clock, log, passwords, tokenTtlSecon
   return {
     store,
     authorizer: new Authorizer({ store, leases }),
+    openReads: new OpenReads(store),
     tokens: new SimpleTokens(clock, { ttlMs: (tokenTtlSeconds || tokenTtlSecondsDefault) * 1000 }),
     clearPasswords: new ClearPasswords({ backend, auth: store, log, hash }),
   };

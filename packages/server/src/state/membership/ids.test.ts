@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import fc from "fast-check";
+import { sha1Prefix64 } from "../../lib/sha1.ts";
 import { computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
 import { bootstrapCluster, parseInitialCluster } from "./initial-cluster.ts";
-import { sha1Prefix64 } from "./sha1.ts";
 
 /**
  * Values of --initial-cluster and its token, with the member IDs and the cluster ID that Go etcd 3.4.23 logged for

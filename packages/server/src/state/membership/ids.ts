@@ -3,7 +3,7 @@
  * implementations. A member ID is the hash of the member's sorted peer URLs and the cluster token (and, for a member
  * added at run time, the time of the addition in seconds). The cluster ID is the hash of the initial members' IDs.
  */
-import { sha1Prefix64 } from "./sha1.ts";
+import { sha1Prefix64 } from "../../lib/sha1.ts";
 import { compareText } from "./urls.ts";
 
 /** Computes the ID of a member. Pass `unixSeconds` only for a member that is added to a running cluster. */

@@ -19,7 +19,7 @@ import type { SharedEvent } from "./shared-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import type { WatchMetrics } from "./watch-metrics.ts";
 import { type WatchRequest, type WatchStream, watchRefusals } from "./watch-stream.ts";
-import { watchedRangeOf } from "./watched-range.ts";
+import { requestedKeysOf, watchedRangeOf } from "./watched-range.ts";
 import type { RevisionShare } from "./watcher.ts";
 import { Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 
@@ -113,6 +113,11 @@ export class HubStream implements WatchStream, WatcherStream {
 
   get size(): number {
     return this.#watchers.size;
+  }
+
+  *ranges(): ReturnType<WatchStream["ranges"]> {
+    for (const { state, range } of this.#watchers.values())
+      if (state !== watcherStates.ended) yield requestedKeysOf(range);
   }
 
   takeSentBytes(): number {

@@ -43,6 +43,8 @@ export interface WatchStream {
    * missed nothing.
    */
   progress(): void;
+  /** Returns the key or range of each watch that can still receive events. */
+  ranges(): Iterable<Pick<WatchRequest, "key" | "rangeEnd">>;
   /** Notifies the stream that its sink can accept more data. */
   writable(): void;
   /** Closes the stream and ends all its watches, without sending any response. */

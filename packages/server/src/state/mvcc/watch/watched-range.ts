@@ -2,7 +2,7 @@
  * The keys that one watch covers: a single key, or an interval. Keys are represented as `keyString`s, so that they can
  * be used as map keys.
  */
-import { keyString } from "../../../lib/key-string.ts";
+import { keyBytes, keyString } from "../../../lib/key-string.ts";
 
 /** The keys of a watch: the half-open interval [`start`, `end`), or only `start` if `end` equals it. */
 export interface WatchedRange {
@@ -21,6 +21,11 @@ export function watchedRangeOf(key: Uint8Array, rangeEnd: Uint8Array): WatchedRa
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) return { start, end: undefined };
   const end = keyString(rangeEnd);
   return start < end ? { start, end } : undefined;
+}
+
+/** Returns a range in the form that requests use: the inverse of `watchedRangeOf`. */
+export function requestedKeysOf(range: WatchedRange): { key: Uint8Array; rangeEnd: Uint8Array } {
+  return { key: keyBytes(range.start), rangeEnd: keyBytes(watchesOneKey(range) ? "" : (range.end ?? "\0")) };
 }
 
 /** Returns whether the range is a single key. */

@@ -1,6 +1,6 @@
 /**
- * SHA-1 of short texts, for the IDs that etcd derives from URLs; it has no security role. It is implemented here
- * because IDs are computed by deterministic code, which may not import `node:crypto`. Source: FIPS 180-4, section 6.1.
+ * SHA-1 of short texts, for the IDs that etcd derives from URLs and other uses in which nobody gains from a collision.
+ * It is implemented here because deterministic code may not import `node:crypto`. Source: FIPS 180-4, section 6.1.
  */
 
 /** Returns the first eight bytes of the SHA-1 digest as an unsigned number, the form in which etcd uses it. */
