@@ -150,3 +150,18 @@ test("a connection succeeds if its connect timeout is an odd number of milliseco
   const { status } = await connector.request(url, { ...small, timeoutMs: 60_000 });
   assert.equal(status, 200);
 });
+
+test("requests do not wait for the responses of a distant peer to earlier ones", async () => {
+  const count = 40;
+  const responses: { end(): void }[] = [];
+  const url = await listening(
+    createHttpServer((_request, response) => {
+      if (responses.push(response) === count) for (const each of responses) each.end();
+    }),
+  );
+
+  const connector = open();
+  const request = { method: "POST", path: "/leases", headers: {}, body: new Uint8Array(0), timeoutMs: 10_000 } as const;
+  const received = await Promise.all(Array.from({ length: count }, () => connector.request(url, request)));
+  assert.ok(received.every(({ status }) => status === 200));
+});

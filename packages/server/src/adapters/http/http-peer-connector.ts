@@ -20,8 +20,10 @@ import {
 } from "../../ports/index.ts";
 import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../state/membership/index.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
+import { NodeClock } from "../os/node-clock.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
 import { openPlainStream } from "./plain-stream.ts";
+import { RequestWindow, windowSizeMax } from "./request-window.ts";
 
 const responseBytesMax = 100 * 1024 * 1024;
 /** Size of the read buffer (high-water mark) of a stream. */
@@ -43,7 +45,7 @@ type StreamRequest = Parameters<PeerConnector["openStream"]>[1];
 /** Connect options for a TCP address or a Unix socket path. */
 type Place = Partial<TcpNetConnectOpts> & { readonly path?: string };
 
-const pooled: AgentOptions = { keepAlive: true, timeout: pooledIdleMs, maxSockets: 16, noDelay: true };
+const pooled: AgentOptions = { keepAlive: true, timeout: pooledIdleMs, maxFreeSockets: windowSizeMax, noDelay: true };
 
 export class HttpPeerConnector implements PeerConnector {
   readonly #connecting: Omit<HttpPeerConnectorOptions, "tls" | "directory">;
@@ -55,6 +57,9 @@ export class HttpPeerConnector implements PeerConnector {
   /** Close functions of the connections in use. */
   readonly #open = new Set<() => void>();
   readonly #hosts: SystemHosts;
+  readonly #clock = new NodeClock();
+  /** The window of each URL that was recently requested. */
+  readonly #windows = new Map<string, RequestWindow>();
 
   constructor({ tls, directory, ...connecting }: HttpPeerConnectorOptions) {
     this.#connecting = connecting;
@@ -142,7 +147,24 @@ export class HttpPeerConnector implements PeerConnector {
     return { close: () => end({}) };
   }
 
-  request(url: string, { method, path, headers, body, timeoutMs, address }: LinkRequest): Promise<LinkResponse> {
+  request(url: string, request: LinkRequest): Promise<LinkResponse> {
+    const window = this.#windows.get(url) ?? this.#addWindow(url);
+
+    return window.run(request.timeoutMs, async (timeoutMs) => {
+      if (this.#windows.get(url) !== window) throw new Error("the peer connections were closed");
+      return this.#exchange(url, { ...request, timeoutMs });
+    });
+  }
+
+  #addWindow(url: string): RequestWindow {
+    for (const [other, { isIdle }] of this.#windows) if (isIdle) this.#windows.delete(other);
+
+    const window = new RequestWindow(this.#clock);
+    this.#windows.set(url, window);
+    return window;
+  }
+
+  #exchange(url: string, { method, path, headers, body, timeoutMs, address }: LinkRequest): Promise<LinkResponse> {
     return new Promise((resolve, reject) => {
       const fixed = body instanceof Uint8Array ? { "Content-Length": String(body.length) } : {};
       const outgoing = this.#request(url, { method, path, address, headers: { ...headers, ...fixed } });
@@ -188,6 +210,7 @@ export class HttpPeerConnector implements PeerConnector {
   }
 
   close(): void {
+    this.#windows.clear();
     for (const end of this.#open) end();
     this.#http.destroy();
     this.#https.destroy();
