@@ -1,14 +1,15 @@
 /**
  * Logs through pino in the format of etcd's zap logger: one JSON object per line with `level`, `ts`, `msg` and
  * kebab-case fields, or tab-separated text with the `console` format. Writes are synchronous, so that the last lines
- * before a crash are not lost. Output that cannot be written (on a full disk, for example) is buffered up to
- * `heldBytesMax` and retried with the next line; a write error never crashes the member. pino is loaded lazily, because
- * an embedded member does not use it.
+ * before a crash are not lost. Output that cannot be written (to a full disk or pipe, for example) is buffered up to
+ * `heldBytesMax` and retried; a write error never crashes the member. pino is loaded lazily, because an embedded member
+ * does not use it.
  */
 import { createRequire } from "node:module";
 import type { pino } from "pino";
 import type { LogFields, Logger, LogLevel, LogRotation } from "../../ports/index.ts";
 import { JournalOutput, type LogTarget } from "./journal-output.ts";
+import { openPipeOutput } from "./pipe-output.ts";
 import { createLogFile, RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
 
 /** Maximum buffered bytes of lines that could not be written. Later lines are dropped. */
@@ -39,7 +40,8 @@ export class PinoLogger implements Logger {
   /** Opens the outputs; throws when a file cannot be opened. */
   constructor({ level, format, outputs, rotation }: PinoLoggerOptions) {
     const onFailure = (error: unknown) => this.warn("failed to rotate the log file", { error });
-    const targets = outputs.map((output) => openOutput(output, rotation && { rotation, onFailure }));
+    const onDropped = (count: number) => this.warn("dropped log lines, because the log was not being read", { count });
+    const targets = outputs.map((output) => openOutput(output, onDropped, rotation && { rotation, onFailure }));
     this.#files = targets.filter((_, i) => outputs[i] !== "stderr" && outputs[i] !== "stdout");
 
     const write = (line: string) => {
@@ -101,9 +103,16 @@ function pinoLevel(level: LogLevel): string {
   return level === "panic" ? "fatal" : level;
 }
 
-function openOutput(output: string, rotating?: Omit<RotatingFileOptions, "path">): LogTarget {
-  if (output === "systemd/journal") return new JournalOutput(openOutput("stderr"));
+function openOutput(
+  output: string,
+  onDropped: (count: number) => void,
+  rotating?: Omit<RotatingFileOptions, "path">,
+): LogTarget {
+  if (output === "systemd/journal") return new JournalOutput(openOutput("stderr", onDropped));
   const dest = output === "stderr" ? 2 : output === "stdout" ? 1 : output;
+  const pipe = openPipeOutput(dest, { heldBytesMax, onDropped });
+  if (pipe !== undefined) return pipe;
+
   const isFile = typeof dest === "string";
   if (isFile && rotating !== undefined) createLogFile(dest);
 
