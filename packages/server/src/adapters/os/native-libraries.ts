@@ -3,9 +3,10 @@
  * removed its installation. Loading them all at startup would add 12 MB to every idle member. On Linux, a server keeps
  * their files open instead: an open file survives deletion, and can be loaded through `/proc/self/fd`.
  */
-import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, fsyncSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { isMainThread } from "node:worker_threads";
 import { loadAddon } from "./load-addon.ts";
 
 /**
@@ -31,7 +32,10 @@ const retained = new Map<LibraryName, readonly number[]>();
 
 /** Returns a library, and loads it on first use. Throws if that fails; the next call tries again. */
 export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibraries[Name] {
-  if (!loaded.has(name)) loaded.set(name, load(name));
+  if (!loaded.has(name)) {
+    loaded.set(name, load(name));
+    if (name === "koffi" && isMainThread) process.on("exit", avoidKoffiDeadlock);
+  }
   return loaded.get(name) as NativeLibraries[Name];
 }
 
@@ -50,6 +54,21 @@ export function retainNativeLibraries(): void {
     } catch {
       // A member may never need the library. Its first use reports that it is missing.
     }
+  }
+}
+
+/**
+ * Ends the process without its native exit handlers if stderr is on a failed disk. koffi's handler fsyncs stderr while
+ * it holds that stream's lock, and takes the same lock to report a failure.
+ */
+function avoidKoffiDeadlock(exitCode: number): void {
+  if (process.platform === "win32") return;
+
+  try {
+    fsyncSync(2);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== "EINVAL" && code !== "ENOTSUP") nativeLibrary("koffi").load(null).func("void _exit(int)")(exitCode);
   }
 }
 
