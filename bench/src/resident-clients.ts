@@ -1,7 +1,4 @@
-/**
- * Simulates the clients that a real cluster always has: watchers, and the holder of a lease. Without such clients,
- * etcd-ts may fsync directly on its event loop, which would make benchmark results better than those of real clusters.
- */
+/** Simulates the clients that a real cluster always has: watchers, and the holder of a lease. */
 import {
   LeaseGrantRequest,
   LeaseGrantResponse,

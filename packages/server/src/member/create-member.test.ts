@@ -7,18 +7,18 @@ import { catchUp } from "./requests/catch-up.ts";
 import { spaceSection } from "./space/space-report.ts";
 import { BareCluster, BareHost, put, trackedPut } from "./testing/index.ts";
 
-test("the log learns of the applied index, a pause and waiting clients, and can ask for proposals again", async (t) => {
+test("the log learns of the applied index and a pause, and can ask for proposals again", async (t) => {
   const attach = t.mock.method(RaftReplica.prototype, "attach");
   const host = new BareHost();
   const member = await host.start();
   await put(host, member, "a");
   const consumer = attach.mock.calls[0]!.arguments[0];
-  assert.deepEqual([consumer.appliedIndex(), consumer.hasPendingProposals()], [member.appliedIndex, false]);
+  assert.equal(consumer.appliedIndex(), member.appliedIndex);
 
   trackedPut(member);
   const paused = Promise.resolve();
   Object.defineProperty(member.requests.applier, "paused", { value: paused });
-  assert.ok(consumer.hasPendingProposals() && consumer.paused?.() === paused);
+  assert.equal(consumer.paused?.(), paused);
 
   const schedule = t.mock.method(member.requests.proposer, "schedule", () => {});
   consumer.retryProposals?.();

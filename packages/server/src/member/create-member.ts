@@ -81,7 +81,6 @@ function createConsumer({ applier, reads, proposer }: RequestPath, replication: 
       reads.release(applier.appliedIndex);
     },
     installSnapshot: replication.installSnapshot,
-    hasPendingProposals: () => proposer.pending.count > 0,
     retryProposals: () => proposer.schedule(),
   };
 }

@@ -38,11 +38,6 @@ export interface LogConsumer {
   /** Durably replaces the state with a snapshot. No entries are delivered until it resolves; a rejection is fatal. */
   installSnapshot(snapshot: Snapshot, hardState: HardState): Promise<void>;
   /**
-   * Returns whether clients are waiting for proposals of this member. The log then applies entries before it blocks on
-   * an fsync.
-   */
-  hasPendingProposals(): boolean;
-  /**
    * Submits queued proposals again. A log that has refused a batch for lack of room calls this method when it may have
    * room again.
    */

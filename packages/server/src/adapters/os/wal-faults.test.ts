@@ -19,7 +19,6 @@ import { silentLogger } from "../../ports/index.ts";
 import { LonelyNetwork, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
-import type { SyncMode } from "../../storage/wal/index.ts";
 import { NodeClock, NodeDisk } from "../index.ts";
 import { FaultyFiles } from "../testing/faulty-files.ts";
 
@@ -70,7 +69,6 @@ function valueFor(key: string): Uint8Array<ArrayBuffer> {
 interface Run {
   readonly puts: number;
   readonly options?: Partial<MemberOptions>;
-  readonly syncMode?: SyncMode;
   /** Called before the member is stopped. */
   readonly atEnd?: () => void;
 }
@@ -79,7 +77,7 @@ interface Run {
  * Starts the member, checks its data, writes, and stops it as `main.ts` does; returns the error that it would exit
  * with.
  */
-async function run(host: Host, { puts, options, syncMode = "pool", atEnd }: Run): Promise<Error | undefined> {
+async function run(host: Host, { puts, options, atEnd }: Run): Promise<Error | undefined> {
   const ports = {
     clock: new NodeClock(),
     disk: new NodeDisk(),
@@ -90,7 +88,7 @@ async function run(host: Host, { puts, options, syncMode = "pool", atEnd }: Run)
     openNetwork: () => new LonelyNetwork(),
     openBackend: () => new MemoryBackend({ disk: host.store }),
   };
-  const small = { snapshotCount: 4, maxWals: 1, maxSnapshots: 2, walTuning: { segmentSizeBytes: 3072, syncMode } };
+  const small = { snapshotCount: 4, maxWals: 1, maxSnapshots: 2, walTuning: { segmentSizeBytes: 3072 } };
   const settings = { ...baseOptions, ...small, dataDir: host.dataDir, ...options };
   const member = await startMember(ports, settings, { onFatal() {}, onRemoved() {} }).catch((error: Error) => error);
   if (member instanceof Error) return member;
@@ -123,9 +121,9 @@ function storedValue({ store }: Member, key: string): Uint8Array | undefined {
   return result.kvs[0] && Uint8Array.from(KeyValue.decode(result.kvs[0]).value);
 }
 
-for (const [code, syncMode, repair] of [
-  ["EIO", "pool", /Check the disk/],
-  ["ENOSPC", "direct", /Free disk space/],
+for (const [code, repair] of [
+  ["EIO", /Check the disk/],
+  ["ENOSPC", /Free disk space/],
 ] as const) {
   test(`${code} from any one write or fsync loses no acknowledged write, even if a restart and a power cut follow`, async () => {
     const failed = new Set<string>();
@@ -139,7 +137,7 @@ for (const [code, syncMode, repair] of [
         operation = each;
         return code;
       };
-      const error = (await run(host, { puts: 6, syncMode })) ?? (await run(host, { puts: 1, syncMode }));
+      const error = (await run(host, { puts: 6 })) ?? (await run(host, { puts: 1 }));
       files.hook = () => undefined;
       if (operation === "") break;
       if (error !== undefined) {

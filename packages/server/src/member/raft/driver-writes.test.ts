@@ -57,7 +57,6 @@ function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {}, 
         if (error === undefined) pending.push(done);
         else done(error);
       },
-      hold: () => undefined,
     },
     network: { send: (message) => void seen.sent.push(message), flush() {}, releaseOf: () => undefined },
     heartbeats: { sending() {} },
@@ -69,7 +68,7 @@ function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {}, 
   };
   const replica = new RaftReplica(parts, { ...config, storage: raftLog });
   const appliedIndex = () => seen.applied.at(-1) ?? 10;
-  replica.attach({ appliedIndex, apply, hasPendingProposals: () => false, ...consumer } as LogConsumer);
+  replica.attach({ appliedIndex, apply, ...consumer } as LogConsumer);
 
   const receive = (type: keyof typeof MessageType, fields: Partial<Message>) => {
     replica.step([{ ...newMessage(MessageType[type], 1n), from: 2n, term: 1, ...fields }]);

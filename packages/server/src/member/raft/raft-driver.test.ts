@@ -46,12 +46,11 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   const commits: number[] = [];
   /** The commit index at each WAL fsync that had no entries. */
   const synced: number[] = [];
-  const holds: string[] = [];
   const failures: string[] = [];
   const sent: Message[] = [];
   /** Completes an append; immediately and successfully unless a test overrides it. */
   const disk = { end: (done: (error?: Error) => void) => done() };
-  const member = { hasWaitingWriters: true, steps: [] as string[] };
+  const member = { steps: [] as string[] };
   const consumer: LogConsumer = {
     appliedIndex: () => 0,
     apply: (entries) => {
@@ -60,17 +59,12 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
     },
     confirmReads() {},
     installSnapshot: () => assert.fail("nobody sent a snapshot"),
-    hasPendingProposals: () => member.hasWaitingWriters,
   };
   const driver = new RaftDriver({
     node,
     ...identity,
     raftLog: storage,
     wal: {
-      hold: () => {
-        holds.push(`held with ${applied.length} applied`);
-        return () => void holds.push(`released with ${applied.length} applied`);
-      },
       append: (batch, done) => {
         member.steps.push("append");
         if (batch.entries.length > 0) appended.push(batch.entries.length);
@@ -104,7 +98,7 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   commits.length = 0;
   sent.length = 0;
   const propose = () => void driver.run((node) => node.proposeBatch([Uint8Array.of(1)]));
-  return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, member, propose, hear };
+  return { clock, driver, appended, applied, commits, synced, failures, sent, disk, member, propose, hear };
 }
 
 test("the proposals of one event-loop turn are appended together at its end", () => {
@@ -234,21 +228,11 @@ test("a stopped driver leaves no timer for queued proposals", () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("the WAL write is deferred until after the apply only in a turn that both applies and appends entries", () => {
-  const { clock, driver, holds, hear } = withBatchUnderWay({ isBusy: true });
-  assert.deepEqual(holds, []);
-  driver.step([hear(2n, MessageType.appResp, 3)]);
-  clock.runTurn();
-  assert.deepEqual(holds, ["held with 0 applied", "released with 1 applied"]);
-});
-
-test("without waiting writers, the WAL write is not deferred, and messages are sent before entries are applied", () => {
-  const { clock, driver, holds, hear, member } = withBatchUnderWay({ isBusy: true });
-  member.hasWaitingWriters = false;
+test("messages are sent and the WAL write begins before entries are applied", () => {
+  const { clock, driver, hear, member } = withBatchUnderWay({ isBusy: true });
   member.steps.length = 0;
   driver.step([hear(2n, MessageType.appResp, 3)]);
   clock.runTurn();
-  assert.deepEqual(holds, []);
   assert.deepEqual(member.steps, ["flush", "append", "flush", "apply"]);
 });
 

@@ -54,7 +54,7 @@ export interface RaftDriverParts {
   readonly named: NamedAppenderParts["named"];
   /** The in-memory log that the Raft core reads. It mirrors `wal`. */
   readonly raftLog: MemoryStorage;
-  readonly wal: Pick<LogWriter, "append" | "hold">;
+  readonly wal: Pick<LogWriter, "append">;
   /** The peer transport. It may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush" | "releaseOf">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
@@ -274,22 +274,14 @@ export class RaftDriver {
   /** Processes one batch of the core's output. */
   #handleReady(): void {
     const ready = this.#parts.node.ready();
-    const { messages, entries, committedEntries } = ready;
+    const { messages, entries } = ready;
     this.#reportState(ready);
     this.#changes.appended(entries);
-
-    // An fsync may block the event loop, so first respond to the clients whose entries are committed, and let them
-    // continue. If no client is waiting, fsync first, because the leader is waiting for that fsync.
-    const respondsFirst =
-      entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
-    const releaseWal = respondsFirst ? this.#parts.wal.hold() : undefined;
 
     for (let i = 0; i < messages.length; i++) {
       if (!isSuperseded(messages, i)) this.#dispatch(messages[i]!);
     }
     if (this.#afterSync.length > 0) this.#sendAfterSync();
-
-    if (releaseWal !== undefined) this.#parts.clock.afterTurn(releaseWal);
   }
 
   /**

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import { MemoryStorage, type Message, MessageType, newMessage, type ProgressStatus } from "@etcd-ts/raft";
 import { RecordedLog } from "../../ports/testing/index.ts";
-import { Wal } from "../../storage/wal/index.ts";
 import type { MemberCluster } from "../cluster/member-cluster.ts";
 import { StallGuard } from "../election/stall-guard.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -15,49 +14,6 @@ import { ProposalBatcher } from "./proposal-batcher.ts";
 import type { RaftReplica } from "./raft-replica.ts";
 
 const largePut = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), value: new Uint8Array(2 ** 20) }));
-
-test("a single member does not fsync its puts on the event loop, where a hung disk would make it unresponsive", async () => {
-  const host = new BareHost();
-  const { disk } = host;
-  let blockingSyncs = 0;
-
-  const open = disk.open.bind(disk);
-  disk.open = async (...args) => {
-    const file = await open(...args);
-    const datasyncNow = file.datasyncNow.bind(file);
-    file.datasyncNow = () => {
-      blockingSyncs++;
-      datasyncNow();
-    };
-    return file;
-  };
-
-  const member = await host.start({ walTuning: { syncMode: "adaptive" } });
-  blockingSyncs = 0;
-  for (let count = 0; count < 20; count++) await put(host, member, `key${count}`);
-
-  assert.equal(blockingSyncs, 0);
-});
-
-test("in a cluster, an fsync may block the event loop only while there is no lease and no watch", async (t) => {
-  const created = t.mock.method(Wal, "create");
-  const { hosts } = await BareCluster.start(2);
-  const wals = await Promise.all(created.mock.calls.map(({ result }) => result!));
-  const blockingCount = () => wals.filter((wal) => wal.mayBlock()).length;
-  assert.equal(blockingCount(), 2);
-
-  hosts[0]!.member!.lessor.grant(1n, 60);
-  assert.equal(blockingCount(), 1);
-
-  t.mock.method(hosts[1]!.member!.watchHub, "watchedAtMost", () => ({ groups: [], others: 1 }));
-  assert.equal(blockingCount(), 0);
-});
-
-test("in the sync mode `direct`, even a single member may block its event loop", async (t) => {
-  const created = t.mock.method(Wal, "create");
-  await new BareHost().start({ walTuning: { syncMode: "direct" } });
-  assert.equal((await created.mock.calls[0]!.result!).mayBlock(), true);
-});
 
 test("only a single voter campaigns as soon as it starts", async () => {
   for (const count of [1, 2]) {

@@ -162,13 +162,6 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
-  // An fsync may block the event loop only if nothing needs the loop while the disk hangs. It is needed to forward
-  // lease renewals, to send watchers to another member and, in a single-member cluster, to serve probes and
-  // serializable reads.
-  const isDispensable = () =>
-    state.membership.members.length > 1 && state.lessor.size === 0 && state.watchHub.watchedAtMost(0).others === 0;
-  if (options.walTuning?.syncMode !== "direct") wal.mayBlock = isDispensable;
-
   const { term } = raftLog.initialState().hardState;
   const leader = new CurrentLeader(local, term);
   const stalls = new StallGuard({

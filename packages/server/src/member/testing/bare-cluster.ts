@@ -115,7 +115,6 @@ export abstract class ClusterFixture<Started extends Member = Member> {
         initialCluster: this.hosts.map(({ name, url }) => `${name}=${url}`).join(","),
         initialClusterState: state,
         advertisePeerUrls: [host.url],
-        walTuning: { syncMode: "pool" },
       },
       {
         onFatal: (error) => host.ends.push(error.message),

@@ -25,7 +25,6 @@ import { RecordEncoder } from "./record-encoder.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
 import { SegmentSupply, type SpareSegment } from "./segment-supply.ts";
 import { SyncMark } from "./sync-mark.ts";
-import { type SyncMode, SyncPolicy } from "./sync-policy.ts";
 import { WalFailedError } from "./wal-errors.ts";
 import type { WalMetrics } from "./wal-metrics.ts";
 import { writeAt } from "./write-at.ts";
@@ -75,7 +74,6 @@ export interface LogWriterState {
   readonly dir: string;
   readonly metadata: Uint8Array;
   readonly segmentSizeBytes: number;
-  readonly syncMode: SyncMode;
   /** The open segments, oldest first. The writer takes ownership of them, and appends to the last one. */
   readonly segments: Segment[];
   /** End offset of the records in the last segment. */
@@ -97,14 +95,11 @@ interface Group {
 
 /** Appends to a WAL. The subclass `Wal` creates and opens WALs, and removes obsolete segments. */
 export class LogWriter {
-  /** Returns whether an fsync may run on the event loop, where a hung disk would block the whole process. */
-  mayBlock: () => boolean = () => true;
   /** The latencies of the most recent fsyncs. */
   readonly recentSyncs = new RecentSyncs();
   readonly #deps: LogWriterDeps;
   readonly #state: LogWriterState;
   readonly #encoder: RecordEncoder;
-  readonly #policy: SyncPolicy;
   readonly #supply: SegmentSupply;
   readonly #zeroed: ZeroedSpace;
   readonly #mark: SyncMark;
@@ -133,7 +128,6 @@ export class LogWriter {
     this.#deps = deps;
     this.#state = state;
     this.#encoder = new RecordEncoder(state.crc);
-    this.#policy = new SyncPolicy(state.syncMode);
     this.#supply = new SegmentSupply(deps, { dir: state.dir, sizeBytes: zeroingStepOf(state.segmentSizeBytes) });
     this.#zeroed = new ZeroedSpace({ segmentSizeBytes: state.segmentSizeBytes, endBytes: state.fileBytes });
     this.#mark = new SyncMark(deps, state);
@@ -162,16 +156,6 @@ export class LogWriter {
     const { hardState, entries, mustSync, mustWrite } = batch;
     // Normalize to one object shape, so that property reads stay monomorphic.
     this.#enqueue({ hardState, entries, snapshot: undefined, mustSync, mustWrite, done });
-  }
-
-  /**
-   * Makes further appends wait in the queue, as if an fsync were in progress, until the returned function is called.
-   * That function must be called exactly once. Returns undefined if the writer is already busy.
-   */
-  hold(): (() => void) | undefined {
-    if (this.#busy) return undefined;
-    this.#busy = true;
-    return () => this.#drain();
   }
 
   /** Records a snapshot and makes the record durable. `confState` is required, except for index 0. */
@@ -218,8 +202,8 @@ export class LogWriter {
    */
   #drain(): void {
     this.#busy = true;
-    for (let run = 0; this.#queue.length > 0; run++) {
-      const isComplete = this.#commit(this.#takeGroup(), run);
+    while (this.#queue.length > 0) {
+      const isComplete = this.#commit(this.#takeGroup());
       if (!isComplete || this.#isPaused) return;
     }
 
@@ -260,14 +244,9 @@ export class LogWriter {
    * Writes a group of batches and fsyncs it, as far as its batches require. Returns true if the group is complete, or
    * false if the work continues asynchronously. In that case its completion resumes draining the queue.
    */
-  #commit(group: Group, run: number): boolean {
+  #commit(group: Group): boolean {
     if (!group.mustSync && !group.mustWrite && group.bytes < unwrittenBytesMax) {
       acknowledge(group);
-      return true;
-    }
-
-    if (this.#policy.choosesDirect(group.bytes, run) && this.mayBlock()) {
-      this.#commitDirectly(group);
       return true;
     }
 
@@ -275,7 +254,7 @@ export class LogWriter {
     // draining.
     let hasReturned = false;
     let isComplete = false;
-    this.#commitInBackground(group, (error) => {
+    this.#writeAndSync(group, (error) => {
       isComplete = true;
       this.#end(group, error);
       if (hasReturned && !this.#isPaused) this.#drain();
@@ -284,30 +263,8 @@ export class LogWriter {
     return isComplete;
   }
 
-  /** Writes and fsyncs on the event loop. */
-  #commitDirectly(group: Group): void {
-    const { clock } = this.#deps;
-    try {
-      const startMs = clock.nowMs();
-      if (group.bytes > 0) this.#tail.file.writeNow([this.#encoder.bytes()], this.#offset);
-      const writtenMs = clock.nowMs();
-      this.#observeWrite(group.bytes, writtenMs - startMs);
-
-      if (group.mustSync) {
-        this.#tail.file.datasyncNow();
-        const endMs = clock.nowMs();
-        this.#policy.tookDirect(endMs - writtenMs, endMs);
-        this.#observeSync(endMs - writtenMs);
-      }
-    } catch (error) {
-      this.#end(group, error as Error);
-      return;
-    }
-    this.#end(group, undefined);
-  }
-
   /** Writes a group of batches, and then runs its fsync in the thread pool. */
-  #commitInBackground(group: Group, done: (error?: Error) => void): void {
+  #writeAndSync(group: Group, done: (error?: Error) => void): void {
     const { clock } = this.#deps;
     const { file } = this.#tail;
     const startMs = clock.nowMs();
@@ -318,9 +275,7 @@ export class LogWriter {
       if (error !== undefined || !group.mustSync) return done(error);
 
       file.datasync((syncError) => {
-        const endMs = clock.nowMs();
-        this.#policy.tookPool(endMs - writtenMs, endMs);
-        this.#observeSync(endMs - writtenMs);
+        this.#observeSync(clock.nowMs() - writtenMs);
         done(syncError);
       });
     };

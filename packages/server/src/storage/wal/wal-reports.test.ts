@@ -37,22 +37,20 @@ function fixture() {
 }
 
 test("writes and fsyncs are timed in seconds, and an fsync of more than a second is logged", async () => {
-  for (const syncMode of ["direct", "pool"] as const) {
-    const fakes = fixture();
-    const wal = await createWal(fakes, { syncMode });
-    fakes.slow.set("write", 250).set("datasync", 1000);
-    await appended(wal, { entries: [entryOf(1)] });
-    assert.deepEqual(fakes.observed, ["disk_wal_write 0.25", "disk_wal_fsync 1"]);
+  const fakes = fixture();
+  const wal = await createWal(fakes);
+  fakes.slow.set("write", 250).set("datasync", 1000);
+  await appended(wal, { entries: [entryOf(1)] });
+  assert.deepEqual(fakes.observed, ["disk_wal_write 0.25", "disk_wal_fsync 1"]);
 
-    fakes.slow.set("datasync", 1001);
-    for (let index = 2; index <= 5; index++) await appended(wal, { entries: [entryOf(index)] });
-    assert.deepEqual(
-      fakes.log.take(),
-      Array(4).fill(["warn: slow fdatasync", { took: "1001ms", "expected-duration": "1000ms" }]),
-    );
-    assert.equal(wal.recentSyncs.medianMs, 1001);
-    assert.ok(fakes.metrics.value("etcd_disk_wal_write_bytes_total")! >= 5 * 32);
-  }
+  fakes.slow.set("datasync", 1001);
+  for (let index = 2; index <= 5; index++) await appended(wal, { entries: [entryOf(index)] });
+  assert.deepEqual(
+    fakes.log.take(),
+    Array(4).fill(["warn: slow fdatasync", { took: "1001ms", "expected-duration": "1000ms" }]),
+  );
+  assert.equal(wal.recentSyncs.medianMs, 1001);
+  assert.ok(fakes.metrics.value("etcd_disk_wal_write_bytes_total")! >= 5 * 32);
 });
 
 test("a failed write is logged with its segment", async () => {
@@ -105,15 +103,9 @@ test("a segment that cannot be followed by a new one grows by an eighth before t
   );
 });
 
-test("a held WAL writes nothing until it is released, and a closed one accepts nothing", async () => {
+test("a WAL accepts no snapshot without members, and nothing once it is closed", async () => {
   const fakes = fixture();
   const wal = await createWal(fakes);
-  const release = wal.hold()!;
-  const written = appended(wal, { entries: [entryOf(1)] });
-  assert.deepEqual([wal.isBusy, wal.hold(), fakes.observed], [true, undefined, []]);
-
-  release();
-  await written;
   await wal.saveSnapshot({ index: 0, term: 0, confState: undefined });
   assert.throws(
     () => wal.saveSnapshot({ index: 1, term: 1, confState: undefined }),

@@ -17,7 +17,6 @@ import { Wal } from "./wal.ts";
 import { WalFailedError } from "./wal-errors.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-const isDatasync = ({ kind }: DiskOperation) => kind === "datasync";
 const large = (index: number) => entryOf(index, 1, 1000);
 
 test("create() syncs the parent directory, unless it may not open it", async () => {
@@ -65,37 +64,20 @@ test("a switch of segments syncs the full one, and a failure of that sync or of 
   }
 });
 
-test("a slow disk blocks the event loop only if the sync mode and mayBlock allow it", async () => {
-  for (const [syncMode, mayBlock, blocks] of [
-    ["adaptive", undefined, true],
-    ["adaptive", false, false],
-    ["pool", undefined, false],
-  ] as const) {
-    const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isDatasync(operation) ? 5 : 0) }));
-    const wal = await createWal(fakes, { segmentSizeBytes: 4096, ...(syncMode === "pool" && { syncMode }) });
-    if (mayBlock !== undefined) wal.mayBlock = () => mayBlock;
-
-    wal.append({ entries: [entryOf(1)], mustSync: true }, () => {});
-    assert.equal(wal.isBusy, !blocks);
-  }
-});
-
 test("records that need no sync are written once they take 64 KiB, and a sync without records writes nothing", async () => {
-  for (const syncMode of ["direct", "pool"] as const) {
-    const fakes = walFakes();
-    const wal = await createWal(fakes, { syncMode });
-    const operationsOf = async (batch: Parameters<typeof appended>[1]) => {
-      const before = fakes.disk.trace().length;
-      await appended(wal, batch);
-      const trace = fakes.disk.trace().slice(before);
-      return trace.match(/^\w+(?= \S+\.wal)/gm) ?? [];
-    };
+  const fakes = walFakes();
+  const wal = await createWal(fakes);
+  const operationsOf = async (batch: Parameters<typeof appended>[1]) => {
+    const before = fakes.disk.trace().length;
+    await appended(wal, batch);
+    const trace = fakes.disk.trace().slice(before);
+    return trace.match(/^\w+(?= \S+\.wal)/gm) ?? [];
+  };
 
-    assert.deepEqual(await operationsOf({ entries: [entryOf(1, 1, 65_000)], mustSync: false }), []);
-    assert.deepEqual(await operationsOf({ entries: [large(2)], mustSync: false }), ["write"]);
-    assert.equal(await fakes.disk.stat(`${walDir}/synced.tmp`), undefined);
-    assert.deepEqual(await operationsOf({}), ["datasync"]);
-  }
+  assert.deepEqual(await operationsOf({ entries: [entryOf(1, 1, 65_000)], mustSync: false }), []);
+  assert.deepEqual(await operationsOf({ entries: [large(2)], mustSync: false }), ["write"]);
+  assert.equal(await fakes.disk.stat(`${walDir}/synced.tmp`), undefined);
+  assert.deepEqual(await operationsOf({}), ["datasync"]);
 });
 
 /** Returns an entry without the cost of filling its data. */
@@ -106,68 +88,35 @@ const filling = (index: number, recordBytes: number) => blank(index, recordBytes
 
 test("a group ends with the batch that takes it to 4 MiB", async () => {
   const fakes = walFakes();
-  const wal = await createWal(fakes, { syncMode: "direct" });
-  const release = wal.hold()!;
+  const wal = await createWal(fakes);
+  wal.append({ entries: [], mustSync: true }, () => {});
   for (let index = 1; index <= 5; index++) wal.append({ entries: [filling(index, 2 ** 20)], mustSync: true }, () => {});
   const before = fakes.disk.trace().length;
-  release();
+  await appended(wal, {});
 
   const trace = fakes.disk.trace().slice(before);
   assert.deepEqual(trace.match(/(?<=^write \S+\.wal\S* \d+\+)\d+/gm)?.map(Number), [4 * 2 ** 20, 2 ** 20]);
   await wal.close();
 });
 
-test("in the thread pool's mode, a write of up to 512 KiB is still made at once, and one of 64 KiB is not buffered", async () => {
+test("a write of up to 512 KiB is made at once, and one of 64 KiB is not buffered", async () => {
   for (const [recordBytes, isBusy] of [
     [2 ** 16, false],
     [2 ** 19, false],
     [2 ** 19 + 8, true],
   ] as const) {
     const fakes = walFakes((clock) => ({ clock, delayMs: ({ range }) => (range?.sizeBytes === recordBytes ? 5 : 0) }));
-    const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 2 ** 23 });
+    const wal = await createWal(fakes, { segmentSizeBytes: 2 ** 23 });
     wal.append({ entries: [filling(1, recordBytes)], mustSync: false }, () => {});
 
     assert.deepEqual([wal.isBusy, fakes.disk.trace().includes(`+${recordBytes}\n`)], [isBusy, true]);
   }
 });
 
-test("the fifth fsync in a row moves to the thread pool, so that the event loop gets a turn", async () => {
-  const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isDatasync(operation) ? 5 : 0) }));
-  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
-  let syncedCount = 0;
-  const appendNext = (): void =>
-    wal.append({ entries: [], mustSync: true }, () => {
-      if (++syncedCount < 9) appendNext();
-    });
-
-  appendNext();
-  assert.equal(syncedCount, 4);
-});
-
-test("fsyncs move to the thread pool after a stall, and back when the disk is fast again", async () => {
-  const disk = { stallMs: 20 };
-  const fakes = walFakes((clock) => ({
-    clock,
-    delayMs: (operation) => (isDatasync(operation) ? 1 : 0),
-    fault: (operation) => void (isDatasync(operation) && clock.advance(disk.stallMs)),
-  }));
-  fakes.clock.advance(5000);
-  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
-
-  const inPool = [1, 200, 1, 1].map((pauseMs) => {
-    wal.append({ entries: [], mustSync: true }, () => {});
-    const { isBusy } = wal;
-    disk.stallMs = 0;
-    fakes.clock.advance(pauseMs);
-    return isBusy;
-  });
-  assert.deepEqual(inPool, [false, true, true, false]);
-});
-
 test("at most 65,536 batches wait for the disk", async () => {
   const wal = await createWal(walFakes(), { segmentSizeBytes: 512 });
   const append = () => wal.append({ entries: [], mustSync: false }, () => {});
-  wal.hold();
+  wal.append({ entries: [], mustSync: true }, () => {});
   for (let i = 0; i < 65_536; i++) append();
 
   assert.throws(append, /the log's queue is full/);

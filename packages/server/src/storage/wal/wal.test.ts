@@ -125,7 +125,7 @@ test("open() refuses a log that lacks committed entries, which happens if the di
 
 test("batches submitted during a sync are written together after it", async () => {
   const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isDatasync(operation) ? 5 : 0) }));
-  const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 4096 });
+  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   const before = fakes.disk.trace().length;
   const ended: number[] = [];
   for (const index of [1, 2, 3]) {
@@ -186,24 +186,22 @@ test("close() writes pending records that needed no sync", async () => {
   assert.deepEqual((await openWal(fakes)).hardState, state(1));
 });
 
-for (const syncMode of ["direct", "pool"] as const) {
-  for (const kind of ["write", "datasync"] as const) {
-    test(`in sync mode ${syncMode}, the WAL rejects all later appends and snapshots after a failed ${kind}`, async () => {
-      let failing = false;
-      const fault = (operation: DiskOperation) => (failing && operation.kind === kind ? "EIO" : undefined);
-      const fakes = walFakes(() => ({ fault }));
-      const wal = await createWal(fakes, { syncMode });
-      await appended(wal, { entries: [entryOf(1)] });
-      failing = true;
-      await assert.rejects(appended(wal, { entries: [entryOf(2)] }), WalFailedError);
-      failing = false;
-      await assert.rejects(appended(wal, { entries: [entryOf(2)] }), WalFailedError);
-      await assert.rejects(appended(wal, { hardState: state(1), mustSync: false }), WalFailedError);
-      await assert.rejects(wal.saveSnapshot({ index: 1, term: 1, confState }), WalFailedError);
-      const survivor = { ...fakes, disk: fakes.disk.cutPower() };
-      assert.deepEqual((await openWal(survivor)).entries[0], entryOf(1));
-    });
-  }
+for (const kind of ["write", "datasync"] as const) {
+  test(`the WAL rejects all later appends and snapshots after a failed ${kind}`, async () => {
+    let failing = false;
+    const fault = (operation: DiskOperation) => (failing && operation.kind === kind ? "EIO" : undefined);
+    const fakes = walFakes(() => ({ fault }));
+    const wal = await createWal(fakes);
+    await appended(wal, { entries: [entryOf(1)] });
+    failing = true;
+    await assert.rejects(appended(wal, { entries: [entryOf(2)] }), WalFailedError);
+    failing = false;
+    await assert.rejects(appended(wal, { entries: [entryOf(2)] }), WalFailedError);
+    await assert.rejects(appended(wal, { hardState: state(1), mustSync: false }), WalFailedError);
+    await assert.rejects(wal.saveSnapshot({ index: 1, term: 1, confState }), WalFailedError);
+    const survivor = { ...fakes, disk: fakes.disk.cutPower() };
+    assert.deepEqual((await openWal(survivor)).entries[0], entryOf(1));
+  });
 }
 
 test("batches that wait behind a failing sync fail too", async () => {
@@ -212,7 +210,7 @@ test("batches that wait behind a failing sync fail too", async () => {
     delayMs: (operation) => (isDatasync(operation) ? 5 : 0),
     fault: (operation) => (isDatasync(operation) ? "EIO" : undefined),
   }));
-  const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 4096 });
+  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   const errors: string[] = [];
   for (const index of [1, 2, 3]) {
     wal.append({ entries: [entryOf(index)], mustSync: true }, (error) => errors.push(error?.name ?? "none"));
@@ -313,7 +311,7 @@ test("writes and syncs are counted in the etcd_disk_wal_* metrics", async () => 
 
 test("a batch appended from an acknowledgement callback is not lost and causes no recursion", async () => {
   const fakes = walFakes();
-  const wal = await createWal(fakes, { syncMode: "direct" });
+  const wal = await createWal(fakes);
   const ended: number[] = [];
   const appendNext = (index: number): void => {
     wal.append({ entries: [entryOf(index)], mustSync: true }, () => {
@@ -322,6 +320,7 @@ test("a batch appended from an acknowledgement callback is not lost and causes n
     });
   };
   appendNext(1);
+  while (wal.isBusy) await appended(wal, { mustSync: false });
   await wal.close();
   assert.equal(ended.length, 5000);
 });
@@ -337,17 +336,15 @@ test("open() rejects a last segment that lacks its initial records, because late
   await assert.rejects(openWal(fakes), WalCorruptionError);
 });
 
-test("appends after hold() are acknowledged only when the hold is released, and close() waits for them", async () => {
+test("close() waits for the appends that are queued behind an fsync", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
-  const release = wal.hold()!;
+  wal.append({ entries: [], mustSync: true }, () => {});
   const acknowledged: number[] = [];
   for (const index of [1, 2])
     wal.append({ entries: [entryOf(index)], mustSync: index > 1 }, () => acknowledged.push(index));
-  assert.equal(wal.hold(), undefined);
   const closed = wal.close();
   assert.equal(acknowledged.length, 0);
-  release();
   await closed;
   assert.deepEqual(acknowledged, [1, 2]);
   assert.deepEqual(indexesOf((await openWal(fakes)).entries), [1, 2]);

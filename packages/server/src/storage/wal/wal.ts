@@ -17,7 +17,6 @@ import { encodeSegmentHead, type Segment } from "./segment.ts";
 import { formatSegmentName, listSegments, parseSegmentName, type SegmentName, segmentsFrom } from "./segment-name.ts";
 import { createSegmentFile, lockSegment } from "./segment-supply.ts";
 import { readSyncMark, removeSyncMark } from "./sync-mark.ts";
-import type { SyncMode } from "./sync-policy.ts";
 import { throwWithRepair, type WalCorruptionError } from "./wal-errors.ts";
 import { declareWalMetrics } from "./wal-metrics.ts";
 import { findLoss, makeWritable } from "./wal-repair.ts";
@@ -45,8 +44,8 @@ export interface WalDeps {
 export interface WalTuning {
   /** Segment size. Default: 64,000,000 bytes, as in etcd. */
   readonly segmentSizeBytes?: number;
-  /** The fsync mode. Default: `adaptive`. Simulations use `pool`, so that a slow fsync takes simulated time. */
-  readonly syncMode?: SyncMode;
+  /** @deprecated Has no effect: every fsync runs in the thread pool. */
+  readonly syncMode?: "adaptive" | "direct" | "pool";
   /** Minimum number of segments that `release` keeps (`--max-wals`, default 5). */
   readonly segmentsKept?: number;
   /**
@@ -198,12 +197,12 @@ export class Wal extends LogWriter {
   static #writing(
     deps: WalDeps,
     options: { dir: string } & WalTuning,
-    start: Omit<LogWriterState, "dir" | "segmentSizeBytes" | "syncMode">,
+    start: Omit<LogWriterState, "dir" | "segmentSizeBytes">,
   ): Wal {
-    const { dir, segmentSizeBytes = defaultSegmentSizeBytes, syncMode = "adaptive" } = options;
+    const { dir, segmentSizeBytes = defaultSegmentSizeBytes } = options;
     const { segmentsKept = defaultSegmentsKept } = options;
     const metrics = declareWalMetrics(deps.metrics);
-    return new Wal({ ...deps, metrics }, { ...start, dir, segmentSizeBytes, syncMode, segmentsKept });
+    return new Wal({ ...deps, metrics }, { ...start, dir, segmentSizeBytes, segmentsKept });
   }
 
   /**

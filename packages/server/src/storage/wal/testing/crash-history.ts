@@ -14,7 +14,6 @@ import {
   SeededRandom,
 } from "../../../ports/testing/index.ts";
 import type { WalBatch } from "../log-writer.ts";
-import { syncModes } from "../sync-policy.ts";
 import { Wal, type WalDeps } from "../wal.ts";
 import { LogModel } from "./log-model.ts";
 
@@ -47,7 +46,7 @@ class History {
   readonly #options: HistoryOptions;
   readonly #random: Random;
   readonly #clock = new FakeClock();
-  readonly #tuning: { segmentSizeBytes: number; syncMode: (typeof syncModes)[number]; segmentsKept: number };
+  readonly #tuning: { segmentSizeBytes: number; segmentsKept: number };
   #disk: FakeDisk;
   #model = new LogModel();
 
@@ -58,7 +57,6 @@ class History {
     const slow = random.below(2) === 0;
     this.#tuning = {
       segmentSizeBytes: 2048 << random.below(4),
-      syncMode: syncModes[random.below(syncModes.length)]!,
       segmentsKept: 1 + random.below(3),
     };
     const { fault } = options;
