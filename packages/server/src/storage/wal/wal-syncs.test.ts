@@ -89,9 +89,12 @@ const filling = (index: number, recordBytes: number) => blank(index, recordBytes
 test("a group ends with the batch that takes it to 4 MiB", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
-  wal.append({ entries: [], mustSync: true }, () => {});
-  for (let index = 1; index <= 5; index++) wal.append({ entries: [filling(index, 2 ** 20)], mustSync: true }, () => {});
   const before = fakes.disk.trace().length;
+  // Batches that are appended during an acknowledgement wait in the queue.
+  wal.append({ entries: [], mustSync: true }, () => {
+    for (let index = 1; index <= 5; index++)
+      wal.append({ entries: [filling(index, 2 ** 20)], mustSync: true }, () => {});
+  });
   await appended(wal, {});
 
   const trace = fakes.disk.trace().slice(before);
@@ -114,7 +117,8 @@ test("a write of up to 512 KiB is made at once, and one of 64 KiB is not buffere
 });
 
 test("at most 65,536 batches wait for the disk", async () => {
-  const wal = await createWal(walFakes(), { segmentSizeBytes: 512 });
+  const fakes = walFakes((clock) => ({ clock, delayMs: ({ kind }) => (kind === "datasync" ? 5 : 0) }));
+  const wal = await createWal(fakes, { segmentSizeBytes: 512 });
   const append = () => wal.append({ entries: [], mustSync: false }, () => {});
   wal.append({ entries: [], mustSync: true }, () => {});
   for (let i = 0; i < 65_536; i++) append();

@@ -320,7 +320,6 @@ test("a batch appended from an acknowledgement callback is not lost and causes n
     });
   };
   appendNext(1);
-  while (wal.isBusy) await appended(wal, { mustSync: false });
   await wal.close();
   assert.equal(ended.length, 5000);
 });
@@ -337,14 +336,15 @@ test("open() rejects a last segment that lacks its initial records, because late
 });
 
 test("close() waits for the appends that are queued behind an fsync", async () => {
-  const fakes = walFakes();
-  const wal = await createWal(fakes);
+  const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isDatasync(operation) ? 5 : 0) }));
+  const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   wal.append({ entries: [], mustSync: true }, () => {});
   const acknowledged: number[] = [];
   for (const index of [1, 2])
     wal.append({ entries: [entryOf(index)], mustSync: index > 1 }, () => acknowledged.push(index));
   const closed = wal.close();
   assert.equal(acknowledged.length, 0);
+  fakes.clock.advance(10);
   await closed;
   assert.deepEqual(acknowledged, [1, 2]);
   assert.deepEqual(indexesOf((await openWal(fakes)).entries), [1, 2]);
