@@ -282,6 +282,11 @@ export class RawNode {
     return this.#raft.witness?.role ?? "none";
   }
 
+  /** The index of the last entry of the log, whether or not it is stored yet. */
+  get lastIndex(): number {
+    return this.#raft.log.lastIndex();
+  }
+
   /** Returns the full status of the node. It allocates more than `basicStatus`. */
   status(): Status {
     return statusOf(this.#raft);

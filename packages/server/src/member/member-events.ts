@@ -51,8 +51,8 @@ export class MemberEvents {
   /** Emitted when a pause of writes begins or ends (`Services.writePause`). */
   readonly writePauseChanged = new MemberEvent();
   readonly termChanged = new MemberEvent();
-  /** Emitted when this member is the leader and has stalled, so that it should transfer leadership. */
-  readonly leaderStalled = new MemberEvent();
+  /** Emitted when this leader's disk has stalled, with a log index that its successor must have stored. */
+  readonly leaderStalled = new MemberEvent<number>();
   /**
    * Emitted when a follower needs entries that were compacted from the log. The value is the snapshot message to send
    * to that follower.

@@ -11,8 +11,6 @@ export interface Clock {
    * Absent for a clock that never jumps.
    */
   readonly leaptMs?: number;
-  /** Whether all members of the cluster run on this clock's event loop, so that a pause of one is a pause of all. */
-  readonly isSharedWithPeers?: boolean;
   /** Wall-clock time in milliseconds since the Unix epoch. */
   wallMs(): number;
   /** Whether event loop utilization has recently been high enough that a short batching delay pays off. */

@@ -12,7 +12,6 @@ interface Waiting {
 
 /** A `Clock` that follows a real clock and can be advanced with `leap`. */
 export class LeapingClock implements Clock {
-  readonly isSharedWithPeers = true;
   readonly #real: Clock;
   #leaptMs = 0;
   readonly #waiting = new Set<Waiting>();

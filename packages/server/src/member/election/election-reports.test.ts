@@ -110,6 +110,8 @@ test("a stall is logged with its cause, and with whether leadership can move", (
       isLeader: () => true,
       hasSuccessor: () => hasSuccessor,
       keyCount: () => 0,
+      appendProbe: () => 7,
+      isStoredByVoter: () => true,
       transferToSuccessor() {},
     });
     guard.appendBegan();
@@ -121,7 +123,7 @@ test("a stall is logged with its cause, and with whether leadership can move", (
   };
 
   assert.deepEqual(linesAfter(true, [1000]), []);
-  assert.deepEqual(linesAfter(true, [1000, 1]), [
+  assert.deepEqual(linesAfter(true, [600, 401]), [
     [
       "warn: leader stalled for longer than the election timeout; transferring leadership",
       { reason: "a WAL write stalled" },

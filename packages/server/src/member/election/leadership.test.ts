@@ -225,3 +225,10 @@ test("a voter stops waiting as soon as it has taken over from a leader that is b
   await finish(leadership.release(2n));
   assert.ok(clock.nowMs() < 1_200, `${clock.nowMs()} ms`);
 });
+
+test("after a stall, leadership goes only to a voter that has stored the probe", async () => {
+  const { state, matches, leadership, finish } = fixture();
+  matches.set(3n, 101);
+  await finish(leadership.transferToSuccessor(101));
+  assert.deepEqual(state.transfers, [3n]);
+});

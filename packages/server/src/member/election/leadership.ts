@@ -63,10 +63,10 @@ export class Leadership {
   /**
    * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the
    * most committed entries, then the higher rank, then the one that has been connected longest. Voters of rank 0 come
-   * last. A failure is only logged.
+   * last, and those that lack the entry at `storedIndex` are left out. A failure is only logged.
    */
-  transferToSuccessor(): Promise<void> {
-    this.#transferring ??= this.#transferToSuccessor().finally(() => {
+  transferToSuccessor(storedIndex = 0): Promise<void> {
+    this.#transferring ??= this.#transferToSuccessor(storedIndex).finally(() => {
       this.#transferring = undefined;
     });
     return this.#transferring;
@@ -88,10 +88,10 @@ export class Leadership {
     while (leaderId() !== memberId && clock.nowMs() - startedMs < electionMs) await waitMs(clock, lookEveryMs);
   }
 
-  async #transferToSuccessor(): Promise<void> {
+  async #transferToSuccessor(storedIndex: number): Promise<void> {
     const { memberId, leaderId, membership, log, electionMs } = this.#parts;
     for (let tries = 0; tries < triesMax && leaderId() === memberId && membership.voters.length > 1; tries++) {
-      const target = this.#successor();
+      const target = this.#successor(storedIndex);
       // The Raft core aborts a transfer that takes longer than an election timeout.
       const error = target === undefined ? etcdError("unhealthy") : await this.#move(target, electionMs);
       this.#lastFailed = error === undefined ? undefined : target;
@@ -119,14 +119,14 @@ export class Leadership {
     return undefined;
   }
 
-  #successor(): bigint | undefined {
+  #successor(storedIndex: number): bigint | undefined {
     const { membership, memberId, network, status, rankOf } = this.#parts;
     const { commit, progress } = status();
     const candidates: Candidate[] = [];
     for (const { id } of membership.voters) {
       const sinceMs = id === memberId ? undefined : network.activeSinceMs(id);
       const match = progress.get(id)?.match;
-      if (sinceMs !== undefined && match !== undefined)
+      if (sinceMs !== undefined && match !== undefined && match >= storedIndex)
         candidates.push({ id, sinceMs, rank: rankOf(id), heldIndex: Math.min(match, commit) });
     }
 

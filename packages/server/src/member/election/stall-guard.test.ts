@@ -6,7 +6,7 @@ import { StallGuard } from "./stall-guard.ts";
 
 function fixture() {
   const clock = new FakeClock();
-  const state = { isLeader: true, voters: 3, given: 0, keys: 3_000_000 };
+  const state = { isLeader: true, voters: 3, given: 0, isProbeStored: true, keys: 3_000_000 };
   const guard = new StallGuard({
     clock,
     log: silentLogger,
@@ -14,6 +14,8 @@ function fixture() {
     isLeader: () => state.isLeader,
     hasSuccessor: () => state.voters > 1,
     keyCount: () => state.keys,
+    appendProbe: () => 7,
+    isStoredByVoter: () => state.isProbeStored,
     transferToSuccessor: () => void state.given++,
   });
   const append = () => guard.appendBegan();
@@ -70,40 +72,7 @@ test("a slow disk that still completes writes does not count as hung", () => {
   assert.equal(state.given, 0);
 });
 
-test("a leader whose event loop stalled transfers leadership one tick after the tick that detects the stall", () => {
-  const { clock, state, guard, pass } = fixture();
-  pass(500);
-  clock.advance(1_001);
-  guard.tick();
-  assert.equal(state.given, 0);
-  pass(100);
-  assert.equal(state.given, 1);
-  pass(5_000);
-  assert.equal(state.given, 1);
-});
-
-test("a leader that was deposed while its event loop stalled starts no leadership transfer", () => {
-  const { clock, state, guard, pass } = fixture();
-  clock.advance(5_000);
-  guard.tick();
-  state.isLeader = false;
-  pass(5_000);
-  assert.equal(state.given, 0);
-});
-
-test("an event loop stall during a WAL append causes one leadership transfer, and is not also treated as a hung disk", () => {
-  const { clock, state, guard, append, finish, pass } = fixture();
-  append();
-  clock.advance(5_000);
-  guard.tick();
-  finish();
-  pass(100);
-  assert.equal(state.given, 1, "for the stall");
-  pass(5_000);
-  assert.equal(state.given, 1);
-});
-
-test("a leader stalled by a mass deletion stays leader and assumes its peers are busy too, but other slow entries cause a transfer", () => {
+test("a leader stalled by a mass deletion stays leader and assumes its peers are busy too, but not after other slow entries", () => {
   for (const deleted of [3_000_000, 1]) {
     const { clock, state, guard, pass } = fixture();
     guard.applyBegan();
@@ -111,7 +80,7 @@ test("a leader stalled by a mass deletion stays leader and assumes its peers are
     state.keys -= deleted;
     guard.applyEnded();
     pass(7_900);
-    assert.deepEqual([state.given, guard.arePeersBusy], deleted > 1 ? [0, true] : [1, false]);
+    assert.deepEqual([state.given, guard.arePeersBusy], deleted > 1 ? [0, true] : [0, false]);
     pass(100);
     assert.equal(guard.arePeersBusy, false);
   }
@@ -129,15 +98,6 @@ test("after deleting 20,000 keys, the peers count as busy for twice as long as t
   assert.equal(guard.arePeersBusy, true);
   clock.advance(1);
   assert.equal(guard.arePeersBusy, false);
-});
-
-test("an embedded leader keeps its leadership after a stall that its peers shared, or a leap of its clock", () => {
-  for (const embedding of [{ isSharedWithPeers: true }, { leaptMs: 5_000 }]) {
-    const { clock, state, pass } = fixture();
-    Object.assign(clock, embedding).advance(5_000);
-    pass(300);
-    assert.equal(state.given, 0);
-  }
 });
 
 test("a hung write is timed from its own start, however long the disk was idle and however many writes follow", () => {
@@ -163,4 +123,24 @@ test("a quick mass deletion does not shorten the time for which the peers are bu
   }
   clock.advance(1_900);
   assert.equal(guard.arePeersBusy, true);
+});
+
+test("a leader stays through a stall of all disks, even if its own is the last to recover", () => {
+  const { state, append, finish, pass } = fixture();
+  state.isProbeStored = false;
+  append();
+  pass(2_000);
+  state.isProbeStored = true;
+  pass(200);
+  finish();
+  pass(2_000);
+  assert.equal(state.given, 0);
+});
+
+test("a leader that is still the leader after its event loop stalled stays, even if a write was in flight", () => {
+  const { clock, state, append, pass } = fixture();
+  append();
+  clock.advance(5_000);
+  pass(900);
+  assert.equal(state.given, 0);
 });

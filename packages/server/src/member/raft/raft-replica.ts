@@ -9,6 +9,7 @@ import {
   type ConfChangeV2,
   type ConfState,
   type Message,
+  noBytes,
   type ProposeResult,
   type RaftConfig,
   RawNode,
@@ -34,6 +35,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   readonly #raftLog: RaftReplicaParts["raftLog"];
   #consumer: LogConsumer | undefined;
   #askWitness: ((request: WitnessRequest) => void) | undefined;
+  #probeIndex = 0;
 
   constructor(parts: RaftReplicaParts, config: RaftConfig) {
     this.leader = parts.leader;
@@ -73,6 +75,18 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     if (term !== undefined && this.#node.basicStatus().term !== term) return "dropped";
 
     return this.#driver.propose(batch, submission);
+  }
+
+  /**
+   * Appends an empty entry on a leader, and returns its index. Returns undefined if it is dropped, or if the log
+   * already ends with a probe: on a slow disk, each probe would otherwise cause the next.
+   */
+  appendProbe(): number | undefined {
+    const { lastIndex } = this.#node;
+    if (lastIndex === this.#probeIndex || this.propose([noBytes], this.leader.term) !== "accepted") return undefined;
+
+    this.#probeIndex = lastIndex + 1;
+    return this.#probeIndex;
   }
 
   withNextBatch(propose: () => void): void {

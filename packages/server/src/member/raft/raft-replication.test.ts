@@ -200,3 +200,15 @@ test("a burst of large entries counts as that many writers, and is trimmed witho
 
   assert.deepEqual([writers.mock.callCount(), compactions.mock.callCount() > 0], [10, true]);
 });
+
+test("if all disks stall, the leader stays, and appends only one probe", async () => {
+  const cluster = await BareCluster.start(3);
+  const member = cluster.leader!.member!;
+  for (let ms = 0; ms < 500; ms += 50) await cluster.pass(50);
+  const { term, appliedIndex } = member;
+
+  for (const host of cluster.hosts) host.fsyncMs = 2_500;
+  trackedPut(member);
+  for (let ms = 0; ms < 12_000; ms += 50) await cluster.pass(50);
+  assert.deepEqual([member.term, member.appliedIndex], [term, appliedIndex + 2]);
+});

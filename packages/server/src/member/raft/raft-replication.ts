@@ -111,7 +111,7 @@ function connect(
   events.leaderElected.subscribe(() => core.requests.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());
-  events.leaderStalled.subscribe(() => void cluster.leadership.transferToSuccessor());
+  events.leaderStalled.subscribe((index) => void cluster.leadership.transferToSuccessor(index));
   events.snapshotNeeded.subscribe((message) => {
     parts.catchUps.began(message.to);
     snapshots.send(message);
@@ -164,13 +164,16 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
   const { memberId } = identity;
   const { term } = raftLog.initialState().hardState;
   const leader = new CurrentLeader(local, term);
-  const stalls = new StallGuard({
+  const stalls: StallGuard = new StallGuard({
     clock,
     log,
     electionMs: options.electionMs,
     isLeader: () => leader.isSelf,
     hasSuccessor: () => state.membership.voters.length > 1,
     keyCount: () => state.store.keyCount,
+    appendProbe: () => raft.appendProbe(),
+    isStoredByVoter: (index) =>
+      [...raft.status().progress.values()].some((one) => !one.isLearner && one.match >= index),
     transferToSuccessor: events.leaderStalled.emit,
   });
   const { heartbeatMs } = options;
