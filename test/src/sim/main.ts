@@ -7,7 +7,8 @@
  * the model that combines joining, the witness, backup, recovery and `doctor`. `--bystander` runs the schedules of
  * `bystander-simulation.ts`. `--witness` adds a witness to the bystander or the default schedules. `--witness-model`
  * runs the model check of `witness-model.ts`. `--coverage FILE` adds the code that the schedules reach to a file, and
- * lists what no run has reached. `--bug NAME` plants one of `source-bugs.ts`.
+ * lists what no run has reached. `--bug NAME` plants one of `source-bugs.ts`. `--slowness` runs the schedules of
+ * `slowness-simulation.ts`.
  */
 
 import { numberOption, parseOptions } from "../harness/index.ts";
@@ -22,6 +23,7 @@ import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
 import { type Report, SimulationThread } from "./simulation-thread.ts";
+import { runSlownessSeeds } from "./slowness-simulation.ts";
 import { sourceBugNamed } from "./source-bugs.ts";
 import type { SourcePatch } from "./source-patch.ts";
 import type { Plan } from "./step.ts";
@@ -46,6 +48,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "bug",
     "quotas",
     "bystander",
+    "slowness",
     "journal",
     "witness",
     "witness-model",
@@ -63,6 +66,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
   const journal = options["journal"] === true;
   if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds, witness }, print);
   if (options["witness-model"] === true) return checkWitnessModel({ isQuick: options["quick"] === true }, print);
+  if (options["slowness"] === true) return runSlownessSeeds({ seed, seeds }, print);
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
   if (options["operator"] === true) return runBackupOperatorSeeds({ seed, seeds }, print);
   if (options["operations"] === true) return runOperationsSeeds({ seed, seeds }, print);

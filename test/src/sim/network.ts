@@ -1,8 +1,8 @@
 /**
  * The network between simulated members. Messages and requests may be lost or delayed, and messages may also be
  * duplicated. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to
- * one process run never reach the next, except for replayed forwards. Messages are encoded and decoded, as on real
- * streams.
+ * one process run never reach the next, except for replayed forwards and read indexes. Messages are encoded and
+ * decoded, as on real streams.
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -36,6 +36,7 @@ export type ReleaseMix = "current" | "mixed" | "misreported";
 const fair: Weather = { lossShare: 0, duplicateShare: 0, delayMs: 0 };
 const requestTimeoutMs = 1_000;
 const chunkMs = 1;
+const messageHeadBytes = 64;
 /**
  * The share, in thousandths, of forwarded proposals that are delivered again later, possibly after an election or a
  * restart.
@@ -76,6 +77,12 @@ export class Network {
   /** When links were last repaired. */
   #repairedMs = 0;
   #weather = fair;
+  /** The last read index that was sent to each host, with its sender and the process that it was meant for. */
+  readonly #readIndexes = new Map<number, { from: Station; target: Station | undefined; message: Message }>();
+  /** The time at which each directed link has sent all its queued messages. Used only with `distance`. */
+  readonly #freeAtMs = new Map<string, number>();
+  /** If set, every link has this latency and bandwidth, and keeps its messages in order. */
+  distance: { readonly oneWayMs: number; readonly bytesPerMs: number } | undefined;
   /** Whether members forward plain proposals and send bbolt snapshots, as they do to Go members. */
   usesEtcdFormats = false;
   releases: ReleaseMix = "current";
@@ -181,6 +188,28 @@ export class Network {
 
     if (isForward(message.type) && this.#happens(replayShare))
       this.#world.clock.setTimer(this.#random.below(replayMsMax), () => this.#carry(from, to, message));
+
+    if (message.type === MessageType.readIndexResp)
+      this.#readIndexes.set(to, { from, target: this.#stations.get(to), message });
+    else if (message.type === MessageType.readIndex) this.#replayReadIndex(from);
+  }
+
+  /** Delivers a late read index that was meant for an earlier process of the host, just as `reader` waits for one. */
+  #replayReadIndex(reader: Station): void {
+    const last = this.#readIndexes.get(reader.index);
+    if (last !== undefined && last.target !== reader && !last.from.life.clock.dead)
+      this.#carry(last.from, reader.index, last.message);
+  }
+
+  /** Returns the time until a link has sent a message, after those that are queued before it. */
+  #sendingMs(link: string, { entries }: Message): number {
+    if (this.distance === undefined) return 0;
+
+    const nowMs = this.#world.clock.nowMs();
+    const bytes = entries.reduce((sum, { data }) => sum + data.length, messageHeadBytes);
+    const freeAtMs = Math.max(nowMs, this.#freeAtMs.get(link) ?? 0) + bytes / this.distance.bytesPerMs;
+    this.#freeAtMs.set(link, freeAtMs);
+    return freeAtMs - nowMs;
   }
 
   #carry(from: Station, to: number, message: Message): void {
@@ -196,7 +225,7 @@ export class Network {
     if (target.isOld && message.type === forwardTypes.namedForward) return;
 
     const carried = from.links.carry(message, target);
-    this.#world.clock.setTimer(this.#delayMs(), () => {
+    this.#world.clock.setTimer(this.#sendingMs(`${from.index}>${to}`, message) + this.#delayMs(), () => {
       if (this.#stations.get(to) !== target) return;
       target.life.clock.enter(() => {
         // A stream is refused for the member that opens it. `message.from` differs if a follower relays a request.
@@ -309,6 +338,8 @@ export class Network {
   }
 
   #delayMs(): number {
+    if (this.distance !== undefined) return this.distance.oneWayMs;
+
     const usual = 100 + this.#random.below(900);
     return usual / 1024 + (this.#weather.delayMs > 0 ? this.#random.below(this.#weather.delayMs) : 0);
   }

@@ -14,6 +14,8 @@ export class ObservedMember {
   #lastDisk: DurableLog | undefined;
   /** The Raft status at the last observation. */
   status: BasicStatus;
+  /** The highest commit index that this run began with, has decided as a leader, or can derive from a message. */
+  justifiedCommit: number;
   /**
    * Every set of voters that the member has had during the current event. A member decides and applies a membership
    * change within one event, so the quorum of a decision may be that of any of them.
@@ -26,6 +28,7 @@ export class ObservedMember {
     this.name = `${member.options.name} (${formatId(member.memberId)})`;
     this.#wal = new DurableWal(disk, memberPaths(member.options).wal);
     this.status = member.raftStatus();
+    this.justifiedCommit = this.status.commit;
     this.#voterSets = [this.#voters];
   }
 

@@ -3,7 +3,7 @@
  * It relies on what members send, on their public status, and on what their disks would keep in a power cut. So a bug
  * is reported where it happens, even if no crash follows that would show it to a client.
  */
-import { type Entry, EntryType, type Message, Role } from "@etcd-ts/raft";
+import { type Entry, EntryType, type Message, MessageType, Role } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
 import type { FakeDisk } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
@@ -45,6 +45,7 @@ export class RaftInvariants {
     const { commit, term } = observed.status;
     this.#history.accept(commit, { term, log: observed.disk });
 
+    followCommits(observed);
     this.#reads.follow(observed, () => this.#observe(observed));
     member.events.entriesApplied.subscribe((entries) => this.#applied(observed, entries));
   }
@@ -87,6 +88,11 @@ export class RaftInvariants {
     // A leader can commit and be deposed within one turn.
     else if (before.role === Role.leader && status.commit > history.commit)
       history.commitBy(history.leadershipOf(observed, before.term), status.commit);
+
+    if (status.role === Role.leader || before.role === Role.leader)
+      observed.justifiedCommit = Math.max(observed.justifiedCommit, status.commit);
+    else if (status.commit > observed.justifiedCommit)
+      this.#complain(`${observed.name} commits entry ${status.commit}, beyond what a leader's message has matched`);
 
     if (status.term < before.term || status.commit < before.commit)
       this.#complain(`the term or the commit index of ${observed.name} has decreased`);
@@ -146,4 +152,21 @@ export class RaftInvariants {
     if (known !== membership) this.#complain(`after entry ${index}, ${name} has ${membership}, and another ${known}`);
     this.#memberships.set(index, known);
   }
+}
+
+/** Raises a member's `justifiedCommit` with each message that its Raft core receives. */
+function followCommits(observed: ObservedMember): void {
+  const raft = observed.member.log.replicatedLog as unknown as { step(messages: readonly Message[]): void };
+  const step = raft.step.bind(raft);
+
+  raft.step = (messages) => {
+    observed.justifiedCommit = Math.max(observed.justifiedCommit, ...messages.map(commitProvenBy));
+    step(messages);
+  };
+}
+
+/** Returns the highest index that a message lets a follower commit. Beyond an append, the two logs may differ. */
+function commitProvenBy({ type, commit, index, entries, snapshot }: Message): number {
+  if (type === MessageType.app) return Math.min(commit, index + entries.length);
+  return type === MessageType.heartbeat ? commit : (snapshot?.metadata.index ?? 0);
 }

@@ -10,6 +10,8 @@ import type { RaftHistory } from "./raft-history.ts";
 
 /** A request for a read index. */
 interface Read {
+  /** The process that made the request. */
+  readonly reader: ObservedMember;
   /** The sequence number of its first attempt. */
   readonly beganAt: number;
   /** The cluster's commit index at that moment. */
@@ -36,22 +38,33 @@ export class ReadChecks {
 
     const requestReadIndex = log.replicatedLog.requestReadIndex.bind(log.replicatedLog);
     log.replicatedLog.requestReadIndex = (context) => {
-      const read = { beganAt: ++this.#sequence, commit: this.#history.commit, hasResponse: false };
+      const read = { reader, beganAt: ++this.#sequence, commit: this.#history.commit, hasResponse: false };
       if (!this.#reads.has(keyOf(context))) this.#reads.set(keyOf(context), read);
       requestReadIndex(context);
     };
 
+    // The sequence number of the latest request of this process that has been confirmed.
+    let confirmedAt = 0;
     const confirm = requests.reads.confirm.bind(requests.reads);
     requests.reads.confirm = (states) => {
       observe();
-      for (const state of states) this.#confirmed(reader, state);
+      for (const state of states) {
+        const read = this.#reads.get(keyOf(state.context));
+        if (read?.reader !== reader) continue;
+
+        confirmedAt = Math.max(confirmedAt, read.beganAt);
+        this.#confirmed(read, state);
+      }
       confirm(states);
     };
 
     const linearizableRead = requests.linearizableRead.bind(requests);
     requests.linearizableRead = (done) => {
       const { commit } = this.#history;
+      const beganAt = ++this.#sequence;
       linearizableRead((error) => {
+        if (error === undefined && confirmedAt < beganAt)
+          this.#complain(`${reader.name} serves a read with a read index that was requested before the read began`);
         if (error === undefined && requests.appliedIndex < commit)
           this.#complain(`${reader.name} serves a read at index ${requests.appliedIndex}, but ${commit} was committed`);
         done(error);
@@ -74,10 +87,8 @@ export class ReadChecks {
     this.#requireQuorum(this.#history.leadershipOf(sender, term), read);
   }
 
-  #confirmed(reader: ObservedMember, { index, context }: ReadState): void {
-    const read = this.#reads.get(keyOf(context));
-    if (read === undefined) return;
-
+  #confirmed(read: Read, { index }: ReadState): void {
+    const { reader } = read;
     if (index < read.commit)
       this.#complain(`${reader.name} gets the read index ${index}, but ${read.commit} was committed before the read`);
     if (read.hasResponse) return;
