@@ -19,6 +19,7 @@ import {
   silenceReason,
 } from "../../ports/index.ts";
 import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../state/membership/index.ts";
+import { descriptorLimit } from "../net/connection-limit.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
@@ -58,6 +59,7 @@ export class HttpPeerConnector implements PeerConnector {
   readonly #open = new Set<() => void>();
   readonly #hosts: SystemHosts;
   readonly #clock = new NodeClock();
+  readonly #descriptors = descriptorLimit();
   /** The window of each URL that was recently requested. */
   readonly #windows = new Map<string, RequestWindow>();
 
@@ -159,7 +161,7 @@ export class HttpPeerConnector implements PeerConnector {
   #addWindow(url: string): RequestWindow {
     for (const [other, { isIdle }] of this.#windows) if (isIdle) this.#windows.delete(other);
 
-    const window = new RequestWindow(this.#clock);
+    const window = new RequestWindow(this.#clock, this.#descriptors);
     this.#windows.set(url, window);
     return window;
   }

@@ -14,6 +14,7 @@ export const windowSizeMax = 1024;
 /** Starts requests in order. The callers' timeouts bound the queue. */
 export class RequestWindow {
   readonly #clock: Clock;
+  readonly #sizeMax: number;
   readonly #waiting = new Set<() => void>();
   #running = 0;
   #size = sizeStep;
@@ -21,7 +22,9 @@ export class RequestWindow {
   /** The last time at which more than half of the window was in use. */
   #neededMs = 0;
 
-  constructor(clock: Clock) {
+  /** `descriptors` is the open file limit, of which a window takes at most 1/32. */
+  constructor(clock: Clock, descriptors = Number.POSITIVE_INFINITY) {
+    this.#sizeMax = Math.max(sizeStep, Math.min(Math.floor(descriptors / 32), windowSizeMax));
     this.#clock = clock;
   }
 
@@ -96,7 +99,7 @@ export class RequestWindow {
 
   #grow(): void {
     this.#growth = undefined;
-    this.#size = Math.min(this.#size + sizeStep, windowSizeMax);
+    this.#size = Math.min(this.#size + sizeStep, this.#sizeMax);
     this.#admit();
   }
 }
