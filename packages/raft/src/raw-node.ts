@@ -64,11 +64,8 @@ export interface BootstrapPeer {
 export class RawNode {
   readonly #raft: Raft;
   readonly #config: CheckedConfig;
-  /**
-   * Whether unstable entries may be applied. True with synchronous writes, where a Ready is stored before it is
-   * applied.
-   */
-  readonly #appliesUnstable: boolean;
+  /** The position that was last passed to `applyUnstable`. */
+  #permitted: Pick<Entry, "index" | "term"> = { index: 0, term: 0 };
   #leader: bigint;
   #role: Role;
   #hardState: HardState;
@@ -82,7 +79,6 @@ export class RawNode {
   /** Creates a node that resumes from the state in the storage. Throws a RangeError for an invalid configuration. */
   constructor(config: RaftConfig) {
     this.#config = checkConfig(config);
-    this.#appliesUnstable = !this.#config.asyncStorageWrites;
     this.#raft = createRaft(this.#config);
 
     this.#leader = this.#raft.leader;
@@ -153,6 +149,15 @@ export class RawNode {
     limitCommit(this.#raft, index);
   }
 
+  /**
+   * With asynchronous storage writes, lets committed entries up to `last` be applied before they are stored. It has an
+   * effect only while `last.term` is the current term, and with more than two voters. The application must store no
+   * result of such an entry before the entry itself, and must hold back membership changes with `limitCommit`.
+   */
+  applyUnstable(last: Pick<Entry, "index" | "term">): void {
+    this.#permitted = last;
+  }
+
   /** Processes a message from another node, or the response of a storage thread. */
   step(message: Message): StepResult {
     if (!isStorageThread(message.from)) {
@@ -172,7 +177,7 @@ export class RawNode {
       raft.messages.length > 0 ||
       raft.messagesAfterAppend.length > 0 ||
       unstable.hasNextEntries ||
-      raft.log.hasNextCommitted(this.#appliesUnstable) ||
+      raft.log.hasNextCommitted(this.#unstableMax) ||
       raft.readStates.length > 0 ||
       raft.witness?.unsent !== undefined ||
       unstable.nextSnapshot() !== undefined ||
@@ -334,6 +339,18 @@ export class RawNode {
     this.#raft.electionTimeout = ticks;
   }
 
+  /** The highest index that may be applied while it is unstable. */
+  get #unstableMax(): number {
+    // With synchronous writes, a Ready is stored before it is applied.
+    if (!this.#config.asyncStorageWrites) return Number.POSITIVE_INFINITY;
+
+    // Every majority of two voters includes the follower, so their leader may send a commit index that holds only once
+    // the follower has stored the entries. The number of voters is current once all stable entries are applied.
+    const { term, log, tracker } = this.#raft;
+    const hasSpareVoter = tracker.confState.voters.length > 2 && log.cursor.applied >= log.unstable.offset - 1;
+    return hasSpareVoter && term === this.#permitted.term ? this.#permitted.index : 0;
+  }
+
   #propose(entries: Entry[]): ProposeResult {
     if (this.#raft.role === Role.leader) return proposeOnLeader(this.#raft, entries);
 
@@ -357,7 +374,7 @@ export class RawNode {
       readStates: raft.readStates,
       entries,
       snapshot: unstable.nextSnapshot(),
-      committedEntries: raft.log.nextCommitted(this.#appliesUnstable),
+      committedEntries: raft.log.nextCommitted(this.#unstableMax),
       messages: raft.messages,
       mustSync: needsSync({ entries }, hardState, this.#hardState),
       witnessRequest: raft.witness?.unsent,
@@ -400,6 +417,6 @@ export class RawNode {
     if (raft.witness !== undefined) raft.witness.unsent = undefined;
 
     raft.log.unstable.acceptInProgress();
-    if (ready.committedEntries.length > 0) raft.log.acceptApplying(ready.committedEntries, this.#appliesUnstable);
+    if (ready.committedEntries.length > 0) raft.log.acceptApplying(ready.committedEntries, this.#unstableMax);
   }
 }

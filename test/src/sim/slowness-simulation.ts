@@ -36,11 +36,11 @@ interface Slowness {
 
 /** The kinds of slowness. Consecutive seeds take them in turn. */
 export const slownesses: readonly Slowness[] = [
-  { name: "a slow leader", disks: { of: "leader", are: "slow" }, latencyMsMax: 1_001 },
-  { name: "a slow follower", disks: { of: "follower", are: "slow" }, latencyMsMax: 1_001 },
+  { name: "a slow leader", disks: { of: "leader", are: "slow" }, latencyMsMax: 30 },
+  { name: "a slow follower", disks: { of: "follower", are: "slow" }, latencyMsMax: 30 },
   { name: "slow disks", disks: { of: "all", are: "slow" }, latencyMsMax: 1_000 },
   { name: "a stalling leader", disks: { of: "leader", are: "stalling" }, latencyMsMax: 3_000, elections: 1 },
-  { name: "a stalling follower", disks: { of: "follower", are: "stalling" }, latencyMsMax: 3_001 },
+  { name: "a stalling follower", disks: { of: "follower", are: "stalling" }, latencyMsMax: 30 },
   { name: "stalling shared storage", disks: { of: "all", are: "stalling" }, latencyMsMax: 3_000 },
   { name: "distant members", distance: { oneWayMs: 100, bytesPerMs: 131_072 }, latencyMsMax: 600 },
   { name: "narrow links", distance: { oneWayMs: 5, bytesPerMs: 32 }, latencyMsMax: 600 },

@@ -105,6 +105,15 @@ export const sourceBugs: readonly SourceBug[] = [
     complaint: /a read index that was requested before the read began/,
   },
   {
+    name: "store-ahead-of-wal",
+    file: "server/dist/member/raft/unsynced-entries.js",
+    find: "index <= this.#syncedIndex",
+    replace: "true",
+    hosts: 3,
+    seed: 1,
+    complaint: /in its store, but not in its WAL/,
+  },
+  {
     name: "unsynced-change-commit",
     file: "server/dist/member/raft/change-commits.js",
     find: "pending.length === 0 ? undefined : pending[0].index - 1",

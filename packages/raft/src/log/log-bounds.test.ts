@@ -38,7 +38,7 @@ test("a pending snapshot hides the stored entries", () => {
 
   assert.deepEqual([log.firstIndex(), log.lastIndex(), log.committed], [5, 4, 4]);
   assert.deepEqual([log.term(3), log.term(4), log.term(5)], ["compacted", 9, "unavailable"]);
-  assert.deepEqual([log.snapshot(), log.hasNextCommitted(true)], [snapshotAt(4, 9), false]);
+  assert.deepEqual([log.snapshot(), log.hasNextCommitted(Infinity)], [snapshotAt(4, 9), false]);
 });
 
 test("a slice takes as many stored and unstable entries as fit its limit, and at least one", () => {
@@ -154,7 +154,7 @@ test("the log passes on a compaction that its storage reports, and any other mis
   log.commitTo(5);
   const entries = t.mock.method(log.storage, "entries", () => "compacted" as StorageError);
   assert.equal(log.slice(4, 8, Infinity), "compacted");
-  assert.throws(() => log.nextCommitted(true), /committed entries from 4 on are compacted/);
+  assert.throws(() => log.nextCommitted(Infinity), /committed entries from 4 on are compacted/);
 
   entries.mock.mockImplementation((): StorageError => "unavailable");
   assert.throws(() => log.slice(4, 8, Infinity), /entries \[4, 6\) are unavailable in the storage/);
@@ -192,8 +192,8 @@ test("the size limit on entries that are being applied spans all batches that ar
   const log = new RaftLog(storage, 3 * size);
   const take = (commit: number) => {
     log.commitTo(commit);
-    const entries = log.nextCommitted(true);
-    if (entries.length > 0) log.acceptApplying(entries, true);
+    const entries = log.nextCommitted(Infinity);
+    if (entries.length > 0) log.acceptApplying(entries, Infinity);
     return indexesOf(entries);
   };
 

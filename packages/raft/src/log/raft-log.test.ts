@@ -139,16 +139,16 @@ test("RaftLog limits the total size of committed entries that are being applied,
   storage.append(entriesOf(1, [1, 1, 1]));
   const log = new RaftLog(storage, 8);
   log.commitTo(3);
-  const first = log.nextCommitted(true);
-  log.acceptApplying(first, true);
+  const first = log.nextCommitted(Infinity);
+  log.acceptApplying(first, Infinity);
   assert.deepEqual(
     first.map(({ index }) => index),
     [1],
   );
-  assert.equal(log.hasNextCommitted(true), false);
+  assert.equal(log.hasNextCommitted(Infinity), false);
   log.appliedTo(1, entriesSize(first));
   assert.deepEqual(
-    log.nextCommitted(true).map(({ index }) => index),
+    log.nextCommitted(Infinity).map(({ index }) => index),
     [2],
   );
 });

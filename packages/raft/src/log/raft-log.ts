@@ -188,26 +188,26 @@ export class RaftLog {
   }
 
   /** Marks committed entries as handed out for applying. */
-  acceptApplying(entries: readonly Entry[], allowUnstable: boolean): void {
+  acceptApplying(entries: readonly Entry[], unstableMax: number): void {
     const last = entries[entries.length - 1]!.index;
     const sizeBytes = this.cursor.limited ? entriesSize(entries) : 0;
-    this.cursor.accept(last, { sizeBytes, more: last < this.#lastAppliable(allowUnstable) });
+    this.cursor.accept(last, { sizeBytes, more: last < this.#lastAppliable(unstableMax) });
   }
 
   /**
    * Returns whether there are committed entries to give to the application. Returns false while a snapshot must be
-   * applied first.
+   * applied first. Here and below, unstable entries count only up to the index `unstableMax`.
    */
-  hasNextCommitted(allowUnstable: boolean): boolean {
+  hasNextCommitted(unstableMax: number): boolean {
     if (this.cursor.paused || this.unstable.snapshot !== undefined) return false;
-    return this.cursor.applying < this.#lastAppliable(allowUnstable);
+    return this.cursor.applying < this.#lastAppliable(unstableMax);
   }
 
   /** Returns the next committed entries for the application to apply, or an empty array if there are none. */
-  nextCommitted(allowUnstable: boolean): Entry[] {
-    if (!this.hasNextCommitted(allowUnstable)) return [];
+  nextCommitted(unstableMax: number): Entry[] {
+    if (!this.hasNextCommitted(unstableMax)) return [];
     const lo = this.cursor.applying + 1;
-    const entries = this.slice(lo, this.#lastAppliable(allowUnstable) + 1, this.cursor.roomBytes);
+    const entries = this.slice(lo, this.#lastAppliable(unstableMax) + 1, this.cursor.roomBytes);
     return typeof entries === "string" ? fail(`committed entries from ${lo} on are ${entries}`) : entries;
   }
 
@@ -255,8 +255,8 @@ export class RaftLog {
     return entries.slice(lo - offset, end);
   }
 
-  #lastAppliable(allowUnstable: boolean): number {
-    return allowUnstable ? this.released : Math.min(this.released, this.unstable.offset - 1);
+  #lastAppliable(unstableMax: number): number {
+    return Math.min(this.released, Math.max(unstableMax, this.unstable.offset - 1));
   }
 
   /**

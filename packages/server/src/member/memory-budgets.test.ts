@@ -10,13 +10,17 @@ test("each buffer gets a fixed share of the memory limit", () => {
     uploadBytes: 6,
     waitingBytes: 32,
     stagedBytes: 3,
+    unsyncedBytes: 6,
     logBytes: 16,
     replayBytes: 32,
     requestIdBytes: 6,
   });
 });
 
-test("without a limit, only the waiting requests have a budget", () => {
+test("without a limit, only the waiting requests and the unsynced entries have a budget", () => {
   const finite = Object.entries(memoryBudgets()).filter(([, bytes]) => Number.isFinite(bytes));
-  assert.deepEqual(finite, [["waitingBytes", 256 * 2 ** 20]]);
+  assert.deepEqual(finite, [
+    ["waitingBytes", 256 * 2 ** 20],
+    ["unsyncedBytes", 64 * 2 ** 20],
+  ]);
 });

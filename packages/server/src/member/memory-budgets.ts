@@ -3,6 +3,7 @@
  */
 
 const waitingBytesMax = 256 * 1024 * 1024;
+const unsyncedBytesMax = 64 * 1024 * 1024;
 
 /** Buffer size limits derived from a memory limit, in bytes. */
 export interface MemoryBudgets {
@@ -23,6 +24,8 @@ export interface MemoryBudgets {
   readonly waitingBytes: number;
   /** Maximum total size of uncommitted backend writes. Exceeding it triggers an immediate backend commit. */
   readonly stagedBytes: number;
+  /** Maximum total size of the entries that are applied, or sent to a follower, ahead of its WAL. */
+  readonly unsyncedBytes: number;
   /** Maximum total size of the applied entries in the in-memory Raft log. */
   readonly logBytes: number;
   /** Maximum total size of the entries in the WAL after the last Raft snapshot, which a restart reads into memory. */
@@ -31,7 +34,7 @@ export interface MemoryBudgets {
   readonly requestIdBytes: number;
 }
 
-/** Returns the budgets for a memory limit; without one, all but `waitingBytes` are infinite. */
+/** Returns the budgets for a memory limit; without one, all but `waitingBytes` and `unsyncedBytes` are infinite. */
 export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudgets {
   return {
     connectionBytes: limitBytes / 8,
@@ -40,6 +43,7 @@ export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudg
     uploadBytes: limitBytes / 32,
     waitingBytes: Math.min(waitingBytesMax, limitBytes / 6),
     stagedBytes: limitBytes / 64,
+    unsyncedBytes: Math.min(unsyncedBytesMax, limitBytes / 32),
     logBytes: limitBytes / 12,
     replayBytes: limitBytes / 6,
     requestIdBytes: limitBytes / 32,

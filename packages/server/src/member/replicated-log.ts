@@ -69,6 +69,8 @@ export interface ReplicatedLog {
   readonly applyLag: number;
   /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
   readonly hasUnapplied?: boolean;
+  /** If applied entries are not on this member's disk yet, resolves once they are, and rejects if the write fails. */
+  whenAppliedDurable?(): Promise<void> | undefined;
   /**
    * False while the leader is known not to check request IDs (ADR 0037). Absent if this kind of log never checks them.
    */

@@ -92,6 +92,22 @@ export const backendContract: readonly BackendCase[] = [
     },
   },
   {
+    name: "commits nothing that was staged during its barrier, and nothing at all if the barrier fails",
+    async run(open, assert) {
+      const { backend, reopen } = await open();
+      backend.put(key, bytes("before"), bytes("1"));
+      backend.setCommitBarrier(async () => backend.put(key, bytes("during"), bytes("1")));
+      await backend.commit();
+
+      backend.setCommitBarrier(() => Promise.reject(new Error("no WAL")));
+      assert.equal(await backend.commit().catch((error: Error) => error.message), "no WAL");
+
+      const reopened = await reopen();
+      assert.equal(pairs(reopened.slice(key, all)), "before=1");
+      await reopened.close();
+    },
+  },
+  {
     name: "lets values be looked at, staged or committed, short or long",
     async run(open, assert) {
       const { backend } = await open();

@@ -143,6 +143,9 @@ export interface Replacements {
   remove(name: string): Promise<void>;
 }
 
+/** Returns a promise that a commit must wait for, or undefined if it may proceed. */
+export type CommitBarrier = () => Promise<void> | undefined;
+
 /** The backend port. See the file header for buffer ownership. */
 export interface Backend {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
@@ -165,6 +168,11 @@ export interface Backend {
    * commit.
    */
   beforeCommit(run: () => boolean | Promise<void>): void;
+  /**
+   * Sets the function that each commit calls as soon as its content is fixed. If that returns a promise, the commit
+   * writes nothing until it resolves, and fails if it rejects. Writes staged meanwhile belong to the next commit.
+   */
+  setCommitBarrier(barrier: CommitBarrier): void;
   /**
    * Atomically persists everything staged so far; writes staged meanwhile belong to the next commit. At most one commit
    * runs at a time: a second call waits for the first and then covers what was staged since. A failure is permanent:

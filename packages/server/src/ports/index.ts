@@ -5,6 +5,7 @@ export type {
   BackendPair,
   BackendView,
   Bucket,
+  CommitBarrier,
   InstallHooks,
   Replacements,
   SharedStore,

@@ -48,6 +48,7 @@ export class RaftInvariants {
     followCommits(observed);
     this.#reads.follow(observed, () => this.#observe(observed));
     member.events.entriesApplied.subscribe((entries) => this.#applied(observed, entries));
+    member.events.backendCommitted.subscribe(() => this.#checkStore(observed));
   }
 
   /** Observes a host's member for the last time, before its process ends. */
@@ -119,7 +120,10 @@ export class RaftInvariants {
     if (last === undefined) return;
 
     const { disk, name } = observed;
-    if (!disk.holds(last.index, last.term)) this.#complain(`${name} applies entry ${last.index} before it is durable`);
+    const mayRunAhead =
+      disk.last.term === last.term && disk.hardState.term >= last.term && last.index <= this.#history.commit;
+    if (!disk.holds(last.index, last.term) && !mayRunAhead)
+      this.#complain(`${name} applies entry ${last.index} before it is durable`);
     if (last.index > this.#history.commit) this.#acceptUnannounced(observed, last);
 
     for (const entry of entries) {
@@ -133,6 +137,14 @@ export class RaftInvariants {
 
     // The initial members put all of the bootstrap's changes into effect at once.
     if (last.term > bootstrapTerm) this.#checkMembership(observed, last.index);
+  }
+
+  /** Checks that a power failure would not leave the store ahead of the WAL. */
+  #checkStore({ member, disk, name }: ObservedMember): void {
+    const { index, term, close } = member.stateReader.committed();
+    close();
+    if (index > 0 && !disk.holds(index, term))
+      this.#complain(`${name} has entry ${index} in its store, but not in its WAL`);
   }
 
   /** Checks an entry that is applied before its leader has committed it. That is safe only if no voter can lack it. */

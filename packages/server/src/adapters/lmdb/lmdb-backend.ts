@@ -15,6 +15,7 @@ import {
   type BackendView,
   type Bucket,
   buckets,
+  type CommitBarrier,
   type InstallHooks,
   type Replacements,
   type SliceRange,
@@ -88,6 +89,7 @@ export class LmdbBackend implements Backend {
   readonly #retired = new Set<Promise<void>>();
   readonly #beforeCommit: (() => boolean | Promise<void>)[] = [];
   readonly #onCorruption: ((error: StoreCorruptionError) => void)[] = [];
+  #barrier: CommitBarrier | undefined;
   readonly #commits = new CommitQueue(() => this.#flush());
   #generation: number;
   #environment: Environment;
@@ -223,6 +225,10 @@ export class LmdbBackend implements Backend {
 
   beforeCommit(run: () => boolean | Promise<void>): void {
     this.#beforeCommit.push(run);
+  }
+
+  setCommitBarrier(barrier: CommitBarrier): void {
+    this.#barrier = barrier;
   }
 
   commit(): Promise<void> {
@@ -458,6 +464,7 @@ export class LmdbBackend implements Backend {
     if (this.#corruption !== undefined) throw this.#corruption;
     const layer = this.#overlay.freeze();
     const { stagedBytes } = this;
+    await this.#barrier?.();
     if (this.#check !== undefined && !onlyAppendsKeys(this.#environment, layer)) {
       await this.#check.done;
       this.#assertReadable();

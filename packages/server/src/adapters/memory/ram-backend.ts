@@ -7,6 +7,7 @@ import type {
   BackendPair,
   BackendView,
   Bucket,
+  CommitBarrier,
   SliceRange,
   VisitEntry,
 } from "../../ports/index.ts";
@@ -21,6 +22,7 @@ export class RamBackend implements Backend {
   #stagedBytes = 0;
   #isClosed = false;
   readonly #lastStagers: (() => boolean | Promise<void>)[] = [];
+  #barrier: CommitBarrier | undefined;
   readonly #commits = new CommitQueue(() => this.#flush());
 
   /** Starts from a copy of `content`, which is not modified. */
@@ -79,6 +81,10 @@ export class RamBackend implements Backend {
     this.#lastStagers.push(run);
   }
 
+  setCommitBarrier(barrier: CommitBarrier): void {
+    this.#barrier = barrier;
+  }
+
   commit(): Promise<void> {
     return this.#commits.commit();
   }
@@ -109,7 +115,11 @@ export class RamBackend implements Backend {
   async #flush(): Promise<void> {
     for (let staged = stageLast(this.#lastStagers); staged !== true; staged = stageLast(this.#lastStagers))
       await staged;
-    this.#durable = this.#live.copy();
+
+    const content = this.#live.copy();
     this.#stagedBytes = 0;
+    const barrier = this.#barrier?.();
+    if (barrier !== undefined) await barrier;
+    this.#durable = content;
   }
 }

@@ -157,9 +157,8 @@ export class Doctor {
     const { clock, disk } = member.ports;
     const startedMs = Math.ceil(clock.wallMs());
 
-    const read = new Promise<boolean>((resolve) => member.linearizableRead((error) => resolve(error === undefined)));
     const [isCurrent = false, links, checked, freeDiskBytes = -1] = await Promise.all([
-      within(clock, catchUpMsMax, read),
+      within(clock, catchUpMsMax, this.#catchUp()),
       this.#links(),
       this.#runChecks(),
       within(clock, catchUpMsMax, disk.freeBytes(memberPaths(member.options).member)).catch(() => undefined),
@@ -206,6 +205,16 @@ export class Doctor {
         freeDiskBytes: Math.min(freeDiskBytes, Number.MAX_SAFE_INTEGER),
       },
     });
+  }
+
+  /** Resolves with true once this member has applied all committed entries, and has them on its own disk. */
+  async #catchUp(): Promise<boolean> {
+    const member = this.#member;
+    const error = await new Promise((resolve) => member.linearizableRead(resolve));
+    if (error !== undefined) return false;
+
+    const durable = member.log.replicatedLog.whenAppliedDurable?.();
+    return durable?.then(() => true).catch(() => false) ?? true;
   }
 
   /**

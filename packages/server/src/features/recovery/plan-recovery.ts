@@ -69,7 +69,7 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   const missing = `the writes after revision ${revision} that this member has not received`;
   const lossTexts = {
     none: "none. This member has confirmed every write, unless its disk was reverted.",
-    possible: `any write that other members acknowledged after revision ${revision}, unless this member has it.`,
+    possible: `any write that the cluster acknowledged after revision ${revision}, unless this member has it.`,
     likely: `${missing}. The cluster went on without this data.`,
   };
   const lines = [

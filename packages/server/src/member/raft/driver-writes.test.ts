@@ -50,6 +50,7 @@ function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {}, 
     session: 1n,
     named: { reserve: () => true, release() {} },
     raftLog,
+    unsyncedLimits: { bytesMax: 10_000, ticksMax: 5 },
     wal: {
       append(batch, done) {
         const error = more.failure?.();
@@ -237,13 +238,13 @@ test("if a write fails after a paused apply, the entries that have waited behind
 test("a follower whose disk hangs drops the leader's appends before the WAL's queue is full", () => {
   const { writes, sent, receive, complete } = fixture();
   const append = { ...atEnd, entries: [twelfth] };
-  for (let probe = 0; probe < 5_000; probe++) receive("app", append);
+  for (let probe = 0; probe < 17_000; probe++) receive("app", append);
   receive("heartbeat", {});
-  assert.deepEqual([writes.length, sent.at(-1)?.type], [4096, MessageType.heartbeatResp]);
+  assert.deepEqual([writes.length, sent.at(-1)?.type], [16_384, MessageType.heartbeatResp]);
 
   complete();
   receive("app", append);
-  assert.equal(writes.length, 4097);
+  assert.equal(writes.length, 16_385);
 });
 
 const ownRemoval = { id: 0n, type: 1, nodeId: 1n, context: noBytes } as const;

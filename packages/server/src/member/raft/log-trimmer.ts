@@ -13,7 +13,7 @@ const mebibyte = 1024 * 1024;
 /** Minimum size of a span, the group of entries that is trimmed from the log at once. */
 const spanBytes = mebibyte;
 /** Approximate size of an entry's objects on the heap. */
-const entryOverheadBytes = 200;
+export const entryOverheadBytes = 200;
 const tail = { bytesMin: 8 * mebibyte, bytesMax: 64 * mebibyte, shareOfStore: 1 / 64 } as const;
 const laggingBytesMax = 256 * mebibyte;
 

@@ -64,6 +64,7 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
     node,
     ...identity,
     raftLog: storage,
+    unsyncedLimits: { bytesMax: 0, ticksMax: 0 },
     wal: {
       append: (batch, done) => {
         member.steps.push("append");

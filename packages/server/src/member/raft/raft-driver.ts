@@ -38,12 +38,13 @@ import { NamedAppender, type NamedAppenderParts } from "./named-appender.ts";
 import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 import { ProposalTracker } from "./proposal-tracker.ts";
+import { UnsyncedEntries, type UnsyncedLimits } from "./unsynced-entries.ts";
 
 /**
  * The number of pending WAL appends from which a leader's appends are dropped; the leader sends them again. Even a
  * rejection waits in the WAL's queue, which is bounded, and a leader keeps probing a follower whose disk hangs.
  */
-const pendingWritesMax = 4096;
+const pendingWritesMax = 16_384;
 
 /** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the consumer of the log. */
 export interface RaftDriverParts {
@@ -52,9 +53,10 @@ export interface RaftDriverParts {
   /** A random ID of this process, which scopes the sequence numbers of the proposals that it forwards. */
   readonly session: bigint;
   readonly named: NamedAppenderParts["named"];
-  /** The in-memory log that the Raft core reads. It mirrors `wal`. */
+  /** The in-memory log that the Raft core reads. It has the entries that are durable in `wal`, or applied. */
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<LogWriter, "append">;
+  readonly unsyncedLimits: UnsyncedLimits;
   /** The peer transport. It may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush" | "releaseOf">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
@@ -81,6 +83,7 @@ export class RaftDriver {
   readonly #outbox: Outbox;
   readonly #batches: ProposalBatcher;
   readonly #changes: ChangeCommits;
+  readonly #unsynced: UnsyncedEntries;
   readonly #proposals: ProposalTracker;
   readonly #forwards: ForwardReceiver;
   readonly #appender: NamedAppender;
@@ -126,6 +129,7 @@ export class RaftDriver {
     this.#proposals = new ProposalTracker({ ...parts, appender, send });
     this.#forwards = new ForwardReceiver({ node: parts.node, batches: this.#batches, appender, send });
     this.#changes = new ChangeCommits(parts);
+    this.#unsynced = new UnsyncedEntries(parts);
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
 
@@ -205,12 +209,18 @@ export class RaftDriver {
     this.run((node) => node.tick());
     if (this.#stopped) return;
     this.#proposals.tick();
+    this.#unsynced.tick();
 
     if (!this.#isCommitUnwritten) return;
     this.#isCommitUnwritten = false;
     this.#write({ entries: [], mustSync: false, mustWrite: true }, (error) => {
       if (error !== undefined) this.#fail(error);
     });
+  }
+
+  /** See `UnsyncedEntries.whenAppliedDurable`. It also works after `stop`, for the last backend commit. */
+  whenAppliedDurable(): Promise<void> | undefined {
+    return this.#unsynced.whenAppliedDurable();
   }
 
   /** Stops the driver permanently. In-flight WAL appends still complete, but their responses are dropped. */
@@ -347,6 +357,7 @@ export class RaftDriver {
   /** Applies committed entries. The consumer may pause within a large entry, and finish it in later turns. */
   #apply(message: Message): void {
     const { stalls, consumer } = this.#parts;
+    this.#unsynced.applying(message.entries);
     stalls.applyBegan();
     consumer().apply(message.entries);
     stalls.applyEnded();
@@ -429,20 +440,22 @@ export class RaftDriver {
       if (error !== undefined) return this.#fail(error);
       if (this.#stopped) return;
 
-      if (message.entries.length > 0) this.#parts.raftLog.append(message.entries);
       if (mustSync && hardState !== undefined) this.#changes.synced(hardState.commit);
       this.#deliver(message.responses);
     });
   }
 
-  /** Appends to the WAL, and reports the start and end of the append to the stall guard. */
+  /** Appends to the WAL, and reports the start and end of the append, also after `stop`. */
   #write(batch: WalBatch, done: (error?: Error) => void): void {
     const { wal, stalls } = this.#parts;
     stalls.appendBegan();
     this.#pendingWrites++;
+    if (batch.entries.length > 0) this.#unsynced.writeBegan(batch.entries);
+
     wal.append(batch, (error) => {
       this.#pendingWrites--;
       stalls.appendEnded();
+      if (batch.entries.length > 0) this.#unsynced.writeEnded(error);
       done(error);
     });
   }

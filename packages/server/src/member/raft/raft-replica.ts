@@ -89,6 +89,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     return this.#probeIndex;
   }
 
+  whenAppliedDurable(): Promise<void> | undefined {
+    return this.#driver.whenAppliedDurable();
+  }
+
   withNextBatch(propose: () => void): void {
     this.#driver.withNextBatch(propose);
   }

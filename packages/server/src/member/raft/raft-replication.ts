@@ -14,6 +14,7 @@ import { StallGuard } from "../election/stall-guard.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { LocalState } from "../local-state.ts";
 import type { MemberCore } from "../member-core.ts";
+import { electionTicks } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { memoryBudgets } from "../memory-budgets.ts";
 import type { CreateReplication, Replication } from "../replication.ts";
@@ -26,6 +27,9 @@ import { raftConfigOf } from "../start/raft-config.ts";
 import { CatchUps } from "./catch-ups.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
 import { RaftReplica } from "./raft-replica.ts";
+
+/** Number of election timeouts for which a member applies entries ahead of a WAL write that hangs. */
+const unsyncedElectionsMax = 3;
 
 /** The opened WAL, the peer network, and the members to start with. */
 export interface RaftResources {
@@ -56,6 +60,9 @@ interface RaftParts extends RaftResources, RaftNode {
 export function raftReplication(resources: RaftResources): CreateReplication {
   return (local, { onRemoved }) => {
     const node = createNode(local, resources);
+    // Raft snapshots, hashes and backups read the committed store, so this barrier covers them too.
+    local.state.backend.setCommitBarrier(() => node.raft.whenAppliedDurable());
+
     let snapshots: SnapshotExchange | undefined;
     const catchUps = new CatchUps({
       clock: local.ports.clock,
@@ -87,7 +94,10 @@ export function raftReplication(resources: RaftResources): CreateReplication {
         snapshotter.applied(index, confState);
         trimmer.trim();
       },
-      readEarlier: (wanted) => readCommittedEntries(local.ports.disk, memberPaths(local.options).wal, wanted),
+      readEarlier: async (wanted) => {
+        await node.raft.whenAppliedDurable();
+        await readCommittedEntries(local.ports.disk, memberPaths(local.options).wal, wanted);
+      },
       connect: (core) => {
         const parts = { ...resources, ...node, snapshotter, trimmer, catchUps };
         const { raftLog } = resources.storage;
@@ -185,6 +195,10 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
       named: local.named,
       raftLog,
       wal,
+      unsyncedLimits: {
+        bytesMax: memoryBudgets(ports.memory?.limitBytes).unsyncedBytes,
+        ticksMax: unsyncedElectionsMax * electionTicks(options),
+      },
       network,
       heartbeats,
       clock,

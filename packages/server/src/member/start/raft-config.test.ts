@@ -9,7 +9,7 @@ import { bootstrapPeers } from "./bootstrap-peers.ts";
 import { openStorage } from "./open-storage.ts";
 import { raftConfigOf } from "./raft-config.ts";
 
-test("a member's Raft core checks its quorum and has etcd's limits, and campaigns late only with priority 0", async () => {
+test("a member's Raft core checks its quorum and has limits, and campaigns late only with priority 0", async () => {
   const ports = { ...new BareHost(), metrics: new RecordedMetrics() };
   const storage = await openStorage(ports, baseOptions, async () => ({ memberId: 1n, clusterId: 2n }));
   const configOf = (changes: Partial<MemberOptions>) =>
@@ -24,7 +24,8 @@ test("a member's Raft core checks its quorum and has etcd's limits, and campaign
     heartbeatTick: 1,
     asyncStorageWrites: true,
     maxSizePerMsg: 512 * 1024,
-    maxInflightMsgs: 512,
+    maxInflightMsgs: 4096,
+    maxInflightBytes: 64 * 1024 ** 2,
     maxUncommittedEntriesSize: 1024 ** 3,
     keepsLastVoter: true,
     checkQuorum: true,

@@ -1,6 +1,7 @@
 /** Builds a member's Raft configuration. Most names and values follow etcd's. */
 import type { RaftConfig } from "@etcd-ts/raft";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
+import { memoryBudgets } from "../memory-budgets.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
 /** Limit on uncommitted bytes in the leader's log, above which it drops proposals, as in etcd. */
@@ -12,11 +13,12 @@ const uncommittedBytesMax = 1024 ** 3;
  */
 const jitterDivisor = 2;
 const messageBytesMax = 512 * 1024;
-const inflightMessagesMax = 512;
+/** Eight times etcd's limit, so that a follower whose disk stalls for seconds still gets new entries to apply. */
+const inflightMessagesMax = 4096;
 
 /** The settings and storage from which the Raft configuration is built. */
 export interface RaftConfigParts {
-  readonly ports: Pick<MemberPorts, "random">;
+  readonly ports: Pick<MemberPorts, "random" | "memory">;
   readonly options: MemberOptions;
   readonly storage: MemberStorage;
 }
@@ -34,6 +36,7 @@ export function raftConfigOf({ ports, options, storage }: RaftConfigParts): Raft
     asyncStorageWrites: true,
     maxSizePerMsg: options.raftTuning?.messageBytesMax ?? messageBytesMax,
     maxInflightMsgs: options.raftTuning?.inflightMessagesMax ?? inflightMessagesMax,
+    maxInflightBytes: Math.max(messageBytesMax, Math.floor(memoryBudgets(ports.memory?.limitBytes).unsyncedBytes)),
     maxUncommittedEntriesSize: uncommittedBytesMax,
     keepsLastVoter: options.allowsNoVoter !== true,
     checkQuorum: true,

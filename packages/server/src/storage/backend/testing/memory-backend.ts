@@ -14,6 +14,7 @@ import type {
   BackendPair,
   BackendView,
   Bucket,
+  CommitBarrier,
   SliceRange,
   VisitEntry,
 } from "../../../ports/index.ts";
@@ -77,6 +78,7 @@ export class MemoryBackend implements Backend {
   readonly #beforeCommit: BeforeCommit | undefined;
   #overlay = new BackendOverlay();
   readonly #lastStagers: (() => boolean | Promise<void>)[] = [];
+  #barrier: CommitBarrier | undefined;
   readonly #commits = new CommitQueue(() => this.#flush());
   #closed = false;
   #hasCrashed = false;
@@ -143,6 +145,10 @@ export class MemoryBackend implements Backend {
     this.#lastStagers.push(run);
   }
 
+  setCommitBarrier(barrier: CommitBarrier): void {
+    this.#barrier = barrier;
+  }
+
   commit(): Promise<void> {
     return this.#commits.commit();
   }
@@ -182,6 +188,9 @@ export class MemoryBackend implements Backend {
     for (let staged = stageLast(this.#lastStagers); staged !== true; staged = stageLast(this.#lastStagers))
       await staged;
     const layer = this.#overlay.freeze();
+    const barrier = this.#barrier?.();
+    if (barrier !== undefined) await barrier;
+
     this.#flushing = layer;
     await this.#beforeCommit?.();
     if (this.#closed) throw new Error("the process was lost before the commit was durable");
