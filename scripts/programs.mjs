@@ -68,6 +68,8 @@ export const programs = {
     day: compiled("bench/dist/day/main.js"),
     // [--keys N] [--leased N]
     delete: compiled("bench/dist/store/large-delete.js"),
+    // [--etcd BINARY] [--only NAME,…] [--seconds N] [--rounds N]
+    disks: compiled("bench/dist/disks/main.js"),
     // [--kills N] [--freezes N] [--partitions N] [--etcd BINARY] [--go-writers BINARY] [--exec BINARY]
     failover: isolated("bench/dist/failover/main.js"),
     // [--kine BINARY] [--only NAME,…] [--seconds N] [--rounds N] [--megabytes N] [--exec BINARY]

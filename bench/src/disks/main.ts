@@ -1,0 +1,117 @@
+/**
+ * `npm run bench -- disks [--etcd BINARY] [--only NAME,…] [--seconds S] [--rounds N]`: latency and throughput of three
+ * members with slow disks or long links, through all endpoints. It needs `strace`.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { PutRequest, RangeRequest, services } from "@etcd-ts/proto";
+import { numberOption, parseOptions } from "@etcd-ts/test";
+import { runCommand } from "../command.ts";
+import { brief, markdownTable } from "../comparison.ts";
+import { LatencyHistogram } from "../latency-histogram.ts";
+import type { LoadClient } from "../load-client.ts";
+import { median } from "../median.ts";
+import { connectWire } from "../wire-client.ts";
+import { type Slowness, withSlowCluster } from "./slow-cluster.ts";
+
+const scenarios: Readonly<Record<string, Slowness>> = {
+  healthy: { fsyncMs: [2, 2, 2] },
+  "slow-leader": { fsyncMs: [100, 2, 2] },
+  "slow-follower": { fsyncMs: [2, 100, 2] },
+  "stalling-leader": { fsyncMs: [2, 2, 2], stalling: 0 },
+  "stalling-follower": { fsyncMs: [2, 2, 2], stalling: 1 },
+  "all-slow": { fsyncMs: [10, 10, 10] },
+  distant: { fsyncMs: [2, 2, 2], roundTripMs: 40 },
+};
+
+const figureNames = ["put p99, ms", "get p99, ms", "puts/s", "errors"];
+const lightPerSecond = 50;
+const writerCount = 64;
+const keyCount = 500;
+const value = new Uint8Array(2048);
+
+/** Makes a request, and resolves with whether it succeeded. `client` selects the endpoint. */
+type Call = (client: number) => Promise<boolean>;
+
+/** Runs the benchmark, prints the medians of its rounds, and returns the exit code. */
+export function main(args: readonly string[], binary: string): Promise<number> {
+  return runCommand(async () => {
+    const options = parseOptions(args, ["etcd", "only", "seconds", "rounds"]);
+    const { etcd, only } = options;
+    const seconds = numberOption(options, "seconds", 10);
+    const rounds = numberOption(options, "rounds", 3);
+    if (seconds === 0 || rounds === 0) throw new Error("--seconds and --rounds must be positive");
+
+    const known = Object.keys(scenarios);
+    const names = typeof only === "string" ? only.split(",") : known;
+    if (!names.every((name) => known.includes(name))) throw new Error(`--only takes any of ${known.join(",")}`);
+
+    const servers = [{ server: "etcd-ts", path: binary }];
+    if (typeof etcd === "string") servers.push({ server: "etcd", path: etcd });
+    const rows = names.flatMap((name) => servers.map((server) => ({ name, ...server, runs: [] as number[][] })));
+
+    for (let round = 1; round <= rounds; round++) {
+      for (const { name, server, path, runs } of rows) {
+        const figures = await withSlowCluster(path, scenarios[name]!, (endpoints) => measure(endpoints, seconds));
+        console.error(`round ${round}, ${name}, ${server}: ${figures.map(brief).join("  ")}`);
+        runs.push(figures);
+      }
+    }
+
+    const mediansOf = (runs: number[][]) => figureNames.map((_, at) => brief(median(runs.map((run) => run[at]!))!));
+    const cells = rows.map(({ name, server, runs }) => [name, server, ...mediansOf(runs)]);
+    console.log(markdownTable(["scenario", "server", ...figureNames], cells));
+  });
+}
+
+/** Warms a cluster up, and returns the figures that `figureNames` lists. */
+async function measure(endpoints: readonly string[], seconds: number): Promise<number[]> {
+  const clients: LoadClient[] = await Promise.all(endpoints.map((endpoint) => connectWire(endpoint)));
+  let count = 0;
+  let errors = 0;
+
+  const callOf =
+    (path: string, encode: (key: Uint8Array) => Uint8Array): Call =>
+    (client) =>
+      new Promise((resolve) => {
+        clients[client % clients.length]!.unary(path, encode(Buffer.from(`key${count++ % keyCount}`)), (error) => {
+          if (error !== undefined) errors++;
+          resolve(error === undefined);
+        });
+      });
+  const put = callOf(services.KV.Put.path, (key) => PutRequest.encode(PutRequest.create({ key, value })));
+  const get = callOf(services.KV.Range.path, (key) => RangeRequest.encode(RangeRequest.create({ key })));
+
+  try {
+    await throughputOf(async (client) => (await put(client)) && get(client), seconds / 2);
+    const latencies = await Promise.all([p99MsOf(put, seconds), p99MsOf(get, seconds)]);
+    return [...latencies, await throughputOf(put, seconds), errors];
+  } finally {
+    for (const client of clients) client.close();
+  }
+}
+
+/** Sends requests at a fixed rate, whether or not earlier ones have returned, so that a stall counts in full. */
+async function p99MsOf(call: Call, seconds: number): Promise<number> {
+  const latencies = new LatencyHistogram();
+  const calls = Array.from({ length: seconds * lightPerSecond }, async (_, at) => {
+    await sleep((at * 1000) / lightPerSecond);
+    const startMs = performance.now();
+    await call(at);
+    latencies.record(performance.now() - startMs);
+  });
+
+  await Promise.all(calls);
+  return latencies.percentileMs(0.99);
+}
+
+/** Returns the successful requests per second of clients that each use the endpoints in turn, as etcd's client does. */
+async function throughputOf(call: Call, seconds: number): Promise<number> {
+  const endMs = performance.now() + seconds * 1000;
+  let count = 0;
+  const writers = Array.from({ length: writerCount }, async (_, first) => {
+    for (let at = first; performance.now() < endMs; at++) if (await call(at)) count++;
+  });
+
+  await Promise.all(writers);
+  return count / seconds;
+}
