@@ -281,6 +281,6 @@ function memberOptions(index: number, ttlMs: number): MemberOptions {
     compactionSleepMs: 2,
     autoCompaction: { mode: "off" },
     warningApplyMs: 100,
-    walTuning: { segmentSizeBytes: 64 * 1024, syncMode: "pool" },
+    walTuning: { segmentSizeBytes: 64 * 1024 },
   };
 }

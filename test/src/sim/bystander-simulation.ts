@@ -423,10 +423,6 @@ class BystanderSimulation {
     return withFiles(ports, (file) => ({
       datasync: (done) =>
         leftMs() > 0 ? void ports.clock.setTimer(leftMs(), () => file.datasync(done)) : file.datasync(done),
-      datasyncNow: () => {
-        if (leftMs() > 0) (ports.clock as ProcessClock).block(leftMs());
-        file.datasyncNow();
-      },
     }));
   }
 

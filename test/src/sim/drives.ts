@@ -37,10 +37,7 @@ const damagedDirectories = ["/data/member/wal", "/data/member/snap"];
 /** The simulated storage of one host: its file system and its backend store. */
 export class Drives {
   readonly #random: SeededRandom;
-  /**
-   * Minimum duration of an fsync. On half of the hosts it is so long that the WAL soon moves its fsyncs to the thread
-   * pool permanently.
-   */
+  /** Minimum duration of an fsync, which differs between hosts. */
   readonly #syncMsMin: number;
   #disk: FakeDisk;
   #store = new MemoryDisk();
@@ -82,11 +79,6 @@ export class Drives {
       },
     });
     return this.#disk;
-  }
-
-  /** Returns a random duration for an fsync. */
-  syncMs(): number {
-    return this.#delayMs({ kind: "datasync" });
   }
 
   /** Opens the backend for the process that the disk is attached to. */

@@ -66,7 +66,6 @@ export function drawTuning(seed: number): Tuning {
     compactHashCheckMs: pick(0, 0, 2_000),
     walTuning: {
       segmentSizeBytes: pick(4, 16, 16, 64) * 1024,
-      syncMode: pick("adaptive", "adaptive", "pool", "direct"),
     },
     raftTuning: boundWindow(pick(64, 512, 512 * 1024, 512 * 1024), pick(2, 8, 512, 512)),
   };

@@ -55,7 +55,7 @@ export const mutations: readonly PinnedMutation[] = [
     hosts: 1,
     seed: 1,
     complaint: notDurable,
-    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
+    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done() })),
   },
   {
     name: "writes are answered before the log is synced",
@@ -68,7 +68,6 @@ export const mutations: readonly PinnedMutation[] = [
           file.datasync(() => {});
           done();
         },
-        datasyncNow: () => file.datasync(() => {}),
       })),
   },
   {
@@ -185,7 +184,7 @@ export const mutations: readonly PinnedMutation[] = [
     hosts: 3,
     seed: 2,
     complaint: notDurable,
-    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
+    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done() })),
   },
   {
     name: "a leader answers before an entry is committed",

@@ -28,7 +28,6 @@ import { checkAtMostOnce } from "./at-most-once.ts";
 import { bugReportingLogger, describeError, isBug } from "./bugs.ts";
 import { Drives, type DriveUser } from "./drives.ts";
 import type { Excuse } from "./excuses.ts";
-import { withFiles } from "./forwarding.ts";
 import { LocalCalls, type Tampering } from "./local-calls.ts";
 import type { Network } from "./network.ts";
 import { ProcessClock } from "./process-clock.ts";
@@ -322,14 +321,7 @@ export class SimulatedHost {
       memory: memoryOf(this.#parts.memoryLimitBytes),
       peerClient: this.#parts.network.clientOf(this.#parts.index, life),
     };
-    // An fsync on the event loop takes time too, so the adaptive sync policy switches modes as it does on a real disk.
-    const timed = withFiles(ports, (file) => ({
-      datasyncNow: () => {
-        file.datasyncNow();
-        life.clock.block(this.#drives.syncMs());
-      },
-    }));
-    return this.#parts.mutation?.ports?.(timed, this.#drives.store) ?? timed;
+    return this.#parts.mutation?.ports?.(ports, this.#drives.store) ?? ports;
   }
 
   #started(life: Life, member: Member): void {

@@ -179,7 +179,6 @@ const files: readonly DiskCase[] = [
     async run({ disk, dir }, assert) {
       const file = await disk.open(`${dir}/f`, "create");
       file.writeNow([bytes("abc")], 0);
-      file.datasyncNow();
       await ending((done) => file.datasync(done));
       await file.sync();
       assert.equal(await contents(file), "abc");

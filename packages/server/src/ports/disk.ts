@@ -90,8 +90,6 @@ export interface DiskFile {
    * Makes contents and length durable, asynchronously (fdatasync). After a failure the unsynced contents are undefined.
    */
   datasync(done: DiskDone): void;
-  /** Synchronous `datasync`. Faster where a sync takes microseconds, but blocks the event loop. */
-  datasyncNow(): void;
   /** Makes contents, length and the file's other attributes durable. */
   sync(): Promise<void>;
   /** Closes the file and releases its lock. Closing again is a no-op. */

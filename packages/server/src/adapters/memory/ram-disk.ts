@@ -161,8 +161,6 @@ class OpenRamFile implements DiskFile {
     done();
   }
 
-  datasyncNow(): void {}
-
   async sync(): Promise<void> {}
 
   async close(): Promise<void> {

@@ -115,15 +115,6 @@ export class NodeDiskFile implements DiskFile {
     });
   }
 
-  datasyncNow(): void {
-    if (!this.#syncs) return;
-    try {
-      fs.fdatasyncSync(this.#descriptor());
-    } catch (error) {
-      throw this.#failed("datasync", error);
-    }
-  }
-
   sync(): Promise<void> {
     if (!this.#syncs) return Promise.resolve();
     return this.#attempt("sync", () => this.#handle.sync());

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@etcd-ts/raft/testing";
+import { ended } from "../../lib/ended.ts";
 import { DiskError, diskContract } from "../index.ts";
 import { FakeClock } from "./fake-clock.ts";
 import { FakeDisk } from "./fake-disk.ts";
@@ -34,7 +35,7 @@ test("a power cut keeps synced data", async () => {
   await durableFile(disk);
   const file = await disk.open("d/f", "write");
   file.writeNow([bytes("new!")], 0);
-  file.datasyncNow();
+  await ended((done) => file.datasync(done));
   assert.equal(text(disk.cutPower({ survival: "none" }).contents("d/f")), "new!");
 });
 
@@ -88,9 +89,12 @@ test("the writes before a failed fsync are lost in a power cut, even if the next
   await durableFile(disk);
   const file = await disk.open("d/f", "write");
   file.writeNow([bytes("new!")], 0);
-  assert.throws(() => file.datasyncNow(), DiskError);
+  await assert.rejects(
+    ended((done) => file.datasync(done)),
+    DiskError,
+  );
   failing = false;
-  file.datasyncNow();
+  await ended((done) => file.datasync(done));
   assert.equal(text(disk.contents("d/f")), "new!");
   assert.equal(text(disk.cutPower({ survival: "all" }).contents("d/f")), "old ");
 });
@@ -124,7 +128,7 @@ test("cutPowerAt(n) turns the power off as the nth disk operation begins", async
   const file = await disk.open("f", "create");
   disk.cutPowerAt(disk.operationCount + 2);
   file.writeNow([bytes("x")], 0);
-  assert.throws(() => file.datasyncNow(), { name: "PowerCutError" });
+  assert.throws(() => file.writeNow([bytes("y")], 1), { name: "PowerCutError" });
   await disk.whenOff;
 });
 
@@ -132,7 +136,7 @@ test("trace() lists the file operations in order, with their paths and written b
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   const file = await disk.open("f", "create");
   file.writeNow([bytes("abc")], 2);
-  file.datasyncNow();
+  await ended((done) => file.datasync(done));
   await file.close();
   assert.equal(disk.trace(), "create f\nwrite f 2+3\ndatasync f\nclose f\n");
 });

@@ -82,14 +82,6 @@ export class FakeOpenFile implements DiskFile {
     this.#disk.start(operation, (fault) => done(outcome(operation, () => this.#sync(count, fault))));
   }
 
-  datasyncNow(): void {
-    this.#assertOpen();
-    if (this.#disk.isOff) throw new PowerCutError(this.path);
-    const operation: DiskOperation = { kind: "datasync", path: this.path };
-    const fault = this.#disk.begin(operation);
-    this.#raise(this.#disk.isOff ? undefined : outcome(operation, () => this.#sync(this.#file.unsyncedCount, fault)));
-  }
-
   sync(): Promise<void> {
     this.#assertOpen();
     const count = this.#file.unsyncedCount;
