@@ -67,6 +67,7 @@ export function drawTuning(seed: number): Tuning {
     walTuning: {
       segmentSizeBytes: pick(4, 16, 16, 64) * 1024,
     },
+    compactionSleepMs: pick(2, 2, 2, 10),
     raftTuning: boundWindow(pick(64, 512, 512 * 1024, 512 * 1024), pick(2, 8, 512, 512)),
   };
   const memoryLimitBytes = pick(undefined, 16 * 1024 * 1024);

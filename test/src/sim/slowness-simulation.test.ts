@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MemoryBackend } from "@etcd-ts/server/testing";
 import { simulateSlowness, slownesses } from "./slowness-simulation.ts";
 
 for (const [index, { name }] of slownesses.entries()) {
@@ -8,3 +9,9 @@ for (const [index, { name }] of slownesses.entries()) {
     assert.equal(await simulateSlowness(seed), undefined, `npm run suite -- sim --slowness --seed ${seed}`);
   });
 }
+
+test("the simulation detects a bug that lets the store overtake the WAL", async (t) => {
+  t.mock.method(MemoryBackend.prototype, "setCommitBarrier", () => {});
+  const seed = slownesses.findIndex(({ name }) => name === "a stalling follower");
+  assert.match(String(await simulateSlowness(seed)), /in its store, but not in its WAL/);
+});

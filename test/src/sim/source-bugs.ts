@@ -92,7 +92,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "Math.min(request.commit, last)",
     replace: "Math.min(request.commit, this.lastIndex())",
     hosts: 3,
-    seed: 1,
+    seed: 2,
     complaint: /beyond what a leader's message has matched/,
   },
   {
@@ -103,15 +103,6 @@ export const sourceBugs: readonly SourceBug[] = [
     hosts: 3,
     seed: 1,
     complaint: /a read index that was requested before the read began/,
-  },
-  {
-    name: "store-ahead-of-wal",
-    file: "server/dist/member/raft/unsynced-entries.js",
-    find: "index <= this.#syncedIndex",
-    replace: "true",
-    hosts: 3,
-    seed: 1,
-    complaint: /in its store, but not in its WAL/,
   },
   {
     name: "unsynced-change-commit",
