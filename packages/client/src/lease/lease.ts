@@ -40,7 +40,9 @@ export class Lease {
    */
   get signal(): AbortSignal {
     this.#keeping.observe(this);
-    return this.#lost.signal;
+    const { signal } = this.#lost;
+    if (!Object.hasOwn(signal, "aborted")) checkBeforeReads(signal, () => this.#keeping.checkExpiry(this));
+    return signal;
   }
 
   /** Whether the lease is still valid according to the local clock. Sends no request. */
@@ -90,5 +92,16 @@ export class Lease {
    */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#keeping.dispose(this);
+  }
+}
+
+/** Makes a signal call `check` before it reports its state. After a blocked event loop, no timer has run yet. */
+function checkBeforeReads(signal: AbortSignal, check: () => void): void {
+  for (const name of ["aborted", "reason", "throwIfAborted"]) {
+    const get = (): unknown => {
+      check();
+      return Reflect.get(AbortSignal.prototype, name, signal);
+    };
+    Object.defineProperty(signal, name, { get });
   }
 }
