@@ -323,6 +323,48 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     assert.deepEqual(rows, [{ settings: "30000 10" }, { settings: "30000 7" }]);
   },
 
+  "a URL for Prisma or pg works, and selects its schema": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    await postgres.query('CREATE SCHEMA "My ""app"""', database);
+    const url = `${postgres.url(database)}?pgbouncer=true&connection_limit=5&sslmode=no-verify`;
+
+    await connect(t, `${url}&schema=My%20%22app%22`).create(initial);
+    assert.equal((await connect(t, `${url}&schema=My%20%22app%22`).open())?.clusterId, 1n);
+    assert.equal(await connect(t, `${url}&schema=public`).open(), undefined);
+    await assert.rejects(connect(t, `${url}&sslmode=verify-full`).open(), /certificate/);
+  },
+
+  "the system's CAs can verify the database": async (t, { postgres, file }) => {
+    const url = postgres.url(await postgres.createDatabase());
+    for (const query of ["sslrootcert=system", "sslmode=verify-full"]) {
+      const server = await serve(t, { url: `${url}?${query}`, env: { SSL_CERT_FILE: file("ca.pem") } });
+      await server.put("query", query);
+      assert.equal(await server.get("query"), query);
+    }
+  },
+
+  "neither the program's type parsers nor bytea_output change what is read": async (t, { postgres }) => {
+    const { BYTEA } = pg.types.builtins;
+    const parser = pg.types.getTypeParser(BYTEA);
+    // Other checks run meanwhile, so only this check's value is parsed differently.
+    pg.types.setTypeParser(BYTEA, (text) => (text.startsWith("probe") ? text : parser(text)));
+    t.defer(() => pg.types.setTypeParser(BYTEA, parser));
+
+    const hash = Uint8Array.from(Buffer.from("probe\\001\0\xff", "latin1"));
+    const journal = connect(t, `${postgres.url(await postgres.createDatabase())}?options=-cbytea_output%3Descape`);
+    await journal.create({ ...initial, hash });
+    assert.deepEqual((await journal.open())?.hash, hash);
+  },
+
+  "new tables get no default grants": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    await postgres.query("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO app, PUBLIC", database);
+    await connect(t, postgres.url(database)).create(initial);
+
+    const sql = "SELECT DISTINCT grantee FROM information_schema.table_privileges WHERE table_name LIKE 'etcd%'";
+    assert.deepEqual(await postgres.query(sql, database), [{ grantee: "postgres" }]);
+  },
+
   "a missing database or privilege is named": async (t, { postgres, address }) => {
     await assert.rejects(connect(t, postgres.url("none")).open(), /database "none" does not exist/);
     const database = await postgres.createDatabase();

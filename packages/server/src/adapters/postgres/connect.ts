@@ -2,11 +2,13 @@
  * Opens a connection to the primary: tries the hosts in order, with and without TLS as `sslmode` says, and skips
  * standbys.
  */
+
 import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import type { Client } from "pg";
 import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
 import { AuthenticationCheck } from "./authentication-check.ts";
+import { getTypeParser } from "./column-types.ts";
 import { type ConnectionSettings, formatHost, type PostgresHost } from "./connection-settings.ts";
 import { passwordFor, tlsOptionsFor } from "./credentials.ts";
 
@@ -125,6 +127,7 @@ async function connectOnce(
     enableChannelBinding: given.channel_binding !== "disable",
     options: given.options,
     application_name: given.application_name ?? defaultApplicationName,
+    types: { getTypeParser },
     keepAlive: true,
     stream: () => socket,
   });
@@ -139,7 +142,7 @@ async function connectOnce(
     await client.connect();
     authentication.checkCompleted();
 
-    const { rows } = await client.query<{ pid: number; read_only: string }>(
+    const { rows } = await client.query<{ pid: string; read_only: string }>(
       "SELECT pg_backend_pid() AS pid, current_setting('transaction_read_only') AS read_only",
     );
     if (rows[0]!.read_only === "on")

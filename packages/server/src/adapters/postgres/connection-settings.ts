@@ -1,19 +1,25 @@
 /**
  * Reads the settings of a PostgreSQL connection as libpq does: from the URL, then the service file, then the `PG*`
  * environment variables. The `pg` driver's own parser is not used, because it takes one host only and gives `sslmode`
- * other meanings.
+ * other meanings. The parameters that `pg` and Prisma add to libpq's are accepted too.
  *
  * No error message in this file quotes the URL or a value from its user information, which may be part of a password.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { JournalError } from "../../features/journal/index.ts";
 import { type AuthMethod, allowedAuthMethods } from "./required-auth.ts";
+import { searchPathOption } from "./schema-check.ts";
 
-const sslModes = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
-/** The parameters that libpq translates to an `sslmode`. */
+const sslModes = ["disable", "allow", "prefer", "no-verify", "require", "verify-ca", "verify-full"] as const;
+/** The parameters that libpq or `pg` translates to an `sslmode`. */
 const olderSslModes = new Map([
   ["ssl=true", "require"],
+  ["ssl=1", "verify-full"],
+  ["ssl=0", "disable"],
+  ["ssl=false", "disable"],
+  ["ssl=no-verify", "no-verify"],
   ["requiressl=1", "require"],
   ["requiressl=0", "prefer"],
 ]);
@@ -31,6 +37,7 @@ const variables = {
   passfile: "PGPASSFILE",
   service: "PGSERVICE",
   options: "PGOPTIONS",
+  schema: "",
   application_name: "PGAPPNAME",
   connect_timeout: "PGCONNECT_TIMEOUT",
   channel_binding: "PGCHANNELBINDING",
@@ -61,6 +68,9 @@ const ignored = [
   // This server chooses these settings itself.
   /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|load_balance_hosts)$/,
   /^(sslcompression|sslsni|sslkeylogfile|max_protocol_version)$/,
+  // These configure the application's own driver and connection pool.
+  /^(pgbouncer|connection_limit|statement_cache_size|max_(idle_)?connection_lifetime|uselibpqcompat|supa)$/,
+  /^(pool|socket|query|statement|lock|idle_in_transaction_session)_timeout$/,
   // These matter only if the database asks for GSSAPI or OAuth, and then the login fails.
   /^(krbsrvname|gsslib|gssdelegation|oauth_(issuer|client_id|client_secret|scope))$/,
 ];
@@ -122,6 +132,10 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
     const value = inUrl.get(keyword) || inService.get(keyword) || env[variable];
     if (value) given[keyword as Keyword] = value;
   }
+
+  // Prisma's URLs name `public` by default, also behind poolers that refuse `options`.
+  if (given.schema !== undefined && given.schema !== "public")
+    given.options = `${given.options ?? ""} ${searchPathOption(given.schema)}`.trimStart();
 
   const sslMode = sslModes.find(
     (mode) => mode === (given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer")),

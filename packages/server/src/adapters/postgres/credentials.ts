@@ -11,7 +11,7 @@ import {
   type SecureContextOptions,
   type SecureVersion,
 } from "node:tls";
-import { hasAlternativeName } from "@etcd-ts/wire/node";
+import { hasAlternativeName, systemAndNodeAuthorities } from "@etcd-ts/wire/node";
 import { JournalError } from "../../features/journal/index.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
@@ -47,8 +47,12 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
   };
 
   const trustsSystem = given.sslrootcert === "system";
-  // As in libpq, every mode verifies the chain if there is a root certificate.
-  const ca = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt", sslMode.startsWith("verify-"));
+  const needsRootFile = sslMode === "verify-ca" || (sslMode === "verify-full" && given.sslrootcert !== undefined);
+  const rootFile = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt", needsRootFile);
+  // Public CAs sign for anybody, so they count only together with a check of the host name.
+  const checksName = sslMode === "verify-full" || trustsSystem;
+  const ca = rootFile ?? (checksName ? systemAndNodeAuthorities() : undefined);
+
   const needsCert = given.sslcert !== undefined || given.sslcertmode === "require";
   const cert = given.sslcertmode === "disable" ? undefined : fileOf("sslcert", "postgresql.crt", needsCert);
   const crls = [fileOf("sslcrl", "root.crl"), ...crlsIn(given.sslcrldir)].filter((crl) => crl !== undefined);
@@ -63,9 +67,10 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
       maxVersion: given.ssl_max_protocol_version as SecureVersion | undefined,
     }),
     servername: isIP(host) === 0 ? host : undefined,
-    rejectUnauthorized: trustsSystem || ca !== undefined,
+    // As in libpq, each of its modes verifies the chain if there is a root certificate.
+    rejectUnauthorized: ca !== undefined && sslMode !== "no-verify",
     checkServerIdentity: (_name, certificate) =>
-      (sslMode === "verify-full" || trustsSystem) && !(isIP(host) === 6 && hasAlternativeName(certificate, host))
+      checksName && !(isIP(host) === 6 && hasAlternativeName(certificate, host))
         ? checkServerIdentity(host, certificate)
         : undefined,
   };

@@ -132,6 +132,8 @@ export class PostgresJournal implements JournalDatabase {
         await this.#control.query(statement).catch(() => this.#control.query(statement));
       }
       for (const statement of optional.tuning) await this.#tryOptional(statement);
+      // A revocation fails if another server changes the same table at that moment. That server revokes afterwards.
+      await this.#tryOptional(optional.revokeDefaultGrants);
       if (initial.compactsByDefault) await this.#tryOptional(optional.createCompactingHead, values);
       await this.#control.query(this.#sql.createHead, values);
     } catch (error) {

@@ -216,6 +216,16 @@ export const optional = {
     text: `INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason, compacts_by_default)
       VALUES (1, $1, $2, $3, $4, true) ON CONFLICT (id) DO NOTHING`,
   },
+  /** Revokes what `ALTER DEFAULT PRIVILEGES` has granted on new tables, such as to the roles of a public data API. */
+  revokeDefaultGrants: {
+    text: `DO $$ DECLARE name text; BEGIN
+      FOR name IN
+        SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
+        FROM pg_class JOIN pg_default_acl ON defaclrole = relowner AND defaclnamespace IN (0, relnamespace), aclexplode(defaclacl)
+        WHERE pg_class.oid = 'etcd_head'::regclass AND defaclobjtype = 'r' AND grantee <> relowner
+      LOOP EXECUTE 'REVOKE ALL ON ${tables.join(", ")} FROM ' || name; END LOOP;
+    END $$`,
+  },
   awaitedStandbys: {
     text:
       "SELECT current_setting('synchronous_standby_names') AS names FROM pg_stat_activity " +

@@ -1,6 +1,6 @@
 export { type DerElement, derElements, derTags } from "./der.ts";
 export { maySign } from "./go-compatible-verification.ts";
-export { systemAuthoritiesFile } from "./system-cas.ts";
+export { systemAndNodeAuthorities, systemAuthoritiesFile } from "./system-cas.ts";
 export { TlsDialer, type TlsDialerOptions } from "./tls-dialer.ts";
 export { tlsFailure } from "./tls-failure.ts";
 export { explained, type KeyPair, pemBlocks, readCertificates, readKeyPair } from "./tls-files.ts";
