@@ -49,12 +49,29 @@ export interface Command<Context> {
    * Whether the command's name cannot be abbreviated. That keeps existing abbreviations of other commands unambiguous.
    */
   readonly isWhole?: boolean;
+  /** The full command lines to suggest for subcommands that do not exist here, by name. */
+  readonly insteadOf?: ReadonlyMap<string, string>;
   /** Runs the command. If absent, the command only prints its help. */
   readonly run?: (context: Context) => Promise<void> | void;
 }
 
 /** A command and its ancestors, in order from the root command down. */
 export type CommandPath<Context> = readonly [Command<Context>, ...Command<Context>[]];
+
+/** Returns a copy of a flag that refuses a second value, unless it is a list. */
+export function singleFlag(flag: Flag): Flag {
+  return { ...flag, isSingle: flag.kind !== "stringSlice" };
+}
+
+/** Applies `singleFlag` to the flags of a command and its subcommands. It is for commands that Go's tools lack. */
+export function withSingleFlags<Context>(command: Command<Context>): Command<Context> {
+  const { flags, commands } = command;
+  return {
+    ...command,
+    ...(flags && { flags: flags.map(singleFlag) }),
+    ...(commands && { commands: commands.map(withSingleFlags) }),
+  };
+}
 
 /** Returns the command at the end of a path. */
 export function lastOf<Context>(path: CommandPath<Context>): Command<Context> {

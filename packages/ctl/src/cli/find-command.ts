@@ -56,9 +56,12 @@ export function firstArgument<Context>(path: CommandPath<Context>, words: readon
   return -1;
 }
 
-/** Returns the top-level commands whose names resemble a mistyped one. */
-export function suggestionsFor<Context>(root: Command<Context>, typed: string): string[] {
-  const names = (root.commands ?? []).filter(({ isHidden }) => !isHidden).map(nameOf);
+/** Returns the commands that a user may have meant by an unknown subcommand. */
+export function suggestionsFor<Context>(parent: Command<Context>, typed: string): string[] {
+  const meant = parent.insteadOf?.get(typed);
+  if (meant !== undefined) return [meant];
+
+  const names = (parent.commands ?? []).filter(({ isHidden }) => !isHidden).map(nameOf);
   const wanted = typed.toLowerCase();
   return names.filter((name) => name.startsWith(wanted) || distance(wanted, name.toLowerCase()) <= 2).sort();
 }

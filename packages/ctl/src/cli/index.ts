@@ -8,7 +8,9 @@ export {
   inheritedFlags,
   lastOf,
   nameOf,
+  singleFlag,
   spellPath,
+  withSingleFlags,
 } from "./command.ts";
 export { completionScript, type Shell, shells } from "./completion-script.ts";
 export { findCommand } from "./find-command.ts";

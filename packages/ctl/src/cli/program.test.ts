@@ -145,7 +145,7 @@ test("help shows the commands by group, and a command's flags with their default
 });
 
 test("a command that only has subcommands shows its help", async () => {
-  const { out, code } = await run("member", "x");
+  const { out, code } = await run("member");
   assert.match(out, /^Members\n\nUsage:\n {2}tool member \[command\]\n\nAvailable Commands:\n {2}list {8}Lists\n/);
   assert.equal(code, 0);
 });

@@ -3,7 +3,7 @@
  * Generic usage errors are reported here, in cobra's wording.
  */
 import { goQuote } from "../text/index.ts";
-import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf, spellPath } from "./command.ts";
+import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, spellPath } from "./command.ts";
 import { completeWords } from "./complete-words.ts";
 import { findCommand, firstArgument, suggestionsFor } from "./find-command.ts";
 import { FlagValues } from "./flag-values.ts";
@@ -51,15 +51,16 @@ export async function runProgram<Context>(program: Program<Context>, words: read
 
   const { path, words: left } = findCommand(root, words);
   const stray = path.length === 1 ? firstArgument(path, left) : -1;
-  if (stray >= 0) {
-    output.err(`Error: ${unknownCommand(root, left[stray]!)}\nRun '${nameOf(root)} --help' for usage.\n`);
-    return 1;
-  }
+  if (stray >= 0) return refuseCommand(path, left[stray]!, output);
 
   const flags = new FlagValues([...flagsOf(path), helpFlag(path)]);
   const parsed = parseFlags(left, flags);
   const command = lastOf(path);
   const error = parsed.ok ? undefined : parsed.error;
+
+  // Go's tools print their help here and exit with 0, which a script takes for success.
+  const verb = parsed.ok && command.run === undefined && !flags.isOn("help") ? parsed.args[0] : undefined;
+  if (verb !== undefined && verb !== "help") return refuseCommand(path, verb, output);
 
   const isAsked = error === undefined && (flags.isOn("help") || command.run === undefined);
   if (isAsked) {
@@ -92,10 +93,14 @@ function noteOf({ helpNote }: { readonly helpNote?: string }): string {
   return helpNote === undefined ? "" : `${helpNote}\n`;
 }
 
-function unknownCommand<Context>(root: Command<Context>, word: string): string {
-  const alike = suggestionsFor(root, word);
+/** Reports that a command has no subcommand `word`, and returns the exit code. */
+function refuseCommand<Context>(path: CommandPath<Context>, word: string, output: Output): number {
+  const parent = spellPath(path);
+  const alike = suggestionsFor(lastOf(path), word);
   const hint = alike.length === 0 ? "" : `\n\nDid you mean this?\n${alike.map((name) => `\t${name}\n`).join("")}`;
-  return `unknown command ${goQuote(word)} for ${goQuote(nameOf(root))}${hint}`;
+  output.err(`Error: unknown command ${goQuote(word)} for ${goQuote(parent)}${hint}\n`);
+  output.err(`Run '${parent} --help' for usage.\n`);
+  return 1;
 }
 
 /**

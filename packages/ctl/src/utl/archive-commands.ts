@@ -2,7 +2,9 @@
  * `etcdutl snapshot list`, `verify` and `export`, and `restore` from a URL: the commands for the archive of a
  * continuous backup.
  */
+
 import type { Command } from "../cli/index.ts";
+import { singleFlag } from "../cli/index.ts";
 import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type RestoreOptions } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { defaultRevisionBump } from "../v3/index.ts";
@@ -167,7 +169,7 @@ export const archiveCommands: readonly Command<UtlSession>[] = [
 ];
 
 /** The flags that `etcdutl snapshot restore` takes only with a URL. */
-export const archiveRestoreFlags = [...pointFlags, ...archiveFlags];
+export const archiveRestoreFlags = [...pointFlags, ...archiveFlags].map(singleFlag);
 
 /** Throws an ExitError if a restore from a file was given a flag that only an archive supports. */
 export function refuseArchiveFlags({ flags }: UtlSession): void {

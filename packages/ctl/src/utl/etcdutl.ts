@@ -8,6 +8,7 @@ import {
   shells,
   showHelp,
   versionText,
+  withSingleFlags,
 } from "../cli/index.ts";
 import type { Archives, DataFiles, Provisioning, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
@@ -28,7 +29,19 @@ import {
 import { UtlSession } from "./utl-session.ts";
 import { withOwnerGuard } from "./with-owner-guard.ts";
 
-const rootCommand: Command<UtlSession> = {
+/** The commands that Go's etcdutl lacks. */
+const ownCommands = [
+  exportCommand,
+  initCommand,
+  certCommand,
+  rebuildCommand,
+  recoverCommand,
+  recoverQuorumCommand,
+  rejoinCommand,
+];
+
+/** The tree of all commands of `etcdutl`. */
+export const rootCommand: Command<UtlSession> = {
   use: "etcdutl",
   short: "An administrative command line tool for etcd3.",
   commonFlags: [
@@ -51,13 +64,7 @@ const rootCommand: Command<UtlSession> = {
     defragCommand,
     snapshotCommand,
     hashKvCommand,
-    exportCommand,
-    initCommand,
-    certCommand,
-    rebuildCommand,
-    recoverCommand,
-    recoverQuorumCommand,
-    rejoinCommand,
+    ...ownCommands.map(withSingleFlags),
     {
       use: "version",
       short: "Prints the version of etcdutl",

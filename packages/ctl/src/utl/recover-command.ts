@@ -9,7 +9,7 @@ import type { UtlSession } from "./utl-session.ts";
 
 const keeps = ["this", "cluster", "backup"] as const;
 
-const textFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage, isSingle: true });
+const textFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage });
 
 /** The flags that only `--keep backup` takes. */
 const restoreFlags: readonly Flag[] = [
@@ -17,7 +17,7 @@ const restoreFlags: readonly Flag[] = [
   { name: "skip-hash-check", kind: "bool", preset: "false", usage: "Accept a --snapshot without a valid checksum" },
   textFlag("name", "Name of the restored member (default: that of the last start)"),
   textFlag("initial-advertise-peer-urls", "Peer URLs of the restored member (default: those of the last start)"),
-  ...pointFlags.map((flag) => ({ ...flag, isSingle: true })),
+  ...pointFlags,
 ];
 
 /** Defines the command `etcdutl recover`. */
@@ -42,7 +42,6 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
       preset: "",
       usage: "The data to keep: this, cluster or backup",
       choices: keeps,
-      isSingle: true,
     },
     { name: "as-copy", kind: "bool", preset: "false", usage: "Make this copy a separate cluster" },
     { name: "cancel", kind: "bool", preset: "false", usage: "Withdraw a choice that the member has not acted on yet" },
@@ -54,7 +53,7 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
     },
     ...locationFlags,
     ...restoreFlags,
-    ...archiveFlags.map((flag) => ({ ...flag, isSingle: true })),
+    ...archiveFlags,
   ],
   async run(session) {
     const { flags, files, shell } = session;

@@ -1,6 +1,7 @@
 /** `etcdutl snapshot`, `hashkv`, `defrag`, `export`, `backup` and `migrate`. */
 
 import type { Command } from "../cli/index.ts";
+import { withSingleFlags } from "../cli/index.ts";
 import { ExitError, exitCodes, type RestoreOptions } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
 import { checkV2Data, warnOfLeftOut } from "../v3/index.ts";
@@ -168,7 +169,8 @@ export function restoreSnapshotFile(
 export const snapshotCommand: Command<UtlSession> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",
-  commands: [withJournalTarget(restoreCommand), statusCommand, ...archiveCommands],
+  commands: [withJournalTarget(restoreCommand), statusCommand, ...archiveCommands.map(withSingleFlags)],
+  insteadOf: new Map(["save", "backup-status"].map((name) => [name, `etcdctl snapshot ${name}`])),
 };
 
 /** Defines the command `etcdutl hashkv`. */

@@ -1,5 +1,5 @@
 /** Defines the command tree of `etcdctl` for the v3 API, and runs a command line. */
-import { type Command, type Program, runProgram } from "../cli/index.ts";
+import { type Command, type Program, runProgram, withSingleFlags } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";
 import { authCommand, roleCommand } from "./auth.ts";
 import { checkCommand } from "./check.ts";
@@ -32,7 +32,25 @@ import { userCommand } from "./user.ts";
 import { watchCommand } from "./watch.ts";
 import { witnessCommand } from "./witness.ts";
 
-const rootCommand: Command<Session> = {
+/** The commands that Go's etcdctl lacks. */
+const ownCommands = [
+  replicaCommand,
+  witnessCommand,
+  historyCommand,
+  rollbackCommand,
+  lsCommand,
+  exportCommand,
+  importCommand,
+  diffCommand,
+  topCommand,
+  doctorCommand,
+  usageCommand,
+  quotaCommand,
+  rateLimitCommand,
+];
+
+/** The tree of all commands of `etcdctl`. */
+export const rootCommand: Command<Session> = {
   use: "etcdctl",
   short: "A simple command line client for etcd3.",
   groups: Object.values(helpTitles),
@@ -52,8 +70,6 @@ const rootCommand: Command<Session> = {
     leaseCommand,
     memberCommand,
     snapshotCommand,
-    replicaCommand,
-    witnessCommand,
     makeMirrorCommand,
     lockCommand,
     electCommand,
@@ -61,17 +77,7 @@ const rootCommand: Command<Session> = {
     userCommand,
     roleCommand,
     checkCommand,
-    historyCommand,
-    rollbackCommand,
-    lsCommand,
-    exportCommand,
-    importCommand,
-    diffCommand,
-    topCommand,
-    doctorCommand,
-    usageCommand,
-    quotaCommand,
-    rateLimitCommand,
+    ...ownCommands.map(withSingleFlags),
     completionCommand,
     downgradeCommand,
     optionsCommand,

@@ -1,4 +1,4 @@
-export { runEtcdctl } from "./etcdctl.ts";
+export { rootCommand as etcdctlCommand, runEtcdctl } from "./etcdctl.ts";
 export { checkV2Data, warnOfLeftOut } from "./left-out.ts";
 export { ProgressLine } from "./progress-line.ts";
 export { defaultRevisionBump } from "./replica.ts";

@@ -1,12 +1,15 @@
 /** `etcdctl snapshot save`, and the `restore` and `status` subcommands that etcd 3.6 moved to `etcdutl`. */
+
 import { BoltFile } from "@etcd-ts/bbolt";
 import { type EtcdClient, services } from "@etcd-ts/client";
 import type { Command, Flag } from "../cli/index.ts";
+import { singleFlag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { backupStatusCommand } from "./backup-status.ts";
 import { reasonOf } from "./contacts.ts";
 import { errorText } from "./error-text.ts";
+import { switchFlag, textFlag } from "./flag.ts";
 import { variableOf } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
 import { checkV2Data, fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
@@ -129,29 +132,22 @@ async function warnOfOmissions(
   }
 }
 
+const restoreUsage = "See etcdutl snapshot restore --help";
 const restoreFlags: readonly Flag[] = [
+  ...["to-revision", "to-time", "timeline", "backup-key-file"].map((name) => singleFlag(textFlag(name, restoreUsage))),
   ...[
-    "to-revision",
-    "to-time",
-    "timeline",
-    "backup-key-file",
     "data-dir",
     "wal-dir",
     "name",
     "initial-cluster",
     "initial-cluster-token",
     "initial-advertise-peer-urls",
-  ].map((name): Flag => ({ name, kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" })),
-  { name: "bump-revision", kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" },
-  { name: "skip-hash-check", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
-  { name: "drop-v2", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
-  { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
+    "bump-revision",
+  ].map((name) => textFlag(name, restoreUsage)),
+  ...["skip-hash-check", "drop-v2", "mark-compacted"].map((name) => switchFlag(name, restoreUsage)),
 ];
 
-/**
- * Defines an `etcdctl snapshot` subcommand that forwards to `etcdutl`. If the subcommand did not exist, etcdctl would
- * print its help and exit with 0, which a script would mistake for success.
- */
+/** Defines an `etcdctl snapshot` subcommand that forwards to `etcdutl`, for scripts written before etcd 3.6. */
 function forwarded(name: string, own: readonly Flag[]): Command<Session> {
   return {
     use: `${name} <filename>`,
@@ -177,4 +173,7 @@ export const snapshotCommand: Command<Session> = {
   example,
   group: helpTitles.cluster,
   commands: [saveCommand, backupStatusCommand, forwarded("restore", restoreFlags), forwarded("status", [])],
+  insteadOf: new Map(
+    ["list", "verify", "export", "set-default", "prune"].map((name) => [name, `etcdutl snapshot ${name}`]),
+  ),
 };

@@ -1,6 +1,6 @@
 /** The syntax by which a command line names a source, and the flags that go with it. */
 import { keyFileFormats } from "@etcd-ts/data";
-import type { Flag } from "../../cli/index.ts";
+import { type Flag, singleFlag } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { goQuote, parseTime } from "../../text/index.ts";
 import { switchFlag, textFlag } from "../flag.ts";
@@ -20,7 +20,7 @@ export const sourceFlags: readonly Flag[] = [
     choices: keyFileFormats,
   }),
   switchFlag("nested", "Read the nested maps and lists of a JSON or YAML file as paths, joined with /"),
-];
+].map(singleFlag);
 
 /** The flags of a command that reads the cluster unless it is given another source. */
 export const fromFlags: readonly Flag[] = [
