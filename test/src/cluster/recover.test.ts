@@ -151,6 +151,13 @@ test("a rollback takes a time, and so does --keep backup, even on a corrupt stor
   await recover(member, "--keep", "backup", "--to-time", time);
   await cluster.run(member);
   assert.deepEqual([await has(member, "old"), await has(member, "new")], [true, false]);
+
+  // A second recovery to the same point must not reuse the revisions of the first.
+  await member.process!.stop();
+  assert.doesNotMatch(await recover(member, "--keep", "backup", "--to-time", time), /reuses revisions/);
+  await cluster.run(member);
+  const get = ["--endpoints", member.process!.endpoint, "get", "old", "--write-out=json"];
+  assert.match((await runProgram(bin("etcdctl"), get)).stdout, /"revision":20000000\d\d,/);
 });
 
 test("recover refuses contradictory flags and a directory without data", async (t) => {

@@ -113,8 +113,10 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
     const parts = partsOf(source);
     const { revisionBump } = options;
     const historyMax = revisionBump > 0 ? restoredHistoryMax : undefined;
+    const seenRevision =
+      options.seenRevision === undefined ? undefined : Math.max(options.seenRevision, plan.highestRevision);
     let point!: ArchivePoint;
-    await restoreMember(parts.ports, options, async (backend) => {
+    await restoreMember(parts.ports, { ...options, seenRevision }, async (backend) => {
       const replay = await restorePoint({ ...parts, backend, historyMax }, plan, source);
       replay.close();
       warnOfLeftOut(source, "backup", replay.state);
@@ -124,7 +126,7 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
       return point.revision;
     });
 
-    if (revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
+    if (revisionBump > 0 && (seenRevision ?? point.revision) + revisionBump <= plan.highestRevision) {
       parts.warn(
         `the archive reaches revision ${plan.highestRevision}, ` +
           "so the restored cluster reuses revisions that clients may have seen. " +

@@ -53,6 +53,7 @@ export async function planRestore(ports: OfflinePorts, choice: Restoring): Promi
       // The cluster ID must differ from that of the members which still have the old data.
       initialClusterToken: formatId(random.uint64()),
       revisionBump,
+      seenRevision: survivor?.revision ?? 0,
     };
 
     await removeScratch(disk, scratch);

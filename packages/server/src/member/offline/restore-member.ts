@@ -51,6 +51,11 @@ export interface RestoreOptions
    * snapshot get a "compacted" error instead of stale data. 0 leaves the revisions unchanged.
    */
   readonly revisionBump: number;
+  /**
+   * The highest revision that clients are known to have seen. If it is set, the bump counts from it, or from a higher
+   * revision of the snapshot or archive. It suits only a single member, because each host may know another revision.
+   */
+  readonly seenRevision?: number | undefined;
   /** Checks the snapshot. Runs while the store is written, after the directory is marked as incomplete. */
   readonly verify?: (() => Promise<void>) | undefined;
 }
@@ -78,7 +83,7 @@ export async function restoreMember(
   assert(self !== undefined, "a checked initial cluster contains this member");
   const identity = { memberId: self.id, clusterId };
 
-  const { revisionBump, verify } = options;
+  const { revisionBump, seenRevision, verify } = options;
   checkBump(0, revisionBump);
 
   const paths = memberPaths(options);
@@ -87,7 +92,7 @@ export async function restoreMember(
     try {
       const [verified, filled] = await Promise.allSettled([
         verify?.(),
-        fillStore(backend, { content, members, revisionBump }),
+        fillStore(backend, { content, members, revisionBump, seenRevision }),
       ]);
 
       // Report a checksum mismatch first, because it explains any other failure.
@@ -136,17 +141,17 @@ function checkBump(revision: number, revisionBump: number): void {
   );
 }
 
-interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
+interface StoreContent extends Pick<RestoreOptions, "revisionBump" | "seenRevision"> {
   readonly content: AsyncIterable<BackendPair> | FillStore;
   readonly members: readonly ReadonlyMember[];
 }
 
 /** Fills and commits the store. Returns its log position, and whether the pairs of a file included v2 data. */
-async function fillStore(backend: Backend, { content, members, revisionBump }: StoreContent) {
+async function fillStore(backend: Backend, { content, members, revisionBump, seenRevision = 0 }: StoreContent) {
   const newest = { revision: 0 };
   if (typeof content === "function") newest.revision = await content(backend);
   else await backend.replace(revisionBump === 0 ? content : noting(content, newest));
-  if (revisionBump > 0) bumpRevision(backend, { from: newest.revision, revisionBump });
+  if (revisionBump > 0) bumpRevision(backend, { from: Math.max(newest.revision, seenRevision), revisionBump });
 
   const hasV2 = backend.slice(buckets.v2, { start: new Uint8Array(0), limit: 1 }).length > 0;
   const metadata = stageBootstrap(backend, members);
