@@ -24,7 +24,7 @@ test("a watch reports once that no member is reachable, and keeps retrying", asy
   assert.equal(triesLeft, -1);
   assert.match(
     complaints.join(""),
-    /^Warning: the watch will resume when a member is reachable: .*ENOTDIR.*\n[^\n]*enough/,
+    /^Warning: the watch was interrupted, and tries to resume: .*ENOTDIR.*\n[^\n]*enough/,
   );
 });
 

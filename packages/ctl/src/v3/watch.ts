@@ -93,7 +93,7 @@ async function followWatch(session: Session, { request, program }: Following): P
   let isCut = false;
   const onCut = (error: EtcdError | undefined): void => {
     if (isCut || error?.grpc !== grpcCodes.unavailable) return;
-    shell.err(`Warning: the watch will resume when a member is reachable: ${error.message}\n`);
+    shell.err(`Warning: the watch was interrupted, and tries to resume: ${error.message}\n`);
     isCut = true;
   };
   const client = await session.client();

@@ -197,7 +197,7 @@ function emptyStartFault(view: ClusterView, members: readonly Reporting[]): Omit
   const condition = "this cluster is to replace the one in the backup, and all its members are stopped";
   return {
     ...fault,
-    message: situation,
+    message: `${situation} To restore, first stop every member. Then run the commands, and start the members again.`,
     steps: [{ action, host: nameOf(member), condition }, ...rejoinSteps(view, member)],
   };
 }
