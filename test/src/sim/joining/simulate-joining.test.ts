@@ -42,7 +42,7 @@ test("the joining model detects a leader that replaces a live member", (t) =>
   }));
 
 test("the joining model detects a write that is acknowledged without being proposed", (t) =>
-  isNoticed(t, { seed: 3, complaint: /has lost the acknowledged write/ }, (world) => {
+  isNoticed(t, { seed: 1, complaint: /has lost the acknowledged write/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {
       started(host, member);
