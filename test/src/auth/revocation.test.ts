@@ -114,7 +114,9 @@ for (const [kind, flag] of Object.entries(tokenKinds)) {
 test("a JWT administers until its user's password changes, and a deleted user's credentials do nothing", async () => {
   const member = await SecuredMember.start(dir, [`--auth-token=${tokenKinds.JWT}`]);
   await member.v3("auth/enable");
-  const [root, admin, alice] = [await member.token("root"), await member.token("admin"), await member.token("alice")];
+  const root = await member.token("root");
+  const admin = await member.token("admin");
+  const alice = await member.token("alice");
   const statusOf = async (path: string, credential: object, body = {}) =>
     (await httpCall(member.address, `POST /v3/${path}`, { ...credential, body })).status;
 
@@ -148,7 +150,8 @@ test("the watches of a deleted v2 user deliver nothing, in any dialect", async (
     const headers = { authorization: basic(name, `${name}-v2`).authorization! };
     return urls.map((url) => collect(overHttp(url, { headers })));
   };
-  const [revoked, kept] = [open("bob"), open("root")];
+  const revoked = open("bob");
+  const kept = open("root");
   await eventually("every watch is open", async () => {
     const { text } = await httpCall(member.address, "GET /v2/stats/store");
     return text.includes(`"watchers":${2 * urls.length}`) || undefined;

@@ -165,7 +165,7 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
   if (failure !== undefined || joining?.isEnding) {
     await listeners.giveUp();
     await stop(0);
-    if (!joining?.isEnding) throw failure;
+    if (failure !== undefined && !joining?.isEnding) throw failure;
     return { ending: await ended, peerUrls: peerUrlsOfOthers(member) };
   }
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
