@@ -118,7 +118,7 @@ test("logging in again for a new watch does not make an existing idle watch resu
   await expectEvent(cluster, { watcher: quiet, key: "stable/a" });
 });
 
-test("after a change of password, a new watch and a lease fail without a retry storm, and an established watch continues", async () => {
+test("after a change of password, watches and a lease fail without a retry storm", async () => {
   using cluster = await start();
   const ann = cluster.client("ann");
   const old = await watching(cluster, { user: ann, key: "stable/a" });
@@ -129,7 +129,7 @@ test("after a change of password, a new watch and a lease fail without a retry s
   await cluster.until(() => lease.signal.aborted, 6_000);
   assert.equal(lease.signal.reason.cause.code, "authFailed");
   assert.ok(cluster.requests.length - before < 20, `${cluster.requests.length - before} streams and logins`);
-  await expectEvent(cluster, { watcher: old, key: "stable/a" });
+  await assert.rejects(cluster.finish(old.next()), { code: "authFailed" });
 });
 
 test("a client with a fixed token that is outdated fails calls and new watches at once, but keeps its existing watches", async () => {
