@@ -40,6 +40,7 @@ export const releasedCommits = [
   { commit: "0fb3d1fb", hasAuth: true, isStoreMigrated: false },
   { commit: "0a243e62", hasAuth: true, isStoreMigrated: false },
   { commit: "c80cd9f1", hasAuth: true, isStoreMigrated: false },
+  { commit: "e91f2b55", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
 /** A built source tree, from which members can be started. */
