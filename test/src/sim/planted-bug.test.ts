@@ -155,7 +155,7 @@ const worlds: readonly TestedWorld[] = [
   {
     name: "the joining model",
     phases: [...basics, ...joining, ...snapshots, "removal"],
-    pins: { "snapshot transfer": 3, "snapshot install": 3, removal: 3 },
+    pins: { "snapshot transfer": 3, "snapshot install": 3, removal: 13 },
     complaintsOf: async ({ seed, mutation }) =>
       (await simulateJoining(seed, (world) => Object.assign(world, { mutation }))).complaints,
   },

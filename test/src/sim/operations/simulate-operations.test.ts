@@ -92,7 +92,7 @@ const pins: readonly Pin[] = [
     mutate: withoutWritePause,
     features: { ...pair, size: 4 },
     script: ["abandonRecovery"],
-    seed: 3,
+    seed: 1,
     complaint: /both commit, although an operator has chosen/,
   },
   {

@@ -295,8 +295,10 @@ export class BackupMachine {
     const { timeline, generationIndex = 0 } = readTimelineRecord(v2);
     if (timeline === undefined || generation === undefined || generationIndex >= generation.index) return;
 
-    // The revision at the branch point is not stored. An entry adds at most one revision, so this is a lower bound.
-    const revision = Math.max(1, store.currentRevision - (store.appliedIndex - generation.commit));
+    // The revision at the branch point is not stored, so record a lower bound. An entry adds at most one revision,
+    // except for a revision bump, which also compacts.
+    const estimate = store.currentRevision - (store.appliedIndex - generation.commit);
+    const revision = store.compactRevision > estimate ? 1 : Math.max(1, estimate);
     this.#leave("forced", { index: generation.commit, revision });
   }
 
