@@ -24,6 +24,9 @@ const abandonedLease = 100n;
 /** The timeout of the real peer transport. */
 const peerTimeoutMs = 5_000;
 
+/** Fast links that keep their messages in order, as TCP does. A reordered append counts as a failure, not slowness. */
+const nearby = { oneWayMs: 0.5, bytesPerMs: 131_072 };
+
 /** One way of being slow, and the progress that the cluster must still make. */
 interface Slowness {
   readonly name: string;
@@ -124,7 +127,7 @@ class SlownessSimulation {
   }
 
   async #runSlowly(): Promise<void> {
-    const { disks, distance, elections = 0 } = this.#slowness;
+    const { disks, distance = nearby, elections = 0 } = this.#slowness;
     const all = this.#hosts;
     const leader = all.find(({ life }) => life!.member!.isLeader)!;
     const member = leader.life!.member!;
