@@ -1,5 +1,5 @@
 /** Runs `etcdctl` for the API version in `ETCDCTL_API`, which defaults to 3. */
-import { ExitError, exitCodes, type Shell } from "./ports/index.ts";
+import { commandError, type Shell } from "./ports/index.ts";
 import { runEtcdctlV2 } from "./v2/index.ts";
 import { runEtcdctl as runV3 } from "./v3/index.ts";
 
@@ -8,5 +8,5 @@ export function runEtcdctl(shell: Shell): Promise<number> {
   const version = shell.env["ETCDCTL_API"] ?? "";
   if (version === "" || version === "3") return runV3(shell);
   if (version === "2") return runEtcdctlV2(shell);
-  throw new ExitError(exitCodes.error, `unsupported API version ${version}`);
+  throw commandError(`unsupported API version ${version}`);
 }

@@ -4,7 +4,7 @@
  * disk is full, discards all later output.
  */
 import { writeSync } from "node:fs";
-import { ExitError, exitCodes, type Piece } from "../ports/index.ts";
+import { commandError, ExitError, exitCodes, type Piece } from "../ports/index.ts";
 import { bytesOf, fileErrorText } from "../text/index.ts";
 
 const waitingBytesMax = 65_536;
@@ -54,7 +54,7 @@ export class Output {
       this.#failedStreams.add(stream);
       const failure = Object.assign(error as Error & { code?: string }, { path: "/dev/stdout" });
       if (failure.code === "EPIPE") this.#onError(new ExitError(exitCodes.brokenPipe));
-      else if (stream === 1) this.#onError(new ExitError(exitCodes.error, fileErrorText(failure)));
+      else if (stream === 1) this.#onError(commandError(fileErrorText(failure)));
     }
   }
 }

@@ -4,7 +4,7 @@
  */
 
 /** The kinds of flags, each with its own parser and its own type name in the usage. */
-export type FlagKind = "string" | "bool" | "int" | "int64" | "uint" | "duration" | "stringSlice";
+export type FlagKind = "string" | "bool" | "int" | "uint" | "duration" | "stringSlice";
 
 /** One flag: `--name`, and `-short` where it has one. */
 export interface Flag {

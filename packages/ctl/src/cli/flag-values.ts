@@ -13,7 +13,6 @@ const readers: Readonly<Record<FlagKind, (text: string) => Read<Value>>> = {
   string: (text) => ({ ok: true, value: text }),
   bool: parseBoolean,
   int: (text) => parseInteger(text, { base: 0, signed: true }),
-  int64: (text) => parseInteger(text, { base: 0, signed: true }),
   uint: (text) => parseInteger(text, { base: 0, signed: false }),
   duration: (text) => readGoDuration(text, goQuote),
   stringSlice: parseCsvLine,
@@ -77,7 +76,7 @@ export class FlagValues {
 
   /** Returns the value of an integer flag. */
   integer(name: string): bigint {
-    return this.#value(name, "int", "int64", "uint") as bigint;
+    return this.#value(name, "int", "uint") as bigint;
   }
 
   /** Returns the value of an integer flag, clamped to the integers that a `number` holds exactly. */

@@ -1,3 +1,4 @@
+export { onlyArgument, refuseArguments } from "./arguments.ts";
 export {
   type Command,
   type CommandPath,
@@ -14,6 +15,7 @@ export {
 } from "./command.ts";
 export { completionScript, type Shell, shells } from "./completion-script.ts";
 export { findCommand } from "./find-command.ts";
+export { countFlag, durationFlag, listFlag, numberFlag, switchFlag, textFlag } from "./flag.ts";
 export { FlagValues } from "./flag-values.ts";
 export { type Arguments, parseFlags } from "./parse-flags.ts";
 export { type Invocation, type Output, type Program, runProgram, showHelp } from "./program.ts";

@@ -18,7 +18,7 @@ const root: Command<Call> = {
       short: "Gets it",
       group: "Things",
       flags: [
-        { name: "limit", kind: "int64", preset: "0", usage: "most of them" },
+        { name: "limit", kind: "int", preset: "0", usage: "most of them" },
         { name: "order", short: "o", kind: "string", preset: "up", usage: "order", choices: ["up", "down"] },
         { name: "all", short: "a", kind: "bool", preset: "false", usage: "all of them" },
         { name: "quick", short: "q", kind: "bool", preset: "false", usage: "quickly" },

@@ -62,7 +62,6 @@ const valueWords = {
   string: " string",
   bool: "",
   int: " int",
-  int64: " int",
   uint: " uint",
   duration: " duration",
   stringSlice: " strings",

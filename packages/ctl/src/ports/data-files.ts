@@ -39,3 +39,9 @@ export interface DataFiles {
   /** Returns whether a directory contains an etcd-ts store. */
   hasStore(dataDir: string): Promise<boolean>;
 }
+
+/** The size of every database file is a multiple of this many bytes. */
+export const blockBytes = 512;
+
+/** The size of the SHA-256 checksum that follows the database in a complete snapshot. */
+export const checksumBytes = 32;

@@ -1,7 +1,7 @@
 export type { ArchivePoint, ArchiveSource, ListedTimeline, RestoreOptions } from "@etcd-ts/server/node";
 export type { ReadPage, UseArchive } from "./archive-reading.ts";
 export type { Archives } from "./archives.ts";
-export type { DataFile, DataFiles, InputFile } from "./data-files.ts";
+export { blockBytes, checksumBytes, type DataFile, type DataFiles, type InputFile } from "./data-files.ts";
 export type {
   CaRequest,
   CertificateRequest,
@@ -15,10 +15,12 @@ export type {
   Revocation,
 } from "./provisioning.ts";
 export {
+  commandError,
   type Ending,
   ExitError,
   exitCodes,
   type FileWriter,
+  failCommand,
   type Line,
   type PageRequest,
   type PageResponse,
@@ -26,4 +28,5 @@ export {
   type Piece,
   passwordOf,
   type Shell,
+  usageError,
 } from "./shell.ts";

@@ -159,6 +159,21 @@ export class ExitError extends Error {
   }
 }
 
+/** Returns the error for wrong arguments or flags. */
+export function usageError(message: string): ExitError {
+  return new ExitError(exitCodes.badArgs, message);
+}
+
+/** Returns an error that prints the message and exits with code 1. */
+export function commandError(message: string): ExitError {
+  return new ExitError(exitCodes.error, message);
+}
+
+/** Throws the message of any error as a `commandError`. */
+export function failCommand(error: Error): never {
+  throw commandError(error.message);
+}
+
 /** The exit codes of etcdctl, on which scripts depend. */
 export const exitCodes = {
   error: 1,

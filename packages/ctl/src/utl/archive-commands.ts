@@ -3,11 +3,11 @@
  * continuous backup.
  */
 
+import { defaultRevisionBump } from "@etcd-ts/server";
 import type { Command } from "../cli/index.ts";
 import { singleFlag } from "../cli/index.ts";
-import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type RestoreOptions } from "../ports/index.ts";
+import { type ArchivePoint, type ListedTimeline, type RestoreOptions, usageError } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
-import { defaultRevisionBump } from "../v3/index.ts";
 import {
   archiveFlags,
   describePoint,
@@ -21,7 +21,6 @@ import {
 import { timelineCommands } from "./timeline-commands.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const pointJson = (point: ArchivePoint) => ({ revision: point.revision, time: timeOf(point) });
 
 const listCommand: Command<UtlSession> = {
@@ -137,7 +136,7 @@ Like every etcd snapshot file, it is not encrypted.`,
     const { shell, args, flags, archives } = session;
     const [, path] = args;
     if (path === undefined || args.length !== 2)
-      throw refuse("snapshot export requires two arguments: the URL of the archive and a file name");
+      throw usageError("snapshot export requires two arguments: the URL of the archive and a file name");
 
     const chosen = { ...pointOf(session), scratchDir: flags.text("scratch-dir") || undefined };
     const partPath = `${path}.part`;
@@ -175,7 +174,7 @@ export const archiveRestoreFlags = [...pointFlags, ...archiveFlags].map(singleFl
 export function refuseArchiveFlags({ flags }: UtlSession): void {
   const given = archiveRestoreFlags.find(({ name }) => flags.isSet(name));
   if (given !== undefined)
-    throw refuse(`--${given.name} needs the URL of an archive, such as file:///var/backups/etcd, not a file name`);
+    throw usageError(`--${given.name} needs the URL of an archive, such as file:///var/backups/etcd, not a file name`);
 }
 
 /** Runs `etcdutl snapshot restore URL`. */
@@ -186,7 +185,7 @@ export async function restoreFromArchive(
   const { flags, shell, archives } = session;
   const revisionBump = flags.isSet("bump-revision") ? Number(flags.integer("bump-revision")) : defaultRevisionBump;
   if (flags.isSet("mark-compacted") && flags.isOn("mark-compacted") !== revisionBump > 0) {
-    throw refuse(
+    throw usageError(
       "a bumped revision is always marked compacted: omit --mark-compacted, " +
         "and pass --bump-revision 0 to keep the history",
     );

@@ -1,75 +1,51 @@
 /** The flags that select an archive and a point in it, shared by the `etcdutl snapshot` commands. */
-import type { Flag } from "../cli/index.ts";
-import { type ArchivePoint, type ArchiveSource, ExitError, exitCodes } from "../ports/index.ts";
+import { type Flag, numberFlag, textFlag } from "../cli/index.ts";
+import { type ArchivePoint, type ArchiveSource, commandError, ExitError, usageError } from "../ports/index.ts";
 import { parseTime } from "../text/index.ts";
 import { ProgressLine } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /** The flags needed to read an archive: its encryption key and the timeline. */
 export const archiveFlags: readonly Flag[] = [
-  { name: "backup-key-file", kind: "string", preset: "", usage: "Path to the key of an encrypted archive" },
-  {
-    name: "timeline",
-    kind: "string",
-    preset: "",
-    usage: "Timeline of the archive, as shown by snapshot list (default: the current one)",
-  },
+  textFlag("backup-key-file", "Path to the key of an encrypted archive"),
+  textFlag("timeline", "Timeline of the archive, as shown by snapshot list (default: the current one)"),
 ];
 
 /** The flags that select the restore point in an archive: by revision, time or log index. */
 export const pointFlags: readonly Flag[] = [
-  {
-    name: "to-revision",
-    kind: "int64",
-    preset: "0",
-    usage: "Revision to restore from the archive (default: the newest)",
-  },
-  {
-    name: "to-time",
-    kind: "string",
-    preset: "",
-    usage: "Time to restore from the archive, in RFC 3339 format: 2026-01-31T09:30:00Z",
-  },
-  {
-    name: "to-index",
-    kind: "int64",
-    preset: "0",
-    usage: "Log index to restore from the archive, as printed by the restore of another member",
-  },
+  numberFlag("to-revision", "Revision to restore from the archive (default: the newest)"),
+  textFlag("to-time", "Time to restore from the archive, in RFC 3339 format: 2026-01-31T09:30:00Z"),
+  numberFlag("to-index", "Log index to restore from the archive, as printed by the restore of another member"),
 ];
 
 /** The `--scratch-dir` flag, for commands that restore an archive into a temporary store. */
-export const scratchFlag: Flag = {
-  name: "scratch-dir",
-  kind: "string",
-  preset: "",
-  usage: "Folder for the temporary store, which is as large as a member's (default: the system's temporary folder)",
-};
-
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
+export const scratchFlag: Flag = textFlag(
+  "scratch-dir",
+  "Folder for the temporary store, which is as large as a member's (default: the system's temporary folder)",
+);
 
 /** Returns the restore point that `pointFlags` select. Throws an ExitError if the flags are invalid. */
 export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision" | "toTimeMs" | "toIndex"> {
   const [given, other] = pointFlags.map(({ name }) => name).filter((name) => flags.isSet(name));
-  if (other !== undefined) throw refuse(`--${given} and --${other} cannot be used together`);
+  if (other !== undefined) throw usageError(`--${given} and --${other} cannot be used together`);
   if (given === undefined) return {};
   if (given === "to-time") return { toTimeMs: timeFlag(flags.text(given)) };
 
   if (given === "to-index") {
     const toIndex = Number(flags.integer(given));
-    if (toIndex < 0) throw refuse("--to-index must not be negative");
+    if (toIndex < 0) throw usageError("--to-index must not be negative");
     return { toIndex };
   }
 
   const toRevision = Number(flags.integer("to-revision"));
-  if (toRevision < 1) throw refuse("--to-revision must be at least 1; omit it to restore the newest revision");
+  if (toRevision < 1) throw usageError("--to-revision must be at least 1; omit it to restore the newest revision");
   return { toRevision };
 }
 
 function timeFlag(text: string): number {
   const timeMs = parseTime(text);
   if (timeMs !== undefined) return timeMs;
-  throw refuse(
+  throw usageError(
     `invalid --to-time ${JSON.stringify(text)}: use RFC 3339 with a time zone, such as 2026-01-31T09:30:00Z`,
   );
 }
@@ -103,7 +79,7 @@ export async function readingArchive<Result>(
       },
     });
   } catch (error) {
-    throw error instanceof ExitError ? error : new ExitError(exitCodes.error, (error as Error).message);
+    throw error instanceof ExitError ? error : commandError((error as Error).message);
   } finally {
     clear();
   }
@@ -121,5 +97,5 @@ export function describePoint(point: ArchivePoint): string {
 
 /** Throws an ExitError unless there is exactly one argument, which is taken as the URL of the archive. */
 export function requireUrl({ args }: UtlSession, command: string): void {
-  if (args.length !== 1) throw refuse(`snapshot ${command} requires exactly one argument, the URL of the archive`);
+  if (args.length !== 1) throw usageError(`snapshot ${command} requires exactly one argument, the URL of the archive`);
 }

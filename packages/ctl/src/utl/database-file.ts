@@ -2,7 +2,7 @@
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { DecodeError, KeyValue } from "@etcd-ts/proto";
 import { crc32c } from "@node-rs/crc32";
-import { type DataFile, type DataFiles, ExitError, exitCodes } from "../ports/index.ts";
+import { commandError, type DataFile, type DataFiles } from "../ports/index.ts";
 import { fileErrorText, textOf } from "../text/index.ts";
 
 /**
@@ -15,13 +15,13 @@ export async function readingDatabase<T>(
   use: (database: BoltFile, file: DataFile) => Promise<T>,
 ): Promise<T> {
   const file = await files.open(path).catch((error: Error) => {
-    throw new ExitError(exitCodes.error, fileErrorText(error).replace(/^open /, "stat "));
+    throw commandError(fileErrorText(error).replace(/^open /, "stat "));
   });
   try {
     return await use(await BoltFile.open(file), file);
   } catch (error) {
     if (!isDamage(error)) throw error;
-    throw new ExitError(exitCodes.error, `snapshot file integrity check failed: ${error.message}`);
+    throw commandError(`snapshot file integrity check failed: ${error.message}`);
   } finally {
     await file.close();
   }
@@ -83,13 +83,13 @@ const plainBytes = 17;
 
 function revisionOf(key: Uint8Array): RecordRevision {
   if (key.length !== plainBytes && key.length !== plainBytes + 1) {
-    throw new ExitError(exitCodes.error, `snapshot file integrity check failed: a revision of ${key.length} bytes`);
+    throw commandError(`snapshot file integrity check failed: a revision of ${key.length} bytes`);
   }
 
   const main = new DataView(key.buffer, key.byteOffset, key.byteLength).getBigUint64(0);
   if (main > Number.MAX_SAFE_INTEGER) {
     const reason = `the file holds revision ${main}, and this release supports revisions up to 2^53 - 1`;
-    throw new ExitError(exitCodes.error, `${reason}: use the etcdutl of Go's etcd`);
+    throw commandError(`${reason}: use the etcdutl of Go's etcd`);
   }
 
   return { main: Number(main), isTombstone: key.length > plainBytes };
@@ -125,9 +125,9 @@ export async function hashKeys(database: BoltFile, wanted: number): Promise<Keys
   const compacted = Math.max(0, ...compactions.map((value) => (value === undefined ? 0 : revisionOf(value).main)));
   let last = Math.max(1, compacted);
   for await (const { main } of recordsOf(database)) last = Math.max(last, main);
-  if (wanted > last) throw new ExitError(exitCodes.error, "mvcc: required revision is a future revision");
+  if (wanted > last) throw commandError("mvcc: required revision is a future revision");
   if (wanted > 0 && wanted < compacted) {
-    throw new ExitError(exitCodes.error, "mvcc: required revision has been compacted");
+    throw commandError("mvcc: required revision has been compacted");
   }
 
   const revision = wanted === 0 ? last : wanted;

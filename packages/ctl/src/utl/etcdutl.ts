@@ -2,11 +2,13 @@
 import {
   type Command,
   completionScript,
+  durationFlag,
   type Program,
   runProgram,
   type Shell as ShellName,
   shells,
   showHelp,
+  textFlag,
   versionText,
   withSingleFlags,
 } from "../cli/index.ts";
@@ -45,20 +47,14 @@ export const rootCommand: Command<UtlSession> = {
   use: "etcdutl",
   short: "An administrative command line tool for etcd3.",
   commonFlags: [
-    {
-      name: "timeout",
-      kind: "duration",
+    durationFlag("timeout", "time to wait to obtain a file lock on db file, 0 to block indefinitely", {
       preset: "10s",
-      usage: "time to wait to obtain a file lock on db file, 0 to block indefinitely",
-    },
-    {
-      name: "write-out",
+    }),
+    textFlag("write-out", "set the output format (fields, json, protobuf, simple, table)", {
       short: "w",
-      kind: "string",
       preset: "simple",
-      usage: "set the output format (fields, json, protobuf, simple, table)",
       choices: formats,
-    },
+    }),
   ],
   commands: [
     defragCommand,

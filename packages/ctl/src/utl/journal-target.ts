@@ -2,8 +2,8 @@
  * Adds `--journal-url` to `snapshot restore`: the restore goes to a temporary directory, and from there into a new
  * journal.
  */
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, textFlag } from "../cli/index.ts";
+import { commandError, ExitError, usageError } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /**
@@ -18,14 +18,13 @@ export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSess
   const usage = "Restore to a new journal in this PostgreSQL database; --data-dir then only holds temporary files";
   return {
     ...restore,
-    flags: [...(restore.flags ?? []), { name: "journal-url", kind: "string", preset: "", usage }],
+    flags: [...(restore.flags ?? []), textFlag("journal-url", usage)],
     async run(session) {
       const { flags, files, shell } = session;
       if (!flags.isSet("journal-url")) return restore.run!(session);
 
       const raftFlag = raftFlags.find((name) => flags.isSet(name));
-      if (raftFlag !== undefined)
-        throw new ExitError(exitCodes.badArgs, `--${raftFlag} cannot be used with --journal-url`);
+      if (raftFlag !== undefined) throw usageError(`--${raftFlag} cannot be used with --journal-url`);
 
       const restoring = files.restoreToJournal({
         url: flags.text("journal-url"),
@@ -37,7 +36,7 @@ export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSess
         },
       });
       const location = await restoring.catch((error: Error) => {
-        throw error instanceof ExitError ? error : new ExitError(exitCodes.error, error.message);
+        throw error instanceof ExitError ? error : commandError(error.message);
       });
       shell.err(`created the journal at ${location}: start servers with --journal-url and empty data directories\n`);
     },

@@ -1,7 +1,7 @@
 /** `etcdutl recover`: lists the data that a member can go on with, and carries out the operator's choice. */
 
-import type { Command, Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, switchFlag, textFlag } from "../cli/index.ts";
+import { commandError, usageError } from "../ports/index.ts";
 import { archiveFlags, pointFlags, pointOf } from "./archive-source.ts";
 import { cancelRecovery, locationFlags } from "./recover-quorum-command.ts";
 import { restoreSnapshotFile } from "./utl-commands.ts";
@@ -9,12 +9,10 @@ import type { UtlSession } from "./utl-session.ts";
 
 const keeps = ["this", "cluster", "backup"] as const;
 
-const textFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage });
-
 /** The flags that only `--keep backup` takes. */
 const restoreFlags: readonly Flag[] = [
   textFlag("snapshot", "Snapshot file to restore instead of the continuous backup"),
-  { name: "skip-hash-check", kind: "bool", preset: "false", usage: "Accept a --snapshot without a valid checksum" },
+  switchFlag("skip-hash-check", "Accept a --snapshot without a valid checksum"),
   textFlag("name", "Name of the restored member (default: that of the last start)"),
   textFlag("initial-advertise-peer-urls", "Peer URLs of the restored member (default: those of the last start)"),
   ...pointFlags,
@@ -34,23 +32,15 @@ export const recoverCommand: Command<UtlSession> = {
 A server that logs "waiting for an operator" may keep running, and acts on the choice by itself. Stop any other first.`,
   example: "  etcdutl recover --data-dir /var/lib/etcd\n  etcdutl recover --data-dir /var/lib/etcd --keep this",
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory" },
+    textFlag("data-dir", "Path to the data directory"),
     textFlag("config-file", "The member's config file, for its directories, name, peer URLs and backup"),
-    {
-      name: "keep",
-      kind: "string",
-      preset: "",
-      usage: "The data to keep: this, cluster or backup",
-      choices: keeps,
-    },
-    { name: "as-copy", kind: "bool", preset: "false", usage: "Make this copy a separate cluster" },
-    { name: "cancel", kind: "bool", preset: "false", usage: "Withdraw a choice that the member has not acted on yet" },
-    {
-      name: "accept-data-loss",
-      kind: "bool",
-      preset: "false",
-      usage: "With --keep this: go on although other members run or have more, and let them set their writes aside",
-    },
+    textFlag("keep", "The data to keep: this, cluster or backup", { choices: keeps }),
+    switchFlag("as-copy", "Make this copy a separate cluster"),
+    switchFlag("cancel", "Withdraw a choice that the member has not acted on yet"),
+    switchFlag(
+      "accept-data-loss",
+      "With --keep this: go on although other members run or have more, and let them set their writes aside",
+    ),
     ...locationFlags,
     ...restoreFlags,
     ...archiveFlags,
@@ -86,32 +76,33 @@ A server that logs "waiting for an operator" may keep running, and acts on the c
         onReport: print,
       });
     } catch (error) {
-      throw new ExitError(exitCodes.error, (error as Error).message);
+      throw commandError((error as Error).message);
     }
   },
 };
 
 /** Returns the choice in the flags, if there is one. Throws an ExitError if the flags contradict each other. */
 function keepOf({ flags, args }: UtlSession): (typeof keeps)[number] | "copy" | undefined {
-  const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
-  if (args.length > 0) throw refuse(`unexpected argument ${JSON.stringify(args[0])}: pass the choice as --keep`);
+  if (args.length > 0) throw usageError(`unexpected argument ${JSON.stringify(args[0])}: pass the choice as --keep`);
 
   const keep = keeps.find((one) => one === flags.text("keep"));
   if (flags.isSet("keep") && keep === undefined)
-    throw refuse(`invalid --keep ${JSON.stringify(flags.text("keep"))}: use this, cluster or backup`);
+    throw usageError(`invalid --keep ${JSON.stringify(flags.text("keep"))}: use this, cluster or backup`);
   if ([keep !== undefined, flags.isOn("as-copy"), flags.isOn("cancel")].filter(Boolean).length > 1)
-    throw refuse("--keep, --as-copy and --cancel cannot be combined");
-  if (flags.isOn("accept-data-loss") && keep !== "this") throw refuse("--accept-data-loss needs --keep this");
+    throw usageError("--keep, --as-copy and --cancel cannot be combined");
+  if (flags.isOn("accept-data-loss") && keep !== "this") throw usageError("--accept-data-loss needs --keep this");
 
   const ofBackup = ["timeline", ...restoreFlags.map(({ name }) => name)].filter((name) => flags.isSet(name));
   const ofArchive = ofBackup.find((name) => name === "timeline" || name.startsWith("to-"));
-  if (ofBackup.length > 0 && keep !== "backup") throw refuse(`--${ofBackup[0]} needs --keep backup`);
-  if (flags.isSet("snapshot") && ofArchive !== undefined) throw refuse(`--${ofArchive} does not apply to --snapshot`);
+  if (ofBackup.length > 0 && keep !== "backup") throw usageError(`--${ofBackup[0]} needs --keep backup`);
+  if (flags.isSet("snapshot") && ofArchive !== undefined)
+    throw usageError(`--${ofArchive} does not apply to --snapshot`);
 
   // The config file of a copy usually still names the original's directories.
   if (flags.isOn("as-copy") && flags.isSet("config-file"))
-    throw refuse("--as-copy takes --data-dir, not --config-file");
-  if (flags.text("data-dir") === "" && !flags.isSet("config-file")) throw refuse("pass --data-dir or --config-file");
+    throw usageError("--as-copy takes --data-dir, not --config-file");
+  if (flags.text("data-dir") === "" && !flags.isSet("config-file"))
+    throw usageError("pass --data-dir or --config-file");
 
   return flags.isOn("as-copy") ? "copy" : keep;
 }

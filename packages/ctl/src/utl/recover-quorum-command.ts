@@ -1,22 +1,12 @@
 /** `etcdutl recover-quorum`: the form of `recover --keep this` that always makes the member the only one. */
-import type { Command, Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, switchFlag, textFlag } from "../cli/index.ts";
+import { commandError, failCommand } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /** The flags for the places outside the data directory that a member writes to. */
 export const locationFlags: readonly Flag[] = [
-  {
-    name: "wal-dir",
-    kind: "string",
-    preset: "",
-    usage: "Path to the WAL directory (default: that of the last start)",
-  },
-  {
-    name: "backup-url",
-    kind: "string",
-    preset: "",
-    usage: "URL of the continuous backup (default: that of the last start)",
-  },
+  textFlag("wal-dir", "Path to the WAL directory (default: that of the last start)"),
+  textFlag("backup-url", "URL of the continuous backup (default: that of the last start)"),
 ];
 
 /** Defines the command `etcdutl recover-quorum`. */
@@ -30,42 +20,27 @@ with writes that the survivor lacks keep them and wait for "etcdutl recover".
 It is refused while the witness shows that other members may be serving. Finding that out takes up to 15 s. It fences the witness,
 which stops the old members, so use --drill to practice on a copy.`,
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
-    {
-      name: "once",
-      kind: "string",
-      preset: "",
-      usage: "Do nothing if this token was used before or there is no data, for a command that runs before every start",
-    },
-    { name: "dry-run", kind: "bool", preset: "false", usage: "Only report what the recovery would lose" },
-    { name: "cancel", kind: "bool", preset: "false", usage: "Withdraw a recovery before the member's next start" },
-    {
-      name: "accept-data-loss",
-      kind: "bool",
-      preset: "false",
-      usage: "Stop the members that use the witness, and let members set aside the writes that the survivor lacks",
-    },
-    {
-      name: "drill",
-      kind: "bool",
-      preset: "false",
-      usage: "Make a copy a separate cluster at another peer URL, and leave the witness to the original",
-    },
+    textFlag("data-dir", "Path to the data directory", { isRequired: true }),
+    textFlag(
+      "once",
+      "Do nothing if this token was used before or there is no data, for a command that runs before every start",
+    ),
+    switchFlag("dry-run", "Only report what the recovery would lose"),
+    switchFlag("cancel", "Withdraw a recovery before the member's next start"),
+    switchFlag(
+      "accept-data-loss",
+      "Stop the members that use the witness, and let members set aside the writes that the survivor lacks",
+    ),
+    switchFlag("drill", "Make a copy a separate cluster at another peer URL, and leave the witness to the original"),
     ...locationFlags,
   ],
   async run(session) {
     const { flags, shell } = session;
-    if (flags.isOn("cancel") && flags.isOn("dry-run"))
-      throw new ExitError(exitCodes.error, "--cancel and --dry-run cannot be combined");
+    if (flags.isOn("cancel") && flags.isOn("dry-run")) throw commandError("--cancel and --dry-run cannot be combined");
     if (flags.isOn("drill") && flags.isOn("accept-data-loss"))
-      throw new ExitError(
-        exitCodes.error,
-        "--drill and --accept-data-loss cannot be combined: a drill stops no member",
-      );
+      throw commandError("--drill and --accept-data-loss cannot be combined: a drill stops no member");
 
-    const report = await (flags.isOn("cancel") ? cancelRecovery(session) : request(session)).catch((error: Error) => {
-      throw new ExitError(exitCodes.error, error.message);
-    });
+    const report = await (flags.isOn("cancel") ? cancelRecovery(session) : request(session)).catch(failCommand);
     shell.out(`${report}\n`);
   },
 };

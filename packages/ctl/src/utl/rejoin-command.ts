@@ -1,6 +1,6 @@
 /** `etcdutl rejoin`: the form of `recover --keep cluster`, or of `--keep this`, that acts on waiting members only. */
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, switchFlag, textFlag } from "../cli/index.ts";
+import { failCommand } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /** Defines the command `etcdutl rejoin`. */
@@ -11,19 +11,15 @@ export const rejoinCommand: Command<UtlSession> = {
     'Run it on the host of a member that logs "waiting for an operator". The server may keep running. ' +
     "No file is deleted.",
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
-    {
-      name: "keep-data",
-      kind: "bool",
-      preset: "false",
-      usage: "Start on this data instead. Unless it is the member's newest copy, acknowledged writes can be lost",
-    },
+    textFlag("data-dir", "Path to the data directory", { isRequired: true }),
+    switchFlag(
+      "keep-data",
+      "Start on this data instead. Unless it is the member's newest copy, acknowledged writes can be lost",
+    ),
   ],
   async run({ flags, files, shell }) {
     const keepsData = flags.isOn("keep-data");
-    const { reason, loses } = await files.rejoin(flags.text("data-dir"), { keepsData }).catch((error: Error) => {
-      throw new ExitError(exitCodes.error, error.message);
-    });
+    const { reason, loses } = await files.rejoin(flags.text("data-dir"), { keepsData }).catch(failCommand);
 
     if (keepsData)
       return shell.out(

@@ -3,7 +3,7 @@
  * revisions.
  */
 import type { KeyFile, KeyRecord } from "@etcd-ts/data";
-import { type DataFile, ExitError, exitCodes, type RestoreOptions } from "../ports/index.ts";
+import { commandError, type DataFile, type RestoreOptions } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { ProgressLine, readKeyFile, warnOfLeftOut } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
@@ -33,7 +33,7 @@ export async function restoreIfExport(
     shell.err("an export has no users or roles, so authentication is disabled\n");
     return true;
   } catch (error) {
-    throw new ExitError(exitCodes.error, `${path}: ${(error as Error).message}`);
+    throw commandError(`${path}: ${(error as Error).message}`);
   } finally {
     progress.clear();
     await input.close();

@@ -1,15 +1,8 @@
 /** Verifies the SHA-256 at the end of a snapshot. A database that was copied from a data directory has none. */
 import type { BoltFile } from "@etcd-ts/bbolt";
-import { type DataFile, ExitError, exitCodes } from "../ports/index.ts";
+import { blockBytes, checksumBytes, commandError, type DataFile } from "../ports/index.ts";
 import { checkStructure } from "./database-file.ts";
 import type { UtlSession } from "./utl-session.ts";
-
-const checksumBytes = 32;
-/**
- * The size of every database file is a multiple of this many bytes. A remainder of `checksumBytes` shows that a
- * checksum is appended.
- */
-const blockBytes = 512;
 
 /** Fails the command if the checksum is wrong or cut short, and warns if the file has none. */
 export async function verifyChecksum(session: UtlSession, file: DataFile): Promise<void> {
@@ -22,7 +15,7 @@ export async function verifyChecksum(session: UtlSession, file: DataFile): Promi
     size % blockBytes === checksumBytes
       ? await mismatchIn(session, file)
       : `a size of ${size} bytes means that the file was truncated or appended to`;
-  if (problem !== undefined) throw new ExitError(exitCodes.error, `snapshot file integrity check failed: ${problem}`);
+  if (problem !== undefined) throw commandError(`snapshot file integrity check failed: ${problem}`);
 }
 
 /**
@@ -39,8 +32,8 @@ export async function verifyForRestore(
     if (mismatch !== undefined) session.shell.err("warning: the snapshot does not match its SHA-256 checksum\n");
     return checkStructure(database);
   }
-  if (!hasChecksum) throw new ExitError(exitCodes.error, "snapshot missing hash but --skip-hash-check=false");
-  if (mismatch !== undefined) throw new ExitError(exitCodes.error, mismatch);
+  if (!hasChecksum) throw commandError("snapshot missing hash but --skip-hash-check=false");
+  if (mismatch !== undefined) throw commandError(mismatch);
 }
 
 async function mismatchIn({ files }: UtlSession, file: DataFile): Promise<string | undefined> {

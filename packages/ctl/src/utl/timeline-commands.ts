@@ -1,6 +1,6 @@
 /** `etcdutl snapshot set-default` and `prune`: the commands that change the archive of a continuous backup. */
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, switchFlag, textFlag } from "../cli/index.ts";
+import { failCommand, usageError } from "../ports/index.ts";
 import { archiveFlags, readingArchive, requireUrl } from "./archive-source.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -26,13 +26,8 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
   example: "  etcdutl snapshot prune s3://backups/production --older-than 30d --dry-run",
   flags: [
     ...archiveFlags.filter(({ name }) => name !== "timeline"),
-    {
-      name: "older-than",
-      kind: "string",
-      preset: "7d",
-      usage: "Minimum time since a timeline was last written, such as 12h or 30d",
-    },
-    { name: "dry-run", kind: "bool", preset: "false", usage: "List the timelines, and delete nothing" },
+    textFlag("older-than", "Minimum time since a timeline was last written, such as 12h or 30d", { preset: "7d" }),
+    switchFlag("dry-run", "List the timelines, and delete nothing"),
   ],
   async run(session) {
     const { flags, shell, archives, args } = session;
@@ -40,8 +35,7 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
 
     const ageMs = archives.parseDuration(flags.text("older-than"));
     if (ageMs === undefined || ageMs < 0)
-      throw new ExitError(
-        exitCodes.badArgs,
+      throw usageError(
         `invalid --older-than ${JSON.stringify(flags.text("older-than"))}: use a duration such as 12h or 30d`,
       );
 
@@ -56,9 +50,7 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
     };
 
     const source = { url: args[0]!, keyFile: flags.text("backup-key-file") || undefined };
-    await archives.prune(source, { ageMs, isDryRun, onPruned }).catch((error: Error) => {
-      throw new ExitError(exitCodes.error, error.message);
-    });
+    await archives.prune(source, { ageMs, isDryRun, onPruned }).catch(failCommand);
     if (count === 0) shell.out("no timeline is old enough to delete\n");
   },
 };

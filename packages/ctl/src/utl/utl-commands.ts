@@ -1,8 +1,15 @@
 /** `etcdutl snapshot`, `hashkv`, `defrag`, `export`, `backup` and `migrate`. */
 
-import type { Command } from "../cli/index.ts";
-import { withSingleFlags } from "../cli/index.ts";
-import { ExitError, exitCodes, type RestoreOptions } from "../ports/index.ts";
+import {
+  type Command,
+  countFlag,
+  numberFlag,
+  onlyArgument,
+  switchFlag,
+  textFlag,
+  withSingleFlags,
+} from "../cli/index.ts";
+import { commandError, ExitError, type RestoreOptions, usageError } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
 import { checkV2Data, warnOfLeftOut } from "../v3/index.ts";
 import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromArchive } from "./archive-commands.ts";
@@ -13,9 +20,8 @@ import { restoreIfExport } from "./restore-export.ts";
 import { verifyChecksum, verifyForRestore } from "./snapshot-checksum.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const failed = (error: unknown): ExitError => {
-  return error instanceof ExitError ? error : new ExitError(exitCodes.error, (error as Error).message);
+  return error instanceof ExitError ? error : commandError((error as Error).message);
 };
 
 const sameToolAdvice = "Restore all members with this tool: one that omits v2 data assigns another cluster ID.";
@@ -25,8 +31,7 @@ const statusCommand: Command<UtlSession> = {
   short: "Gets backend snapshot status of a given file",
   long: "Prints a snapshot's hash, revision, number of keys, size and storage version.",
   async run(session) {
-    const [path] = session.args;
-    if (path === undefined || session.args.length !== 1) throw refuse("snapshot status requires exactly one argument");
+    const path = onlyArgument(session, "snapshot status requires exactly one argument");
 
     const status = await readingDatabase(session.files, path, async (database, file) => {
       await verifyChecksum(session, file);
@@ -63,66 +68,32 @@ The file can also be the output of "etcdctl export" without a prefix. Its keys k
 With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it restores the newest point, or that of --to-revision,
 --to-time or --to-index. The revision is then bumped by 1000000000 and marked compacted, unless --bump-revision says otherwise.`,
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the output data directory" },
-    { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
-    {
-      name: "initial-cluster",
-      kind: "string",
+    textFlag("data-dir", "Path to the output data directory"),
+    textFlag("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
+    textFlag("initial-cluster", "Initial cluster configuration for restore bootstrap", {
       preset: "default=http://localhost:2380",
-      usage: "Initial cluster configuration for restore bootstrap",
-    },
-    {
-      name: "initial-cluster-token",
-      kind: "string",
+    }),
+    textFlag("initial-cluster-token", "Initial cluster token for the etcd cluster during restore bootstrap", {
       preset: "etcd-cluster",
-      usage: "Initial cluster token for the etcd cluster during restore bootstrap",
-    },
-    {
-      name: "initial-advertise-peer-urls",
-      kind: "string",
+    }),
+    textFlag("initial-advertise-peer-urls", "List of this member's peer URLs to advertise to the rest of the cluster", {
       preset: "http://localhost:2380",
-      usage: "List of this member's peer URLs to advertise to the rest of the cluster",
-    },
-    { name: "name", kind: "string", preset: "default", usage: "Human-readable name for this member" },
-    {
-      name: "skip-hash-check",
-      kind: "bool",
-      preset: "false",
-      usage: "Ignore snapshot integrity hash value (required if copied from data directory)",
-    },
-    {
-      name: "initial-memory-map-size",
-      kind: "uint",
-      preset: "0",
-      usage: "Ignored; accepted for compatibility",
-      hidden: true,
-    },
-    {
-      name: "bump-revision",
-      kind: "uint",
-      preset: "0",
-      usage: "How much to increase the latest revision after restore",
-    },
-    {
-      name: "mark-compacted",
-      kind: "bool",
-      preset: "false",
-      usage:
-        "Mark the latest revision after restore as the point of scheduled compaction " +
+    }),
+    textFlag("name", "Human-readable name for this member", { preset: "default" }),
+    switchFlag("skip-hash-check", "Ignore snapshot integrity hash value (required if copied from data directory)"),
+    countFlag("initial-memory-map-size", "Ignored; accepted for compatibility", { hidden: true }),
+    countFlag("bump-revision", "How much to increase the latest revision after restore"),
+    switchFlag(
+      "mark-compacted",
+      "Mark the latest revision after restore as the point of scheduled compaction " +
         "(required if --bump-revision > 0, disallowed otherwise)",
-    },
-    {
-      name: "drop-v2",
-      kind: "bool",
-      preset: "false",
-      usage: "Leave out the v2 keys, users and roles of a snapshot file, as Go's etcdutl does",
-    },
+    ),
+    switchFlag("drop-v2", "Leave out the v2 keys, users and roles of a snapshot file, as Go's etcdutl does"),
     ...archiveRestoreFlags,
   ],
   async run(session) {
-    const { args, flags, shell } = session;
-    const [path] = args;
-    if (path === undefined || args.length !== 1) throw refuse("snapshot restore requires exactly one argument");
+    const { flags, shell } = session;
+    const path = onlyArgument(session, "snapshot restore requires exactly one argument");
 
     const name = flags.text("name");
     const dataDir = flags.text("data-dir") || `${name}.etcd`;
@@ -135,13 +106,13 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
       advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
     };
     const dropsV2 = flags.isOn("drop-v2");
-    if (dropsV2 && session.archives.isUrl(path)) throw refuse("--drop-v2 requires a snapshot file");
+    if (dropsV2 && session.archives.isUrl(path)) throw usageError("--drop-v2 requires a snapshot file");
     if (session.archives.isUrl(path)) return await restoreFromArchive(session, member);
 
     refuseArchiveFlags(session);
     const revisionBump = Number(flags.integer("bump-revision"));
     if (revisionBump > 0 !== flags.isOn("mark-compacted"))
-      throw refuse("--mark-compacted required if --revision-bump > 0");
+      throw usageError("--mark-compacted required if --revision-bump > 0");
     if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
 
     const v2Data = await restoreSnapshotFile(session, path, { ...member, revisionBump, dropsV2 });
@@ -178,7 +149,7 @@ export const hashKvCommand: Command<UtlSession> = {
   use: "hashkv <filename>",
   short: "Prints the KV history hash of a given file",
   argumentCount: 1,
-  flags: [{ name: "rev", kind: "int64", preset: "0", usage: "maximum revision to hash (default: latest revision)" }],
+  flags: [numberFlag("rev", "maximum revision to hash (default: latest revision)")],
   async run(session) {
     session.checkFormat();
     const revision = Number(session.flags.integer("rev"));
@@ -200,28 +171,20 @@ export const hashKvCommand: Command<UtlSession> = {
 /** Exits with an error unless the directory contains an etcd-ts store. */
 async function checkDirectory({ files }: UtlSession, dataDir: string): Promise<void> {
   if (await files.hasStore(dataDir)) return;
-  throw new ExitError(exitCodes.error, `stat ${dataDir}/member/store: no such file or directory`);
+  throw commandError(`stat ${dataDir}/member/store: no such file or directory`);
 }
 
 /** Defines the command `etcdutl defrag`. */
 export const defragCommand: Command<UtlSession> = {
   use: "defrag",
   short: "Defragments the storage of the etcd",
-  flags: [
-    {
-      name: "data-dir",
-      kind: "string",
-      preset: "",
-      usage: "Required. Defragments a data directory not in use by etcd.",
-      isRequired: true,
-    },
-  ],
+  flags: [textFlag("data-dir", "Required. Defragments a data directory not in use by etcd.", { isRequired: true })],
   async run(session) {
     const dataDir = session.flags.text("data-dir");
     try {
       await session.files.defragment(dataDir, session.flags.durationMs("timeout"));
     } catch (error) {
-      throw new ExitError(exitCodes.error, `Failed to defragment etcd data[${dataDir}] (${failed(error).message})`);
+      throw commandError(`Failed to defragment etcd data[${dataDir}] (${failed(error).message})`);
     }
     session.shell.err(`finished defragmenting directory ${dataDir}\n`);
   },
@@ -242,21 +205,14 @@ only in the WAL, which member/snap/db lacks.
 The data directory of a journal server (--journal-url) always gives a snapshot, by default member/snap/db. Use it to
 create a new journal when the database is lost.`,
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
-    { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
-    { name: "snapshot", kind: "string", preset: "", usage: "Save a snapshot to this file, and convert nothing" },
-    {
-      name: "skip-wal",
-      kind: "bool",
-      preset: "false",
-      usage: "With --snapshot, save the store alone because the WAL is lost or corrupt; the last writes may be missing",
-    },
-    {
-      name: "drop-v2",
-      kind: "bool",
-      preset: "false",
-      usage: "Drop the v2 keys when exporting to etcd 3.6 or later, which has no v2 store",
-    },
+    textFlag("data-dir", "Path to the data directory", { isRequired: true }),
+    textFlag("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
+    textFlag("snapshot", "Save a snapshot to this file, and convert nothing"),
+    switchFlag(
+      "skip-wal",
+      "With --snapshot, save the store alone because the WAL is lost or corrupt; the last writes may be missing",
+    ),
+    switchFlag("drop-v2", "Drop the v2 keys when exporting to etcd 3.6 or later, which has no v2 store"),
   ],
   async run(session) {
     const { flags, files, shell } = session;
@@ -265,7 +221,7 @@ create a new journal when the database is lost.`,
 
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
     const snapshot = { snapshotPath: flags.text("snapshot") || undefined, skipsWal: flags.isOn("skip-wal") };
-    if (snapshot.skipsWal && snapshot.snapshotPath === undefined) throw refuse("--skip-wal requires --snapshot");
+    if (snapshot.skipsWal && snapshot.snapshotPath === undefined) throw usageError("--skip-wal requires --snapshot");
 
     const {
       path,
@@ -298,7 +254,7 @@ export const backupCommand: Command<UtlSession> = {
   short: "Backs up the v2 data of a member",
   isHidden: true,
   flags: ["data-dir", "wal-dir", "backup-dir", "backup-wal-dir"].map((name) => {
-    return { name, kind: "string", preset: "", usage: "", isRequired: !name.includes("wal") };
+    return textFlag(name, "", { isRequired: !name.includes("wal") });
   }),
   async run({ flags, files, shell }) {
     const place = (data: string, wal: string) => ({ dataDir: flags.text(data), walDir: flags.text(wal) || undefined });
@@ -321,28 +277,22 @@ export const migrateCommand: Command<UtlSession> = {
     "Checks that a data directory is compatible with the target version. " +
     "The storage format is the same for 3.4 and later, so nothing is modified.",
   flags: [
-    { name: "data-dir", kind: "string", preset: "", usage: "Path to the etcd data dir", isRequired: true },
-    {
-      name: "target-version",
-      kind: "string",
-      preset: "",
-      usage: 'Target etcd version to migrate contents of data dir. Minimal value 3.5. Format "X.Y" for example 3.6.',
-      isRequired: true,
-    },
-    {
-      name: "force",
-      kind: "bool",
-      preset: "false",
-      usage: "Ignore migration failure and forcefully override storage version. Not recommended.",
-    },
+    textFlag("data-dir", "Path to the etcd data dir", { isRequired: true }),
+    textFlag(
+      "target-version",
+      'Target etcd version to migrate contents of data dir. Minimal value 3.5. Format "X.Y" for example 3.6.',
+      { isRequired: true },
+    ),
+    switchFlag("force", "Ignore migration failure and forcefully override storage version. Not recommended."),
   ],
   async run(session) {
     const target = session.flags.text("target-version");
     const [, major, minor] = /^(\d+)\.(\d+)$/.exec(target) ?? [];
-    if (target.split(".").length !== 2) throw refuse(`wrong target version format, expected "X.Y", got "${target}"`);
-    if (major === undefined) throw refuse(`failed to parse target version: ${target}`);
+    if (target.split(".").length !== 2)
+      throw usageError(`wrong target version format, expected "X.Y", got "${target}"`);
+    if (major === undefined) throw usageError(`failed to parse target version: ${target}`);
     if (Number(major) < 3 || (major === "3" && Number(minor) < 5)) {
-      throw refuse(`target version "${target}" not supported. Minimal "3.5"`);
+      throw usageError(`target version "${target}" not supported. Minimal "3.5"`);
     }
 
     await checkDirectory(session, session.flags.text("data-dir"));

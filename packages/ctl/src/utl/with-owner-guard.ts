@@ -1,6 +1,6 @@
 /** Makes every command of `etcdutl` safe to run as root on the files of a member that runs as another user. */
 import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { commandError } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /** The flags with which any command names a data or WAL directory. */
@@ -26,7 +26,7 @@ async function runGuarded({ files, flags }: UtlSession, run: () => Promise<void>
       return run();
     });
   } catch (error) {
-    throw hasStarted ? error : new ExitError(exitCodes.error, (error as Error).message);
+    throw hasStarted ? error : commandError((error as Error).message);
   }
 }
 

@@ -1,35 +1,38 @@
 /**
  * `etcdctl` for the v2 API (`ETCDCTL_API=2`), for the keys, members, users and roles of etcd 0.4 to 3.4.
  */
-import type { Flag } from "../cli/index.ts";
+import { durationFlag, type Flag, switchFlag, textFlag } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";
 import { v2AuthCommands } from "./v2-auth.ts";
 import { v2ClusterCommands } from "./v2-cluster.ts";
-import { formatV2Help, parseV2Flags, type V2Command, v2Switch, v2Text } from "./v2-command.ts";
+import { formatV2Help, parseV2Flags, type V2Command } from "./v2-command.ts";
 import { v2KeyCommands, v2WatchCommands } from "./v2-keys.ts";
 import { V2Session } from "./v2-session.ts";
 
 const deprecated = 'DEPRECATED - "--endpoints" should be used instead';
 const globalFlags: readonly Flag[] = [
-  v2Switch("debug", "output cURL commands which can be used to reproduce the request"),
-  v2Switch("no-sync", "don't synchronize cluster information before sending request"),
-  { ...v2Text("output", "output response in the given format (simple, extended or json)", "o"), preset: "simple" },
-  v2Text("discovery-srv", "domain name to query for SRV records describing cluster endpoints", "D"),
-  v2Switch("insecure-discovery", "accept insecure SRV records describing cluster endpoints"),
-  v2Text("peers", deprecated, "C"),
-  v2Text("endpoint", deprecated),
-  v2Text(
+  switchFlag("debug", "output cURL commands which can be used to reproduce the request"),
+  switchFlag("no-sync", "don't synchronize cluster information before sending request"),
+  textFlag("output", "output response in the given format (simple, extended or json)", {
+    short: "o",
+    preset: "simple",
+  }),
+  textFlag("discovery-srv", "domain name to query for SRV records describing cluster endpoints", { short: "D" }),
+  switchFlag("insecure-discovery", "accept insecure SRV records describing cluster endpoints"),
+  textFlag("peers", deprecated, { short: "C" }),
+  textFlag("endpoint", deprecated),
+  textFlag(
     "endpoints",
     "a comma-delimited list of machine addresses in the cluster (default: " +
       '"http://127.0.0.1:2379,http://127.0.0.1:4001")',
   ),
-  v2Text("cert-file", "identify HTTPS client using this SSL certificate file"),
-  v2Text("key-file", "identify HTTPS client using this SSL key file"),
-  v2Text("ca-file", "verify certificates of HTTPS-enabled servers using this CA bundle"),
-  v2Text("username", "provide username[:password] and prompt if password is not supplied.", "u"),
-  { name: "timeout", kind: "duration", preset: "2s", usage: "connection timeout per request" },
-  { name: "total-timeout", kind: "duration", preset: "5s", usage: "timeout for the command execution (except watch)" },
-  v2Switch("version", "print the version", "v"),
+  textFlag("cert-file", "identify HTTPS client using this SSL certificate file"),
+  textFlag("key-file", "identify HTTPS client using this SSL key file"),
+  textFlag("ca-file", "verify certificates of HTTPS-enabled servers using this CA bundle"),
+  textFlag("username", "provide username[:password] and prompt if password is not supplied.", { short: "u" }),
+  durationFlag("timeout", "connection timeout per request", { preset: "2s" }),
+  durationFlag("total-timeout", "timeout for the command execution (except watch)", { preset: "5s" }),
+  switchFlag("version", "print the version", { short: "v" }),
 ];
 
 const root: V2Command = {

@@ -1,7 +1,7 @@
 /** The v2 commands for authentication: `auth`, `user` and `role`. */
-import type { Flag } from "../cli/index.ts";
+import { type Flag, listFlag, switchFlag, textFlag } from "../cli/index.ts";
 import { percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
-import { type V2Command, v2Switch, v2Text } from "./v2-command.ts";
+import type { V2Command } from "./v2-command.ts";
 import type { V2Session } from "./v2-session.ts";
 
 function switchCommand(name: "enable" | "disable", done: string): V2Command {
@@ -42,7 +42,7 @@ function listCommand(usage: string, what: "users" | "roles"): V2Command {
   };
 }
 
-const rolesFlag: Flag = { name: "roles", kind: "stringSlice", preset: "", usage: "List of roles to grant or revoke" };
+const rolesFlag: Flag = listFlag("roles", "List of roles to grant or revoke");
 
 function grantCommand(name: "grant" | "revoke", usage: string): V2Command {
   return {
@@ -143,10 +143,13 @@ function permissionCommand(name: "grant" | "revoke", usage: string): V2Command {
     usage,
     args: "<role>",
     flags: [
-      v2Text("path", name === "grant" ? "Path granted for the role to access" : "Path revoked for the role to access"),
-      v2Switch("read", `${verb} ${access[0]}`),
-      v2Switch("write", `${verb} ${access[1]}`),
-      v2Switch("readwrite", `${verb} read-write access`, "rw"),
+      textFlag(
+        "path",
+        name === "grant" ? "Path granted for the role to access" : "Path revoked for the role to access",
+      ),
+      switchFlag("read", `${verb} ${access[0]}`),
+      switchFlag("write", `${verb} ${access[1]}`),
+      switchFlag("readwrite", `${verb} read-write access`, { short: "rw" }),
     ],
     async run(session) {
       const { flags, shell } = session;

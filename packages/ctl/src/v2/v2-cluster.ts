@@ -1,8 +1,10 @@
 /** The `member`, `cluster-health` and `backup` commands of etcdctl for the v2 API. */
+
+import { switchFlag, textFlag } from "../cli/index.ts";
 import { ExitError, type PageTls } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { percentEncode, type V2Client } from "./v2-client.ts";
-import { type V2Command, v2Switch, v2Text } from "./v2-command.ts";
+import type { V2Command } from "./v2-command.ts";
 import { type V2Session, v2ExitCodes } from "./v2-session.ts";
 
 interface V2Member {
@@ -144,11 +146,11 @@ const backupCommand: V2Command = {
   name: "backup",
   usage: "backup an etcd directory",
   flags: [
-    v2Text("data-dir", "Path to the etcd data dir"),
-    v2Text("wal-dir", "Path to the etcd wal dir"),
-    v2Text("backup-dir", "Path to the backup dir"),
-    v2Text("backup-wal-dir", "Path to the backup wal dir"),
-    v2Switch("with-v3", "Backup v3 backend data"),
+    textFlag("data-dir", "Path to the etcd data dir"),
+    textFlag("wal-dir", "Path to the etcd wal dir"),
+    textFlag("backup-dir", "Path to the backup dir"),
+    textFlag("backup-wal-dir", "Path to the backup wal dir"),
+    switchFlag("with-v3", "Backup v3 backend data"),
   ],
   async run(session) {
     const { shell, flags } = session;
@@ -167,7 +169,7 @@ export const v2ClusterCommands: readonly V2Command[] = [
   {
     name: "cluster-health",
     usage: "check the health of the etcd cluster",
-    flags: [v2Switch("forever", "forever check the health every 10 second until CTRL+C", "f")],
+    flags: [switchFlag("forever", "forever check the health every 10 second until CTRL+C", { short: "f" })],
     async run(session) {
       const { shell, flags } = session;
       const client = await session.client({ isSynced: false });

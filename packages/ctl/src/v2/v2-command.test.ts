@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseV2Flags, v2Number, v2Switch, v2Text } from "./v2-command.ts";
+import { numberFlag, switchFlag, textFlag } from "../cli/index.ts";
+import { parseV2Flags } from "./v2-command.ts";
 import { keyPath } from "./v2-keys.ts";
 
-const known = [v2Text("output", "", "o"), v2Switch("recursive", "", "r"), v2Number("ttl", "")];
+const known = [
+  textFlag("output", "", { short: "o" }),
+  switchFlag("recursive", "", { short: "r" }),
+  numberFlag("ttl", ""),
+];
 
 function read(line: string, isLeading = false): unknown {
   const parsed = parseV2Flags(line.split(" "), { known, isLeading });

@@ -2,7 +2,7 @@
  * Parses etcdctl command lines for the v2 API. The flags differ from those of v3 and take one dash or two; global flags
  * precede the command name. Error messages match those of Go's `flag` package.
  */
-import { type Flag, FlagValues } from "../cli/index.ts";
+import { type Flag, FlagValues, switchFlag } from "../cli/index.ts";
 import type { V2Session } from "./v2-session.ts";
 
 /** One command, or a group of them. */
@@ -27,21 +27,6 @@ export type V2Arguments =
     }
   | { readonly ok: false; readonly error: string };
 
-/** Creates a boolean flag; `letter` is its short name. */
-export function v2Switch(name: string, usage: string, letter?: string): Flag {
-  return { name, kind: "bool", preset: "false", usage, ...(letter && { short: letter }) };
-}
-
-/** Creates a flag that takes a string value. */
-export function v2Text(name: string, usage: string, letter?: string): Flag {
-  return { name, kind: "string", preset: "", usage, ...(letter && { short: letter }) };
-}
-
-/** Creates an integer flag whose default is 0. */
-export function v2Number(name: string, usage: string): Flag {
-  return { name, kind: "int", preset: "0", usage };
-}
-
 /**
  * Splits a command line into flags and arguments. With `isLeading`, flag parsing stops at the first word that is not a
  * flag.
@@ -50,7 +35,7 @@ export function parseV2Flags(
   words: readonly string[],
   { known, isLeading }: { readonly known: readonly Flag[]; readonly isLeading: boolean },
 ): V2Arguments {
-  const all = [...known, v2Switch("help", "show help", "h")];
+  const all = [...known, switchFlag("help", "show help", { short: "h" })];
   const flags = new FlagValues(all);
   const args: string[] = [];
   const rest = words.toReversed();

@@ -1,8 +1,10 @@
 /** The v2 commands for keys: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm`, `watch` and related ones. */
+
+import { numberFlag, switchFlag, textFlag } from "../cli/index.ts";
 import { ExitError } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { parseJson, percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
-import { type V2Command, v2Number, v2Switch, v2Text } from "./v2-command.ts";
+import type { V2Command } from "./v2-command.ts";
 import { V2KeysError, type V2Refusal, type V2Session, v2ExitCodes } from "./v2-session.ts";
 
 /** A key or a directory as the member reports it. */
@@ -97,9 +99,9 @@ async function readValue(session: V2Session): Promise<string> {
   return value;
 }
 
-const sortFlag = v2Switch("sort", "returns result in sorted order");
-const quorumFlag = v2Switch("quorum", "require quorum for get request", "q");
-const ttlFlag = v2Number("ttl", "key time-to-live in seconds");
+const sortFlag = switchFlag("sort", "returns result in sorted order");
+const quorumFlag = switchFlag("quorum", "require quorum for get request", { short: "q" });
+const ttlFlag = numberFlag("ttl", "key time-to-live in seconds");
 
 function readingOf({ flags }: V2Session, isRecursive: boolean): Record<string, string> {
   return {
@@ -129,8 +131,8 @@ const listCommand: V2Command = {
   args: "[key]",
   flags: [
     sortFlag,
-    v2Switch("recursive", "returns all key names recursively for the given path", "r"),
-    v2Switch("p", "append slash (/) to directories"),
+    switchFlag("recursive", "returns all key names recursively for the given path", { short: "r" }),
+    switchFlag("p", "append slash (/) to directories"),
     quorumFlag,
   ],
   async run(session) {
@@ -231,7 +233,7 @@ export const v2KeyCommands: readonly V2Command[] = [
   writeCommand({
     name: "mk",
     usage: "make a new key with a given value",
-    flags: [v2Switch("in-order", "create in-order key under directory <key>"), ttlFlag],
+    flags: [switchFlag("in-order", "create in-order key under directory <key>"), ttlFlag],
     query: () => ({ prevExist: "false" }),
   }),
   folderCommand("mkdir", "make a new directory", false),
@@ -239,10 +241,10 @@ export const v2KeyCommands: readonly V2Command[] = [
     name: "rm",
     usage: "remove a key or a directory",
     flags: [
-      v2Switch("dir", "removes the key if it is an empty directory or a key-value pair"),
-      v2Switch("recursive", "removes the key and all child keys(if it is a directory)", "r"),
-      v2Text("with-value", "previous value"),
-      v2Number("with-index", "previous index"),
+      switchFlag("dir", "removes the key if it is an empty directory or a key-value pair"),
+      switchFlag("recursive", "removes the key and all child keys(if it is a directory)", { short: "r" }),
+      textFlag("with-value", "previous value"),
+      numberFlag("with-index", "previous index"),
     ],
   }),
   removeCommand({ name: "rmdir", usage: "removes the key if it is an empty directory or a key-value pair" }),
@@ -254,7 +256,7 @@ export const v2KeyCommands: readonly V2Command[] = [
     about:
       "Sets the value of a key. A value that begins with '-' is parsed as a flag " +
       "unless you put '--' before the key:\n\n$ set -- <key> <value>",
-    flags: [ttlFlag, v2Text("swap-with-value", "previous value"), v2Number("swap-with-index", "previous index")],
+    flags: [ttlFlag, textFlag("swap-with-value", "previous value"), numberFlag("swap-with-index", "previous index")],
     query({ flags }) {
       const value = flags.text("swap-with-value");
       const index = flags.integer("swap-with-index");
@@ -301,7 +303,7 @@ class V2Watcher {
   }
 }
 
-const afterFlag = v2Number("after-index", "watch after the given index");
+const afterFlag = numberFlag("after-index", "watch after the given index");
 
 async function watcherOf(session: V2Session, key: string): Promise<V2Watcher> {
   session.shell.onInterrupt(() => session.shell.end(0));
@@ -316,9 +318,9 @@ export const v2WatchCommands: readonly V2Command[] = [
     usage: "watch a key for changes",
     args: "<key>",
     flags: [
-      v2Switch("forever", "forever watch a key until CTRL+C", "f"),
+      switchFlag("forever", "forever watch a key until CTRL+C", { short: "f" }),
       afterFlag,
-      v2Switch("recursive", "returns all values for key and child keys", "r"),
+      switchFlag("recursive", "returns all values for key and child keys", { short: "r" }),
     ],
     async run(session) {
       const { flags, shell } = session;
@@ -336,7 +338,7 @@ export const v2WatchCommands: readonly V2Command[] = [
     name: "exec-watch",
     usage: "watch a key for changes and exec an executable",
     args: "<key> <command> [args...]",
-    flags: [afterFlag, v2Switch("recursive", "watch all values for key and child keys", "r")],
+    flags: [afterFlag, switchFlag("recursive", "watch all values for key and child keys", { short: "r" })],
     async run(session) {
       const [key, ...program] = session.args;
       if (key === undefined || program.length === 0) {

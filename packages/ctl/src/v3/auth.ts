@@ -1,15 +1,13 @@
 /** `etcdctl auth` and `role`: authentication and role-based access control. */
 import { EtcdError, services } from "@etcd-ts/client";
 import { authpb } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, onlyArgument, refuseArguments, switchFlag } from "../cli/index.ts";
+import { usageError } from "../ports/index.ts";
 import { authStatusView, doneView, roleListView, roleView } from "../print/index.ts";
 import { bytesOf, prefixEnd, textOf } from "../text/index.ts";
-import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const { Auth } = services;
 /** Call options without a deadline, because Go's etcdctl sets none for user and role requests. */
 const unhurried = { timeoutMs: undefined };
@@ -39,7 +37,7 @@ export const authCommand: Command<Session> = {
       use: "enable",
       short: "Enables authentication",
       async run(session) {
-        if (session.args.length > 0) throw refuse("auth enable command does not accept any arguments");
+        refuseArguments(session, "auth enable command does not accept any arguments");
         await enableAuth(session);
         session.shell.out("Authentication Enabled\n");
       },
@@ -48,7 +46,7 @@ export const authCommand: Command<Session> = {
       use: "disable",
       short: "Disables authentication",
       async run(session) {
-        if (session.args.length > 0) throw refuse("auth disable command does not accept any arguments");
+        refuseArguments(session, "auth disable command does not accept any arguments");
         await session.call(Auth.AuthDisable, {});
         session.shell.out("Authentication Disabled\n");
       },
@@ -57,7 +55,7 @@ export const authCommand: Command<Session> = {
       use: "status",
       short: "Returns authentication status",
       async run(session) {
-        if (session.args.length > 0) throw refuse("auth status command does not accept any arguments");
+        refuseArguments(session, "auth status command does not accept any arguments");
         session.show(authStatusView(await session.call(Auth.AuthStatus, {})));
       },
     },
@@ -80,10 +78,11 @@ function permissionRange(
   const isPrefix = flags.isOn("prefix");
   const isFromKey = flags.isOn("from-key");
   const openEnd = new Uint8Array(1);
-  if (isPrefix && isFromKey && end === undefined) throw refuse("--from-key and --prefix flags are mutually exclusive");
+  if (isPrefix && isFromKey && end === undefined)
+    throw usageError("--from-key and --prefix flags are mutually exclusive");
   if (first === "") return { key: openEnd, rangeEnd: isPrefix || isFromKey ? openEnd : new Uint8Array() };
-  if (end !== undefined && isPrefix) throw refuse("unexpected endkey argument with --prefix flag");
-  if (end !== undefined && isFromKey) throw refuse("unexpected endkey argument with --from-key flag");
+  if (end !== undefined && isPrefix) throw usageError("unexpected endkey argument with --prefix flag");
+  if (end !== undefined && isFromKey) throw usageError("unexpected endkey argument with --from-key flag");
 
   const key = bytesOf(first);
   return { key, rangeEnd: isPrefix ? prefixEnd(key) : isFromKey ? openEnd : bytesOf(end ?? "") };
@@ -102,10 +101,10 @@ const grantPermissionCommand: Command<Session> = {
   async run(session) {
     const [name, type, ...range] = session.args;
     if (name === undefined || type === undefined || range.length === 0) {
-      throw refuse("role grant command requires role name, permission type, and key [endkey] as its argument");
+      throw usageError("role grant command requires role name, permission type, and key [endkey] as its argument");
     }
     const permType = permissionTypes[type.toUpperCase()];
-    if (permType === undefined) throw refuse(`invalid permission type: ${type}`);
+    if (permType === undefined) throw usageError(`invalid permission type: ${type}`);
 
     const perm = authpb.Permission.create({ permType, ...permissionRange(session, range) });
     const method = Auth.RoleGrantPermission;
@@ -128,7 +127,7 @@ const revokePermissionCommand: Command<Session> = {
   async run(session) {
     const [role, ...range] = session.args;
     if (role === undefined || range.length === 0) {
-      throw refuse("role revoke-permission command requires role name and key [endkey] as its argument");
+      throw usageError("role revoke-permission command requires role name and key [endkey] as its argument");
     }
 
     const { key, rangeEnd } = permissionRange(session, range);
@@ -152,9 +151,7 @@ export const roleCommand: Command<Session> = {
       use: "add <role name>",
       short: "Adds a new role",
       async run(session) {
-        const [name] = session.args;
-        if (name === undefined || session.args.length !== 1)
-          throw refuse("role add command requires role name as its argument");
+        const name = onlyArgument(session, "role add command requires role name as its argument");
         const response = await session.call(Auth.RoleAdd, { name }, unhurried);
         session.show(doneView(Auth.RoleAdd.response, response, `Role ${name} created`));
       },
@@ -163,9 +160,7 @@ export const roleCommand: Command<Session> = {
       use: "delete <role name>",
       short: "Deletes a role",
       async run(session) {
-        const [role] = session.args;
-        if (role === undefined || session.args.length !== 1)
-          throw refuse("role delete command requires role name as its argument");
+        const role = onlyArgument(session, "role delete command requires role name as its argument");
         const response = await session.call(Auth.RoleDelete, { role }, unhurried);
         session.show(doneView(Auth.RoleDelete.response, response, `Role ${role} deleted`));
       },
@@ -174,9 +169,7 @@ export const roleCommand: Command<Session> = {
       use: "get <role name>",
       short: "Gets detailed information of a role",
       async run(session) {
-        const [role] = session.args;
-        if (role === undefined || session.args.length !== 1)
-          throw refuse("role get command requires role name as its argument");
+        const role = onlyArgument(session, "role get command requires role name as its argument");
         session.show(roleView(role, await session.call(Auth.RoleGet, { role }, unhurried)));
       },
     },
@@ -184,7 +177,7 @@ export const roleCommand: Command<Session> = {
       use: "list",
       short: "Lists all roles",
       async run(session) {
-        if (session.args.length > 0) throw refuse("role list command requires no arguments");
+        refuseArguments(session, "role list command requires no arguments");
         session.show(roleListView(await session.call(Auth.RoleList, {}, unhurried)));
       },
     },

@@ -1,10 +1,9 @@
 /** `etcdctl check`: runs a write load against a cluster, and reports its performance or memory usage. */
 import { type EtcdClient, services } from "@etcd-ts/client";
-import type { Command, Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, switchFlag, textFlag } from "../cli/index.ts";
+import { commandError, ExitError, exitCodes } from "../ports/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { errorText } from "./error-text.ts";
-import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import { pageUrl } from "./page-url.ts";
 import { ProgressLine } from "./progress-line.ts";
@@ -146,7 +145,7 @@ const perfCommand: Command<Session> = {
     line.clear();
     leave();
     await cleanUp(session, load.prefix);
-    if (interrupt.signal.aborted) throw new ExitError(exitCodes.error, "interrupted");
+    if (interrupt.signal.aborted) throw commandError("interrupted");
     judge(session, statistics, { perSecond: statistics.count / seconds, wanted: rate });
   },
 };

@@ -3,7 +3,7 @@
  */
 import { EtcdClient, type TlsOptions, type Transport } from "@etcd-ts/client";
 import type { FlagValues } from "../cli/index.ts";
-import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
+import { ExitError, exitCodes, failCommand, type Shell, usageError } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 
 /**
@@ -31,8 +31,7 @@ interface Prompting {
 export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prompting = {}): Promise<Cluster> {
   const file = (name: string): string => {
     const path = flags.text(name);
-    if (path === "" && flags.isSet(name))
-      throw new ExitError(exitCodes.badArgs, `empty string is passed to --${name} option`);
+    if (path === "" && flags.isSet(name)) throw usageError(`empty string is passed to --${name} option`);
     return path;
   };
 
@@ -43,9 +42,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prom
   const listed = flags.list(isOverridden ? "override-endpoints" : "endpoints");
   let endpoints = listed.map((endpoint) => endpoint.trim()).filter((endpoint) => endpoint !== "");
   if (domain !== "" && !isOverridden) {
-    const found = await shell.discover(domain, flags.text("discovery-srv-name")).catch((error: Error) => {
-      throw new ExitError(exitCodes.error, error.message);
-    });
+    const found = await shell.discover(domain, flags.text("discovery-srv-name")).catch(failCommand);
     const taken = found.filter((endpoint) => takesInsecure || !endpoint.startsWith("http://"));
     for (const one of found) if (!taken.includes(one)) shell.err(`ignoring discovered insecure endpoint "${one}"\n`);
     if (taken.length > 0) endpoints = taken;
@@ -136,14 +133,14 @@ function openTransport(cluster: Cluster, shell: Shell): Transport | undefined {
   try {
     return shell.openTransport?.(cluster);
   } catch (error) {
-    throw new ExitError(exitCodes.badArgs, fileErrorText(error as Error));
+    throw usageError(fileErrorText(error as Error));
   }
 }
 
 async function readTlsOptions(cluster: Cluster, shell: Shell): Promise<TlsOptions> {
   const { cert, key, cacert, serverName, insecureSkipVerify } = cluster;
   if ((cert === "") !== (key === "")) {
-    throw new ExitError(exitCodes.badArgs, `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
+    throw usageError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
   }
 
   try {
@@ -154,6 +151,6 @@ async function readTlsOptions(cluster: Cluster, shell: Shell): Promise<TlsOption
       insecureSkipVerify,
     };
   } catch (error) {
-    throw new ExitError(exitCodes.badArgs, fileErrorText(error as Error));
+    throw usageError(fileErrorText(error as Error));
   }
 }

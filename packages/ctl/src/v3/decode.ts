@@ -9,11 +9,10 @@ import {
   loadYamlWriter,
   withoutManagedFields,
 } from "@etcd-ts/data";
-import type { Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Flag, switchFlag } from "../cli/index.ts";
+import { usageError } from "../ports/index.ts";
 import type { ValueDecoder } from "../print/index.ts";
 import { terminalText, textOf } from "../text/index.ts";
-import { switchFlag } from "./flag.ts";
 import type { Session } from "./session.ts";
 
 /** The flags of the commands that can decode values. */
@@ -37,13 +36,13 @@ export async function decoderOf(session: Session, { isForDiff = false } = {}): P
   const showSecrets = flags.isOn("show-secrets");
   if (!flags.isOn("decode")) {
     const stray = [...decodeFlags, ...(isForDiff ? [managedFieldsFlag] : [])].find(({ name }) => flags.isOn(name));
-    if (stray !== undefined) throw new ExitError(exitCodes.badArgs, `--${stray.name} needs --decode`);
+    if (stray !== undefined) throw usageError(`--${stray.name} needs --decode`);
     return undefined;
   }
 
   if (session.format !== "simple" || flags.isOn("hex")) {
     const remedy = "for JSON, use `get --decode --print-value-only`, and for YAML add --yaml";
-    throw new ExitError(exitCodes.badArgs, `--decode needs --write-out=simple and no --hex; ${remedy}`);
+    throw usageError(`--decode needs --write-out=simple and no --hex; ${remedy}`);
   }
 
   const decode = await loadKubernetesDecoder(await shell.loadInflate?.());

@@ -1,11 +1,10 @@
 /** `etcdctl del`: deletes a key, a range, a prefix, or everything from a key on. */
 import { services } from "@etcd-ts/client";
 import type { DeleteRangeRequest } from "@etcd-ts/proto";
-import type { Command, Flag, FlagValues } from "../cli/index.ts";
-import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
+import { type Command, type Flag, type FlagValues, switchFlag } from "../cli/index.ts";
+import { type Shell, usageError } from "../ports/index.ts";
 import { deleteView } from "../print/index.ts";
 import { goQuote } from "../text/index.ts";
-import { switchFlag } from "./flag.ts";
 import { keyRange } from "./get.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
@@ -30,16 +29,13 @@ export async function deleteRequest(
   const [first, end] = args;
   const isPrefix = flags.isOn("prefix");
   const isFromKey = flags.isOn("from-key");
-  const refuse = (message: string): never => {
-    throw new ExitError(exitCodes.badArgs, message);
-  };
   if (first === undefined || args.length > 2) {
-    return refuse("del command needs one argument as key and an optional argument as range_end");
+    throw usageError("del command needs one argument as key and an optional argument as range_end");
   }
 
-  if (isPrefix && isFromKey) refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
+  if (isPrefix && isFromKey) throw usageError("`--prefix` and `--from-key` cannot be set at the same time, choose one");
   if (end !== undefined && (isPrefix || isFromKey)) {
-    refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
+    throw usageError("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
 
   if (end !== undefined && !flags.isOn("range")) {

@@ -3,11 +3,10 @@
 import { EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
 import { formatGoDuration } from "@etcd-ts/proto";
-import type { Command, Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, numberFlag, switchFlag } from "../cli/index.ts";
+import { commandError, ExitError, exitCodes } from "../ports/index.ts";
 import { type EndpointHealth, hashKvView, healthView, type OfEndpoint, statusView } from "../print/index.ts";
 import { bytesOf } from "../text/index.ts";
-import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -28,7 +27,7 @@ export async function endpointsOf(session: Session): Promise<readonly string[]> 
     return members.flatMap(({ clientUrls }) => clientUrls);
   } catch (error) {
     const reason = session.reasonOf(error);
-    throw new ExitError(exitCodes.error, `failed to fetch endpoints from etcd cluster member list: ${reason}`);
+    throw commandError(`failed to fetch endpoints from etcd cluster member list: ${reason}`);
   }
 }
 
@@ -73,7 +72,7 @@ const healthCommand: Command<Session> = {
       }
     }
 
-    if (ill.length > 0) throw new ExitError(exitCodes.error, "unhealthy cluster");
+    if (ill.length > 0) throw commandError("unhealthy cluster");
   },
 };
 
@@ -127,7 +126,7 @@ const hashKvCommand: Command<Session> = {
     const request = { revision: session.flags.number("rev") };
     const { list, failure } = await callEach(session, { method: services.Maintenance.HashKV, request, what: "hash" });
     session.show(hashKvView(list));
-    if (failure !== undefined) throw new ExitError(exitCodes.error, failure);
+    if (failure !== undefined) throw commandError(failure);
   },
 };
 

@@ -4,7 +4,7 @@
  */
 import { services } from "@etcd-ts/client";
 import { type inspectpb, mvccpb } from "@etcd-ts/proto";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { commandError, type ExitError } from "../ports/index.ts";
 import type { Session } from "./session.ts";
 
 /** Maximum number of changes to look up, counted from the newest, so that their revisions fit in one request. */
@@ -71,5 +71,5 @@ async function queryMembers(
 }
 
 function noAuditLog(): ExitError {
-  return new ExitError(exitCodes.error, "--who needs an audit log: start the members with --audit-log FILE");
+  return commandError("--who needs an audit log: start the members with --audit-log FILE");
 }

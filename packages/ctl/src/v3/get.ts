@@ -1,12 +1,11 @@
 /** `etcdctl get`: reads one key, a range, a prefix, or all keys from a given key on. */
 import { EtcdError, services } from "@etcd-ts/client";
 import { type RangeRequest, RangeResponse, SortOrder, SortTarget } from "@etcd-ts/proto";
-import type { Command, Flag, FlagValues } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, type FlagValues, numberFlag, switchFlag, textFlag } from "../cli/index.ts";
+import { ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { rangeView } from "../print/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { decodeFlags, decoderOf } from "./decode.ts";
-import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 import { rangeFromSource } from "./sources/range-from-source.ts";
@@ -54,10 +53,6 @@ export function isSerializable(flags: FlagValues): boolean {
   throw new ExitError(exitCodes.badFeature, `unknown consistency flag ${goQuote(consistency)}`);
 }
 
-const refuse = (message: string): never => {
-  throw new ExitError(exitCodes.badArgs, message);
-};
-
 /** Returns the request that flags and arguments of `get` describe. */
 export function rangeRequest(flags: FlagValues, args: readonly string[]): Partial<RangeRequest> {
   const [first, end] = args;
@@ -65,13 +60,15 @@ export function rangeRequest(flags: FlagValues, args: readonly string[]): Partia
   const isFromKey = flags.isOn("from-key");
   const keysOnly = flags.isOn("keys-only");
   const countOnly = flags.isOn("count-only");
-  if (first === undefined) return refuse("get command needs one argument as key and an optional argument as range_end");
+  if (first === undefined)
+    throw usageError("get command needs one argument as key and an optional argument as range_end");
 
-  if (isPrefix && isFromKey) refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
-  if (keysOnly && countOnly) refuse("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
+  if (isPrefix && isFromKey) throw usageError("`--prefix` and `--from-key` cannot be set at the same time, choose one");
+  if (keysOnly && countOnly)
+    throw usageError("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
   const serializable = isSerializable(flags);
   if (end !== undefined && (isPrefix || isFromKey)) {
-    refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
+    throw usageError("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
 
   const positive = (name: string): number => Math.max(0, flags.number(name));
@@ -153,10 +150,10 @@ export const getCommand: Command<Session> = {
       ? await readStream(session, request)
       : await session.call(services.KV.Range, request);
     if (flags.isOn("count-only") && session.format !== "fields")
-      refuse("--count-only is only for `--write-out=fields`");
+      throw usageError("--count-only is only for `--write-out=fields`");
 
     if (flags.isOn("print-value-only")) {
-      if (session.format !== "simple") refuse("print-value-only is only for `--write-out=simple`");
+      if (session.format !== "simple") throw usageError("print-value-only is only for `--write-out=simple`");
       session.valuesOnly = true;
     }
 

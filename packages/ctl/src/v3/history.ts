@@ -4,13 +4,12 @@
  */
 import { services } from "@etcd-ts/client";
 import { type KeyValue, mvccpb, WatchCreateRequest, WatchProgressRequest } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, numberFlag, onlyArgument, switchFlag } from "../cli/index.ts";
+import { commandError } from "../ports/index.ts";
 import { historyView } from "../print/index.ts";
 import { bytesOf } from "../text/index.ts";
 import { decodeFlags, decoderOf } from "./decode.ts";
 import { findAuthors } from "./find-authors.ts";
-import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -28,10 +27,7 @@ Compacted revisions are not shown, except for the value that the key had at the 
     ...decodeFlags,
   ],
   async run(session) {
-    const [name] = session.args;
-    if (name === undefined || session.args.length !== 1) {
-      throw new ExitError(exitCodes.badArgs, "history command needs one argument as key");
-    }
+    const name = onlyArgument(session, "history command needs one argument as key");
 
     await decoderOf(session);
     const key = bytesOf(name);
@@ -46,10 +42,7 @@ Compacted revisions are not shown, except for the value that the key had at the 
       changes = await changesFrom(session, { key, from: compacted, ...end });
 
       if (typeof changes === "number")
-        throw new ExitError(
-          exitCodes.error,
-          "the history was compacted while it was being read; run the command again",
-        );
+        throw commandError("the history was compacted while it was being read; run the command again");
 
       const oldest = before.kvs[0];
       if (oldest !== undefined && oldest.modRevision < compacted) changes.unshift(putOf(oldest));
@@ -102,7 +95,7 @@ async function changesFrom(
   try {
     for await (const { canceled, compactRevision, cancelReason, created, events, header } of stream) {
       if (compactRevision > 0) return compactRevision;
-      if (canceled) throw new ExitError(exitCodes.error, cancelReason);
+      if (canceled) throw commandError(cancelReason);
       changes.push(...events.filter(({ kv }) => (kv?.modRevision ?? 0) <= revision));
       const last = changes.at(-1)?.kv?.modRevision ?? 0;
       const isAnswered = !created && events.length === 0 && (header?.revision ?? 0) >= revision;

@@ -1,22 +1,20 @@
 /** `etcdctl lease`: grants, renews, lists and revokes leases. */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import { grpcCodes, type LeaseKeepAliveResponse } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, onlyArgument, switchFlag } from "../cli/index.ts";
+import { ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { grantView, keepAliveView, leaseName, leasesView, revokeView, timeToLiveView } from "../print/index.ts";
 import { clampInteger, parseInteger } from "../text/index.ts";
-import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 /** Options for calls that Go's etcdctl makes without a deadline, and whose failure it reports as a connection error. */
 const unhurried = { timeoutMs: undefined, exitCode: exitCodes.badConnection };
 const renewalTimeoutMaxMs = 10_000;
 
-function leaseOf([text = ""]: readonly string[]): bigint {
+function leaseOf(text: string): bigint {
   const read = parseInteger(text, { base: 16, signed: true });
-  if (!read.ok) throw refuse(`bad lease ID arg (${read.error}), expecting ID in Hex`);
+  if (!read.ok) throw usageError(`bad lease ID arg (${read.error}), expecting ID in Hex`);
   return read.value;
 }
 
@@ -24,9 +22,9 @@ const grantCommand: Command<Session> = {
   use: "grant <ttl>",
   short: "Creates leases",
   async run(session) {
-    if (session.args.length !== 1) throw refuse("lease grant command needs TTL argument");
-    const ttl = parseInteger(session.args[0]!, { base: 10, signed: true });
-    if (!ttl.ok) throw refuse(`bad TTL (${ttl.error})`);
+    const text = onlyArgument(session, "lease grant command needs TTL argument");
+    const ttl = parseInteger(text, { base: 10, signed: true });
+    if (!ttl.ok) throw usageError(`bad TTL (${ttl.error})`);
     const request = { ttl: clampInteger(ttl.value) };
     session.show(
       grantView(await session.call(services.Lease.LeaseGrant, request, { complaint: "failed to grant lease" })),
@@ -38,8 +36,7 @@ const revokeCommand: Command<Session> = {
   use: "revoke <leaseID>",
   short: "Revokes leases",
   async run(session) {
-    if (session.args.length !== 1) throw refuse("lease revoke command needs 1 argument");
-    const id = leaseOf(session.args);
+    const id = leaseOf(onlyArgument(session, "lease revoke command needs 1 argument"));
     const response = await session.call(services.Lease.LeaseRevoke, { id }, { complaint: "failed to revoke lease" });
     session.show(revokeView(id, response));
   },
@@ -50,9 +47,9 @@ const timeToLiveCommand: Command<Session> = {
   short: "Get lease information",
   flags: [switchFlag("keys", "Get keys attached to this lease")],
   async run(session) {
-    if (session.args.length !== 1) throw refuse("lease timetolive command needs lease ID as argument");
+    const id = leaseOf(onlyArgument(session, "lease timetolive command needs lease ID as argument"));
     const keys = session.flags.isOn("keys");
-    const request = { id: leaseOf(session.args), keys };
+    const request = { id, keys };
     session.show(timeToLiveView(await session.call(services.Lease.LeaseTimeToLive, request, unhurried), keys));
   },
 };
@@ -70,9 +67,7 @@ const keepAliveCommand: Command<Session> = {
   short: "Keeps leases alive (renew)",
   flags: [switchFlag("once", "Resets the keep-alive time to its original value and exits immediately")],
   async run(session) {
-    if (session.args.length !== 1) throw refuse("lease keep-alive command needs lease ID as argument");
-
-    const id = leaseOf(session.args);
+    const id = leaseOf(onlyArgument(session, "lease keep-alive command needs lease ID as argument"));
     const isOnce = session.flags.isOn("once");
 
     const client = await session.client();

@@ -4,14 +4,13 @@
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { grpcCodes, RangeResponse, wireErrors } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, numberFlag, switchFlag } from "../cli/index.ts";
+import { commandError, ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { rangeView } from "../print/index.ts";
 import { bytesOf, goQuote, textOf } from "../text/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 /**
  * The default TTL of an election's lease, as in Go's etcdctl. It also applies to a lock's lease if `--ttl` is not
  * positive.
@@ -54,7 +53,7 @@ async function takeTurn(session: Session, { hold, errorPrefix, name, value, ttlS
   // program.
   const client = await session.client();
   const interrupt = interruptSignal(session);
-  const expired = (detail = "") => new ExitError(exitCodes.error, `${errorPrefix}session expired${detail}`);
+  const expired = (detail = "") => commandError(`${errorPrefix}session expired${detail}`);
 
   const { lease, key: suffix } = await client
     .namespace(bytesOf(name))
@@ -101,10 +100,10 @@ export const lockCommand: Command<Session> = {
   use: "lock <lockname> [exec-command arg1 arg2 ...]",
   short: "Acquires a named lock",
   group: helpTitles.concurrency,
-  flags: [{ name: "ttl", kind: "int", preset: "10", usage: "timeout for session" }],
+  flags: [numberFlag("ttl", "timeout for session", { preset: "10" })],
   async run(session) {
     const [name, ...program] = session.args;
-    if (name === undefined) throw refuse("lock takes a lock name argument and an optional command to execute");
+    if (name === undefined) throw usageError("lock takes a lock name argument and an optional command to execute");
 
     const ttl = session.flags.number("ttl");
     await takeTurn(session, {
@@ -158,20 +157,20 @@ export const electCommand: Command<Session> = {
   use: "elect <election-name> [proposal]",
   short: "Observes and participates in leader election",
   group: helpTitles.concurrency,
-  flags: [{ name: "listen", short: "l", kind: "bool", preset: "false", usage: "observation mode" }],
+  flags: [switchFlag("listen", "observation mode", { short: "l" })],
   async run(session) {
     const [name, proposal] = session.args;
     const isListening = session.flags.isOn("listen");
     if (name === undefined || session.args.length > 2) {
-      throw refuse("elect takes one election name argument and an optional proposal argument");
+      throw usageError("elect takes one election name argument and an optional proposal argument");
     }
 
     if (proposal === undefined) {
-      if (!isListening) throw refuse("no proposal argument but -l not set");
+      if (!isListening) throw usageError("no proposal argument but -l not set");
       return observe(session, bytesOf(name));
     }
 
-    if (isListening) throw refuse("proposal given but -l is set");
+    if (isListening) throw usageError("proposal given but -l is set");
     const hold = (turn: Turn): Promise<void> => showAndWait(session, turn);
     return takeTurn(session, { name, value: proposal, ttlSeconds: ttlSecondsDefault, errorPrefix: "elect: ", hold });
   },

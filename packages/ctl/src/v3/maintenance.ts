@@ -2,17 +2,15 @@
 
 import { services } from "@etcd-ts/client";
 import { AlarmAction, type AlarmMember, DowngradeAction, formatGoDuration } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, onlyArgument, refuseArguments, switchFlag } from "../cli/index.ts";
+import { commandError, ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { alarmView, downgradeView, moveLeaderView } from "../print/index.ts";
 import { clampInteger, parseInteger } from "../text/index.ts";
 import { clusterFlag, endpointsOf } from "./endpoint.ts";
-import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import { ProgressLine } from "./progress-line.ts";
 import type { Session } from "./session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const { Maintenance } = services;
 
 /** Defines the command `etcdctl alarm`. */
@@ -26,7 +24,7 @@ export const alarmCommand: Command<Session> = {
       use: "disarm",
       short: "Disarms all alarms",
       async run(session) {
-        if (session.args.length > 0) throw refuse("alarm disarm command accepts no arguments");
+        refuseArguments(session, "alarm disarm command accepts no arguments");
         const { alarms } = await session.call(Maintenance.Alarm, { action: AlarmAction.GET });
         const disarmed: AlarmMember[] = [];
         for (const { memberId, alarm } of alarms) {
@@ -40,7 +38,7 @@ export const alarmCommand: Command<Session> = {
       use: "list",
       short: "Lists all alarms",
       async run(session) {
-        if (session.args.length > 0) throw refuse("alarm list command accepts no arguments");
+        refuseArguments(session, "alarm list command accepts no arguments");
         session.show(alarmView(await session.call(Maintenance.Alarm, { action: AlarmAction.GET })));
       },
     },
@@ -54,9 +52,9 @@ export const compactionCommand: Command<Session> = {
   group: helpTitles.keys,
   flags: [switchFlag("physical", "'true' to wait for compaction to physically remove all old revisions")],
   async run(session) {
-    if (session.args.length !== 1) throw refuse("compaction command needs 1 argument");
-    const revision = parseInteger(session.args[0]!, { base: 10, signed: true });
-    if (!revision.ok) throw new ExitError(exitCodes.error, revision.error);
+    const text = onlyArgument(session, "compaction command needs 1 argument");
+    const revision = parseInteger(text, { base: 10, signed: true });
+    if (!revision.ok) throw commandError(revision.error);
     await session.call(services.KV.Compact, {
       revision: clampInteger(revision.value),
       physical: session.flags.isOn("physical"),
@@ -104,9 +102,9 @@ export const moveLeaderCommand: Command<Session> = {
   short: "Transfers leadership to another etcd cluster member.",
   group: helpTitles.cluster,
   async run(session) {
-    if (session.args.length !== 1) throw refuse("move-leader command needs 1 argument");
-    const target = parseInteger(session.args[0]!, { base: 16, signed: false });
-    if (!target.ok) throw refuse(target.error);
+    const text = onlyArgument(session, "move-leader command needs 1 argument");
+    const target = parseInteger(text, { base: 16, signed: false });
+    if (!target.ok) throw usageError(target.error);
 
     const { endpoints } = await session.cluster();
     for (const endpoint of endpoints) {
@@ -116,15 +114,15 @@ export const moveLeaderCommand: Command<Session> = {
       return session.show(moveLeaderView(response, { from: leader, to: target.value }));
     }
 
-    throw refuse(`no leader endpoint given at [${endpoints.join(" ")}]`);
+    throw usageError(`no leader endpoint given at [${endpoints.join(" ")}]`);
   },
 };
 
 function targetOf(args: readonly string[]): string {
   const [version] = args;
-  if (version === undefined) throw refuse("TARGET_VERSION not provided");
-  if (args.length > 1) throw refuse("too many arguments");
-  if (version === "") throw refuse("target version not provided");
+  if (version === undefined) throw usageError("TARGET_VERSION not provided");
+  if (args.length > 1) throw usageError("too many arguments");
+  if (version === "") throw usageError("target version not provided");
   return version;
 }
 

@@ -3,11 +3,10 @@
  */
 import { type EtcdClient, services } from "@etcd-ts/client";
 import { type KeyValue, type MethodInfo, RequestOp, type WatchResponse } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, countFlag, numberFlag, onlyArgument, switchFlag, textFlag } from "../cli/index.ts";
+import { commandError, usageError } from "../ports/index.ts";
 import { bytesOf, goQuote, joinBytes, prefixEnd } from "../text/index.ts";
 import { fetchIdentity } from "./connect.ts";
-import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
@@ -31,23 +30,15 @@ export const makeMirrorCommand: Command<Session> = {
   flags: [
     textFlag("prefix", "Key-value prefix to mirror"),
     numberFlag("rev", "Specify the kv revision to start to mirror"),
-    {
-      name: "max-txn-ops",
-      kind: "uint",
+    countFlag("max-txn-ops", "Maximum number of operations permitted in a transaction during syncing updates.", {
       preset: "128",
-      usage: "Maximum number of operations permitted in a transaction during syncing updates.",
-    },
+    }),
     textFlag("dest-prefix", "destination prefix to mirror a prefix to a different prefix in the destination cluster"),
     switchFlag("no-dest-prefix", "mirror key-values to the root of the destination cluster"),
     textFlag("dest-cert", "Identify secure client using this TLS certificate file for the destination cluster"),
     textFlag("dest-key", "Identify secure client using this TLS key file"),
     textFlag("dest-cacert", "Verify certificates of TLS enabled secure servers using this CA bundle"),
-    {
-      name: "dest-insecure-transport",
-      kind: "bool",
-      preset: "true",
-      usage: "Disable transport security for client connections",
-    },
+    switchFlag("dest-insecure-transport", "Disable transport security for client connections", { preset: "true" }),
     textFlag("dest-user", "Destination username[:password] for authentication (prompt if password is not supplied)"),
     textFlag(
       "dest-password",
@@ -55,18 +46,15 @@ export const makeMirrorCommand: Command<Session> = {
     ),
   ],
   async run(session) {
-    const { args, flags, shell } = session;
-    const [destination] = args;
-    if (destination === undefined || args.length !== 1) {
-      throw new ExitError(exitCodes.badArgs, "make-mirror takes one destination argument");
-    }
+    const { flags, shell } = session;
+    const destination = onlyArgument(session, "make-mirror takes one destination argument");
 
     const prefix = flags.text("prefix");
     const given = flags.text("dest-prefix");
     const isRoot = flags.isOn("no-dest-prefix");
     if (isRoot && given !== "") {
       const reason = "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one";
-      throw new ExitError(exitCodes.badArgs, reason);
+      throw usageError(reason);
     }
 
     const login = {
@@ -266,5 +254,5 @@ class Mirror {
 function refuseLoss({ canceled, compactRevision, cancelReason }: WatchResponse): void {
   if (!canceled) return;
   const reason = compactRevision === 0 ? cancelReason : "etcdserver: mvcc: required revision has been compacted";
-  throw new ExitError(exitCodes.error, reason);
+  throw commandError(reason);
 }

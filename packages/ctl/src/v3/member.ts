@@ -1,23 +1,21 @@
 /** `etcdctl member`: adds, removes, changes, promotes and lists members. */
 import { services } from "@etcd-ts/client";
-import type { Command, Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, refuseArguments, switchFlag, textFlag } from "../cli/index.ts";
+import { commandError, usageError } from "../ports/index.ts";
 import { memberAddView, memberChangeView, memberListView } from "../print/index.ts";
 import { goQuote, parseInteger } from "../text/index.ts";
-import { switchFlag, textFlag } from "./flag.ts";
 import { consistencyFlag, isSerializable } from "./get.ts";
 import { helpTitles } from "./help-titles.ts";
 import { parsePeerUrls } from "./peer-urls.ts";
 import type { Session } from "./session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const peerUrlsFlag = (which: string): Flag =>
   textFlag("peer-urls", `comma separated peer URLs for the ${which} member.`);
 
 function memberOf(args: readonly string[]): bigint {
-  if (args.length !== 1) throw refuse("member ID is not provided");
+  if (args.length !== 1) throw usageError("member ID is not provided");
   const read = parseInteger(args[0]!, { base: 16, signed: false });
-  if (!read.ok) throw refuse(`bad member ID arg (${read.error}), expecting ID in Hex`);
+  if (!read.ok) throw usageError(`bad member ID arg (${read.error}), expecting ID in Hex`);
   return read.value;
 }
 
@@ -31,14 +29,14 @@ const addCommand: Command<Session> = {
     const { args, flags, shell } = session;
     const [name] = args;
     const urls = flags.text("peer-urls");
-    if (name === undefined) throw refuse("member name not provided");
+    if (name === undefined) throw usageError("member name not provided");
 
     if (args.length > 1) {
       const hints = args.filter((arg) => /^http/i.test(arg)).map((arg) => `, did you mean --peer-urls=${arg}`);
-      throw refuse(`too many arguments${hints.join("")}`);
+      throw usageError(`too many arguments${hints.join("")}`);
     }
 
-    if (urls === "") throw refuse("member peer urls not provided");
+    if (urls === "") throw usageError("member peer urls not provided");
     const request = { peerUrls: parsePeerUrls(urls), isLearner: flags.isOn("learner") };
     const response = await session.call(services.Cluster.MemberAdd, request);
     session.show(memberAddView(response));
@@ -71,13 +69,14 @@ const leaveCommand: Command<Session> = {
     "Removes the member at the one endpoint given, which then exits. " +
     "The endpoint must be the member itself, not a proxy or load balancer.",
   async run(session) {
-    if (session.args.length > 0) throw refuse("member leave takes no arguments; select the member with --endpoints");
+    refuseArguments(session, "member leave takes no arguments; select the member with --endpoints");
     const { endpoints } = await session.cluster();
-    if (endpoints.length !== 1) throw refuse(`member leave needs exactly one endpoint, got [${endpoints.join(" ")}]`);
+    if (endpoints.length !== 1)
+      throw usageError(`member leave needs exactly one endpoint, got [${endpoints.join(" ")}]`);
     const { header, isLearner } = await session.call(services.Maintenance.Status, {});
     const id = header?.memberId ?? 0n;
     const advice = `send "member remove ${id.toString(16)}" to a voter`;
-    if (isLearner) throw new ExitError(exitCodes.error, `a learner accepts no membership requests; ${advice}`);
+    if (isLearner) throw commandError(`a learner accepts no membership requests; ${advice}`);
     await removeMember(session, id);
   },
 };
@@ -89,7 +88,7 @@ const updateCommand: Command<Session> = {
   async run(session) {
     const id = memberOf(session.args);
     const urls = session.flags.text("peer-urls");
-    if (urls === "") throw refuse("member peer urls not provided");
+    if (urls === "") throw usageError("member peer urls not provided");
     const method = services.Cluster.MemberUpdate;
     const response = await session.call(method, { id, peerUrls: parsePeerUrls(urls) });
     session.show(memberChangeView(method.response, response, `Member ${wide(id)} updated in`));

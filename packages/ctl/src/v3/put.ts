@@ -1,11 +1,10 @@
 /** `etcdctl put`: writes one key, whose value may come from standard input. */
 import { services } from "@etcd-ts/client";
 import type { PutRequest } from "@etcd-ts/proto";
-import type { Command, Flag, FlagValues } from "../cli/index.ts";
-import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
+import { type Command, type Flag, type FlagValues, switchFlag, textFlag } from "../cli/index.ts";
+import { type Shell, usageError } from "../ports/index.ts";
 import { putView } from "../print/index.ts";
 import { bytesOf, parseInteger } from "../text/index.ts";
-import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -26,19 +25,19 @@ export async function putRequest(
   const [key, given] = args;
   const ignoreValue = flags.isOn("ignore-value");
   const needed = "put command needs 1 argument and input from stdin or 2 arguments";
-  if (key === undefined) throw new ExitError(exitCodes.badArgs, needed);
+  if (key === undefined) throw usageError(needed);
   if (ignoreValue && given !== undefined) {
-    throw new ExitError(exitCodes.badArgs, "put command needs only 1 argument when 'ignore-value' is set");
+    throw usageError("put command needs only 1 argument when 'ignore-value' is set");
   }
 
   let value: Uint8Array = new Uint8Array();
   if (!ignoreValue) {
     value = given === undefined ? await shell.readInput() : bytesOf(given);
-    if (given === undefined && value.length === 0) throw new ExitError(exitCodes.badArgs, needed);
+    if (given === undefined && value.length === 0) throw usageError(needed);
   }
 
   const lease = parseInteger(flags.text("lease"), { base: 16, signed: true });
-  if (!lease.ok) throw new ExitError(exitCodes.badArgs, `bad lease ID (${lease.error}), expecting ID in Hex`);
+  if (!lease.ok) throw usageError(`bad lease ID (${lease.error}), expecting ID in Hex`);
 
   const prevKv = flags.isOn("prev-kv");
   const ignoreLease = flags.isOn("ignore-lease");

@@ -1,17 +1,14 @@
 /** `etcdctl usage`, `quota` and `rate-limit`, which only etcd-ts members serve. */
 import { EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
-import type { Command, Flag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, countFlag, onlyArgument, refuseArguments, textFlag } from "../cli/index.ts";
+import { commandError, usageError } from "../ports/index.ts";
 import { deletedView, printable, quotaListView, rateLimitListView, usageView } from "../print/index.ts";
 import { bytesOf, goQuote, isUtf8, parseSize } from "../text/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
 const { Quota } = services;
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
-const countFlag = (name: string, usage: string): Flag => ({ name, kind: "uint", preset: "0", usage });
-const sizeFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage });
 
 /** Defines the command `etcdctl usage`. */
 export const usageCommand: Command<Session> = {
@@ -22,15 +19,15 @@ versions and deleted keys, which a compaction frees. A prefix includes the prefi
   isWhole: true,
   group: helpTitles.utility,
   flags: [
-    { name: "depth", kind: "uint", preset: "1", usage: "Levels of prefixes to show (if 0, only the total)" },
-    { name: "limit", kind: "uint", preset: "1000", usage: "Maximum number of prefixes to show, up to 10000" },
-    { name: "separator", kind: "string", preset: "/", usage: "The character that separates key segments" },
+    countFlag("depth", "Levels of prefixes to show (if 0, only the total)", { preset: "1" }),
+    countFlag("limit", "Maximum number of prefixes to show, up to 10000", { preset: "1000" }),
+    textFlag("separator", "The character that separates key segments", { preset: "/" }),
   ],
   async run(session) {
     const { args, flags } = session;
-    if (args.length > 1) throw refuse("usage command takes at most one prefix");
+    if (args.length > 1) throw usageError("usage command takes at most one prefix");
     const separator = bytesOf(flags.text("separator"));
-    if (separator.length !== 1) throw refuse("--separator must be one ASCII character");
+    if (separator.length !== 1) throw usageError("--separator must be one ASCII character");
 
     const bounded = (value: number) => Math.min(value, 2 ** 32 - 1);
     const depth = bounded(flags.number("depth"));
@@ -54,7 +51,7 @@ export const quotaCommand: Command<Session> = {
       short: "Creates or replaces the quota of a prefix",
       example: "etcdctl quota set /teams/web/ --max-bytes 100MiB --max-keys 10000",
       flags: [
-        sizeFlag(
+        textFlag(
           "max-bytes",
           "Maximum size of the keys and their current values, such as 100MiB or 1GB (if 0, no limit)",
         ),
@@ -64,7 +61,7 @@ export const quotaCommand: Command<Session> = {
         const prefix = bytesOf(onlyArgument(session, "quota set command needs one prefix"));
         const maxBytes = sizeOf(session, "max-bytes");
         const maxKeys = session.flags.number("max-keys");
-        if (maxBytes + maxKeys === 0) throw refuse("quota set command needs --max-bytes or --max-keys above 0");
+        if (maxBytes + maxKeys === 0) throw usageError("quota set command needs --max-bytes or --max-keys above 0");
 
         const response = await call(session, Quota.QuotaSet, { prefix, maxBytes, maxKeys });
         session.show(quotaListView(response));
@@ -80,7 +77,7 @@ export const quotaCommand: Command<Session> = {
       use: "list",
       short: "Lists all quotas with their current use",
       async run(session) {
-        if (session.args.length > 0) throw refuse("quota list command accepts no arguments");
+        refuseArguments(session, "quota list command accepts no arguments");
         session.show(quotaListView(await call(session, Quota.QuotaList, {})));
       },
     },
@@ -114,9 +111,9 @@ to match only one of these. The limit named "default" applies to each other clie
       example: "etcdctl rate-limit set alice --writes 100 --reads 1000 --read-bytes 10MiB --watches 50",
       flags: [
         countFlag("writes", "Maximum writes per second (if 0, no limit)"),
-        sizeFlag("write-bytes", "Maximum bytes written per second, such as 1MiB (if 0, no limit)"),
+        textFlag("write-bytes", "Maximum bytes written per second, such as 1MiB (if 0, no limit)"),
         countFlag("reads", "Maximum reads per second (if 0, no limit)"),
-        sizeFlag("read-bytes", "Maximum bytes read per second, such as 10MiB (if 0, no limit)"),
+        textFlag("read-bytes", "Maximum bytes read per second, such as 10MiB (if 0, no limit)"),
         countFlag("watches", "Maximum number of open watches (if 0, no limit)"),
       ],
       async run(session) {
@@ -132,7 +129,7 @@ to match only one of these. The limit named "default" applies to each other clie
         const readBytes = sizeOf(session, "read-bytes");
         const writeBytes = sizeOf(session, "write-bytes");
         if (writes + writeBytes + reads + readBytes + watches === 0)
-          throw refuse(
+          throw usageError(
             "rate-limit set command needs --writes, --write-bytes, --reads, --read-bytes or --watches above 0",
           );
 
@@ -147,17 +144,14 @@ to match only one of these. The limit named "default" applies to each other clie
         session.show(rateLimitListView(response));
 
         if (response.limits[0]?.writeBytes !== writeBytes)
-          throw new ExitError(
-            exitCodes.error,
-            "--write-bytes was not set: the member or proxy runs an earlier release",
-          );
+          throw commandError("--write-bytes was not set: the member or proxy runs an earlier release");
       },
     },
     {
       use: "list",
       short: "Lists all rate limits",
       async run(session) {
-        if (session.args.length > 0) throw refuse("rate-limit list command accepts no arguments");
+        refuseArguments(session, "rate-limit list command accepts no arguments");
         session.show(rateLimitListView(await call(session, Quota.RateLimitList, {})));
       },
     },
@@ -173,17 +167,14 @@ to match only one of these. The limit named "default" applies to each other clie
   ],
 };
 
-function onlyArgument({ args }: Session, complaint: string): string {
-  if (args.length !== 1) throw refuse(complaint);
-  return args[0]!;
-}
-
 function sizeOf({ flags }: Session, name: string): number {
   if (!flags.isSet(name)) return 0;
   const text = flags.text(name);
   const bytes = parseSize(text);
   if (bytes !== undefined) return bytes;
-  throw refuse(`invalid argument ${goQuote(text)} for "--${name}" flag: expected a size such as 4096, 100MiB or 1GB`);
+  throw usageError(
+    `invalid argument ${goQuote(text)} for "--${name}" flag: expected a size such as 4096, 100MiB or 1GB`,
+  );
 }
 
 /**
@@ -196,11 +187,11 @@ async function call<Request, Response>(
   request: Partial<Request>,
 ): Promise<Response> {
   if (Object.values(request).some((value) => typeof value === "string" && !isUtf8(value)))
-    throw refuse("the name contains invalid UTF-8");
+    throw usageError("the name contains invalid UTF-8");
   const client = await session.client();
   return client.call(method, request, { timeoutMs: session.timeoutMs }).catch((error: unknown) => {
     if (!(error instanceof EtcdError) || error.code !== "unimplemented") throw session.failure(error);
     const reason = "it runs Go etcd or an earlier release of etcd-ts";
-    throw new ExitError(exitCodes.error, `${error.endpoint ?? "the member"} does not support this command: ${reason}`);
+    throw commandError(`${error.endpoint ?? "the member"} does not support this command: ${reason}`);
   });
 }

@@ -4,10 +4,10 @@
  */
 import { services } from "@etcd-ts/client";
 import type { replicapb } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { defaultRevisionBump } from "@etcd-ts/server";
+import { type Command, numberFlag, refuseArguments, switchFlag } from "../cli/index.ts";
+import { commandError } from "../ports/index.ts";
 import type { View } from "../print/index.ts";
-import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -16,21 +16,17 @@ import type { Session } from "./session.ts";
  */
 const promoteTimeoutMs = 45_000;
 
-/** The default of `--bump-revision`: more revisions than a cluster makes in a week at 1,500 writes a second. */
-export const defaultRevisionBump = 1_000_000_000;
-
 const statusCommand: Command<Session> = {
   use: "status",
   short: "Shows how far the replica has followed its primary",
   long: "Shows the state, revision and lag of a replica. The exit code is 1 if it cannot follow its primary.",
   async run(session) {
-    refuseArguments(session, "status");
+    refuseArguments(session, "replica status command accepts no arguments");
     const status = await session.call(services.Replica.Status, {});
     if (status.state === "none")
-      throw new ExitError(exitCodes.error, "the cluster is not a replica: it was not started with --replica-of");
+      throw commandError("the cluster is not a replica: it was not started with --replica-of");
     session.show(statusView(status));
-    if (status.problem !== "")
-      throw new ExitError(exitCodes.error, `the replica cannot follow its primary: ${status.problem}`);
+    if (status.problem !== "") throw commandError(`the replica cannot follow its primary: ${status.problem}`);
   },
 };
 
@@ -44,20 +40,18 @@ The primary may have used revisions that it never archived. So the revision is b
 as in a restore, and watchers and Kubernetes' caches resync.`,
   flags: [
     switchFlag("force", "Promote at once, without reading the rest of the archive"),
-    {
-      ...numberFlag("bump-revision", "How much to increase the revision; 0 keeps the revision and the history"),
+    numberFlag("bump-revision", "How much to increase the revision; 0 keeps the revision and the history", {
       preset: String(defaultRevisionBump),
-    },
+    }),
   ],
   async run(session) {
-    refuseArguments(session, "promote");
+    refuseArguments(session, "replica promote command accepts no arguments");
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
 
     // Check the status first, so that an unreachable replica or one without data fails before the long promotion
     // timeout.
     const { state, problem, lagMs } = await session.call(services.Replica.Status, {});
-    if (state === "loading")
-      throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);
+    if (state === "loading") throw commandError(`the replica has no data yet: ${problem || "it is still loading"}`);
 
     const request = { force: session.flags.isOn("force"), bumpRevision: session.flags.number("bump-revision") };
     const status = await session.call(services.Replica.Promote, request, { timeoutMs });
@@ -88,10 +82,6 @@ export const replicaCommand: Command<Session> = {
   group: helpTitles.cluster,
   commands: [statusCommand, promoteCommand],
 };
-
-function refuseArguments({ args }: Session, name: string): void {
-  if (args.length > 0) throw new ExitError(exitCodes.badArgs, `replica ${name} command accepts no arguments`);
-}
 
 function statusView({
   state,

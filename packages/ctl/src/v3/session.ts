@@ -5,7 +5,7 @@
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
 import { type Flag, type FlagValues, type Invocation, inheritedFlags, type Program } from "../cli/index.ts";
-import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
+import { commandError, ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type ValueDecoder, type View } from "../print/index.ts";
 import { isUtf8 } from "../text/index.ts";
 import { type Cluster, clusterOf, connectTo, type Timeouts } from "./connect.ts";
@@ -115,7 +115,7 @@ export class Session {
     // Reject invalid UTF-8. Encoding the request would replace invalid bytes with U+FFFD, which would make different
     // names or passwords equal.
     const [field] = Object.entries(request).find(([, value]) => typeof value === "string" && !isUtf8(value)) ?? [];
-    if (field !== undefined) throw new ExitError(exitCodes.error, `the ${field} contains invalid UTF-8`);
+    if (field !== undefined) throw commandError(`the ${field} contains invalid UTF-8`);
 
     try {
       const response = await client.call(method, request, { timeoutMs: this.timeoutMs, ...options });

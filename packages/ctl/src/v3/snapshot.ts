@@ -2,14 +2,12 @@
 
 import { BoltFile } from "@etcd-ts/bbolt";
 import { type EtcdClient, services } from "@etcd-ts/client";
-import type { Command, Flag } from "../cli/index.ts";
-import { singleFlag } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, onlyArgument, singleFlag, switchFlag, textFlag } from "../cli/index.ts";
+import { blockBytes, checksumBytes, ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { backupStatusCommand } from "./backup-status.ts";
 import { reasonOf } from "./contacts.ts";
 import { errorText } from "./error-text.ts";
-import { switchFlag, textFlag } from "./flag.ts";
 import { variableOf } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
 import { checkV2Data, fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
@@ -22,22 +20,12 @@ const example = `  # Save a snapshot of the member at 127.0.0.1:2379
   # Save a snapshot of another member, over TLS
   etcdctl --endpoints=https://10.0.0.2:2379 --cacert=ca.crt --cert=client.crt --key=client.key snapshot save backup.db`;
 
-/**
- * The size of every database file is a multiple of this many bytes. A complete snapshot is such a file followed by its
- * SHA-256.
- */
-const blockBytes = 512;
-const checksumBytes = 32;
-
 const saveCommand: Command<Session> = {
   use: "save <filename>",
   short: "Stores an etcd node backend snapshot to a given file",
   example,
   async run(session) {
-    const [path] = session.args;
-    if (path === undefined || session.args.length !== 1) {
-      throw new ExitError(exitCodes.badArgs, "snapshot save expects one argument <filename>");
-    }
+    const path = onlyArgument(session, "snapshot save expects one argument <filename>");
 
     const client = await connectToSource(session);
     const version = await saveSnapshot(session, { path, client });

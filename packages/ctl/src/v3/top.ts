@@ -4,8 +4,8 @@
  */
 import { services } from "@etcd-ts/client";
 import type { inspectpb, WatchResponse } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, countFlag, durationFlag, numberFlag, switchFlag } from "../cli/index.ts";
+import { commandError, type ExitError, usageError } from "../ports/index.ts";
 import { formatTable } from "../print/index.ts";
 import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts";
 import { clientTable, readClientReports } from "./busiest-clients.ts";
@@ -45,29 +45,19 @@ shown only to the role root.`,
   isWhole: true,
   group: helpTitles.utility,
   flags: [
-    { name: "depth", kind: "int", preset: "1", usage: "Number of '/'-separated key segments in a prefix" },
-    { name: "interval", kind: "duration", preset: "2s", usage: "Refresh interval" },
-    {
-      name: "rows",
-      kind: "int",
-      preset: "0",
-      usage: "Maximum number of prefixes to show (if 0, as many as fit in the terminal)",
-    },
-    {
-      name: "clients",
-      kind: "uint",
-      preset: "5",
-      usage: "Maximum number of users, of certificates and of addresses to show",
-    },
-    { name: "once", kind: "bool", preset: "false", usage: "Print one sample and exit" },
+    numberFlag("depth", "Number of '/'-separated key segments in a prefix", { preset: "1" }),
+    durationFlag("interval", "Refresh interval", { preset: "2s" }),
+    numberFlag("rows", "Maximum number of prefixes to show (if 0, as many as fit in the terminal)"),
+    countFlag("clients", "Maximum number of users, of certificates and of addresses to show", { preset: "5" }),
+    switchFlag("once", "Print one sample and exit"),
   ],
   async run(session) {
     const { flags, shell, args } = session;
-    if (args.length > 1) throw new ExitError(exitCodes.badArgs, "top command takes one prefix");
+    if (args.length > 1) throw usageError("top command takes one prefix");
 
     const depth = flags.number("depth");
     const intervalMs = flags.durationMs("interval");
-    if (depth < 1 || intervalMs <= 0) throw new ExitError(exitCodes.badArgs, "--depth and --interval must be above 0");
+    if (depth < 1 || intervalMs <= 0) throw usageError("--depth and --interval must be above 0");
 
     const space = new KeySpace(session, { prefix: bytesOf(args[0] ?? ""), depth });
     const revision = await space.count();
@@ -180,7 +170,7 @@ class KeySpace {
     for (let startRevision = firstRevision; ; startRevision = (await this.count()) + 1) {
       for await (const response of watchResponses(client, { ...range, startRevision })) {
         const { canceled, compactRevision, cancelReason } = response;
-        if (canceled && compactRevision === 0) throw new ExitError(exitCodes.error, cancelReason);
+        if (canceled && compactRevision === 0) throw commandError(cancelReason);
         this.#note(response);
       }
       this.#parts.clear();

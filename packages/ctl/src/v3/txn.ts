@@ -4,7 +4,17 @@
  */
 import { services } from "@etcd-ts/client";
 import { Compare, CompareResult, CompareTarget, RequestOp } from "@etcd-ts/proto";
-import { type Command, FlagValues, findCommand, flagsOf, lastOf, nameOf, parseFlags } from "../cli/index.ts";
+import {
+  type Command,
+  FlagValues,
+  findCommand,
+  flagsOf,
+  lastOf,
+  nameOf,
+  parseFlags,
+  refuseArguments,
+  switchFlag,
+} from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { txnView } from "../print/index.ts";
 import { bytesOf, clampInteger, parseInteger, readQuoted, trimSpace } from "../text/index.ts";
@@ -37,11 +47,9 @@ For example:
   get lamp
   `,
   group: helpTitles.keys,
-  flags: [
-    { name: "interactive", short: "i", kind: "bool", preset: "false", usage: "Input transaction in interactive mode" },
-  ],
+  flags: [switchFlag("interactive", "Input transaction in interactive mode", { short: "i" })],
   async run(session) {
-    if (session.args.length > 0) throw new ExitError(exitCodes.badArgs, "txn command does not accept argument");
+    refuseArguments(session, "txn command does not accept argument");
 
     await session.client();
     const part = <Item>(title: string, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> => {

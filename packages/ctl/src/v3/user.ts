@@ -1,14 +1,12 @@
 /** `etcdctl user`: manages users, their passwords and their roles. */
 import { services } from "@etcd-ts/client";
 import { authpb } from "@etcd-ts/proto";
-import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes, passwordOf } from "../ports/index.ts";
+import { type Command, onlyArgument, refuseArguments, switchFlag, textFlag } from "../cli/index.ts";
+import { passwordOf, usageError } from "../ports/index.ts";
 import { doneView, roleView, userListView, userView } from "../print/index.ts";
-import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const { Auth } = services;
 /** Call options without a deadline, because Go's etcdctl sets none for user and role requests. */
 const unhurried = { timeoutMs: undefined };
@@ -17,13 +15,13 @@ const unhurried = { timeoutMs: undefined };
 async function newPassword({ shell, flags }: Session, name: string): Promise<string> {
   if (!flags.isOn("interactive")) return passwordOf(await shell.readLine());
   const first = await shell.promptSecret(`Password of ${name}: `);
-  if (first === "") throw refuse("empty password");
+  if (first === "") throw usageError("empty password");
   const second = await shell.promptSecret(`Type password of ${name} again for confirmation: `);
-  if (first !== second) throw refuse("given passwords are different");
+  if (first !== second) throw usageError("given passwords are different");
   return first;
 }
 
-const interactiveFlag = (usage: string) => ({ name: "interactive", kind: "bool", preset: "true", usage }) as const;
+const interactiveFlag = (usage: string) => switchFlag("interactive", usage, { preset: "true" });
 
 const addCommand: Command<Session> = {
   use: "add <user name or user:password> [options]",
@@ -34,17 +32,16 @@ const addCommand: Command<Session> = {
     switchFlag("no-password", "Create a user without password (CN based auth only)"),
   ],
   async run(session) {
-    const { args, flags } = session;
-    if (args.length !== 1) throw refuse("user add command requires user name as its argument");
-    let [name = ""] = args;
+    const { flags } = session;
+    let name = onlyArgument(session, "user add command requires user name as its argument");
     const noPassword = flags.isOn("no-password");
     let password = noPassword ? "" : flags.text("new-user-password");
     if (!noPassword && password === "") {
       const cut = name.indexOf(":");
       // Splitting a SPIFFE ID at its colon would add the user "spiffe", with the rest of the ID as a guessable
       // password.
-      if (name.startsWith("spiffe://")) throw refuse(`${name} logs in with its certificate: add --no-password`);
-      if (cut === 0) throw refuse("empty user name is not allowed");
+      if (name.startsWith("spiffe://")) throw usageError(`${name} logs in with its certificate: add --no-password`);
+      if (cut === 0) throw usageError("empty user name is not allowed");
       password = cut < 0 ? await newPassword(session, name) : name.slice(cut + 1);
       if (cut > 0) name = name.slice(0, cut);
     }
@@ -59,9 +56,8 @@ const getCommand: Command<Session> = {
   short: "Gets detailed information of a user",
   flags: [switchFlag("detail", "Show permissions of roles granted to the user")],
   async run(session) {
-    const { args, flags, shell } = session;
-    const [name] = args;
-    if (name === undefined || args.length !== 1) throw refuse("user get command requires user name as its argument");
+    const { flags, shell } = session;
+    const name = onlyArgument(session, "user get command requires user name as its argument");
     const response = await session.call(Auth.UserGet, { name }, unhurried);
     if (!flags.isOn("detail")) return session.show(userView(name, response));
     shell.out(`User: ${name}\n`);
@@ -77,9 +73,7 @@ const passwordCommand: Command<Session> = {
   short: "Changes password of user",
   flags: [interactiveFlag("If true, read password from stdin instead of interactive terminal")],
   async run(session) {
-    const [name] = session.args;
-    if (name === undefined || session.args.length !== 1)
-      throw refuse("user passwd command requires user name as its argument");
+    const name = onlyArgument(session, "user passwd command requires user name as its argument");
     const password = await newPassword(session, name);
     const response = await session.call(Auth.UserChangePassword, { name, password }, unhurried);
     session.show(doneView(Auth.UserChangePassword.response, response, "Password updated"));
@@ -98,9 +92,7 @@ export const userCommand: Command<Session> = {
       use: "delete <user name>",
       short: "Deletes a user",
       async run(session) {
-        const [name] = session.args;
-        if (name === undefined || session.args.length !== 1)
-          throw refuse("user delete command requires user name as its argument");
+        const name = onlyArgument(session, "user delete command requires user name as its argument");
         const response = await session.call(Auth.UserDelete, { name }, unhurried);
         session.show(doneView(Auth.UserDelete.response, response, `User ${name} deleted`));
       },
@@ -110,7 +102,7 @@ export const userCommand: Command<Session> = {
       use: "list",
       short: "Lists all users",
       async run(session) {
-        if (session.args.length > 0) throw refuse("user list command requires no arguments");
+        refuseArguments(session, "user list command requires no arguments");
         session.show(userListView(await session.call(Auth.UserList, {}, unhurried)));
       },
     },
@@ -121,7 +113,7 @@ export const userCommand: Command<Session> = {
       async run(session) {
         const [user, role] = session.args;
         if (user === undefined || role === undefined || session.args.length !== 2) {
-          throw refuse("user grant command requires user name and role name as its argument");
+          throw usageError("user grant command requires user name and role name as its argument");
         }
         const response = await session.call(Auth.UserGrantRole, { user, role }, unhurried);
         session.show(doneView(Auth.UserGrantRole.response, response, `Role ${role} is granted to user ${user}`));
@@ -133,7 +125,7 @@ export const userCommand: Command<Session> = {
       async run(session) {
         const [name, role] = session.args;
         if (name === undefined || role === undefined || session.args.length !== 2) {
-          throw refuse("user revoke-role requires user name and role name as its argument");
+          throw usageError("user revoke-role requires user name and role name as its argument");
         }
         const response = await session.call(Auth.UserRevokeRole, { name, role }, unhurried);
         session.show(doneView(Auth.UserRevokeRole.response, response, `Role ${role} is revoked from user ${name}`));

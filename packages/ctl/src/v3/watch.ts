@@ -1,20 +1,19 @@
 /** `etcdctl watch`: prints events, or runs a program for each. With `-i`, it reads more watches from standard input. */
 import type { EtcdError } from "@etcd-ts/client";
 import { errorCodeOfText, grpcCodes, type WatchCreateRequest, type WatchResponse } from "@etcd-ts/proto";
-import { type Command, type Flag, FlagValues, parseFlags } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { type Command, type Flag, FlagValues, numberFlag, parseFlags, switchFlag } from "../cli/index.ts";
+import { ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { eventName, watchView } from "../print/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { decodeFlags, decoderOf } from "./decode.ts";
 import { errorText } from "./error-text.ts";
-import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 import { splitLine } from "./split-line.ts";
 import { watchResponses } from "./watch-responses.ts";
 
 const watchFlags: readonly Flag[] = [
-  { name: "interactive", short: "i", kind: "bool", preset: "false", usage: "Interactive mode" },
+  switchFlag("interactive", "Interactive mode", { short: "i" }),
   switchFlag("prefix", "Watch on a prefix if prefix is set"),
   numberFlag("rev", "Revision to start watching"),
   switchFlag("prev-kv", "get the previous key-value pair before the event happens"),
@@ -22,7 +21,6 @@ const watchFlags: readonly Flag[] = [
 ];
 const badNumber = "bad number of arguments";
 const endWithPrefix = "`range_end` and `--prefix` are mutually exclusive";
-const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 
 /** Defines the command `etcdctl watch`. */
 export const watchCommand: Command<Session> = {
@@ -35,7 +33,7 @@ export const watchCommand: Command<Session> = {
     const key = env["ETCDCTL_WATCH_KEY"] ?? "";
     const end = env["ETCDCTL_WATCH_RANGE_END"] ?? "";
     if (key === "" && end !== "")
-      throw refuse(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${goQuote(end)}`);
+      throw usageError(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${goQuote(end)}`);
     await decoderOf(session);
     if (session.flags.isOn("interactive")) return readWatches(session);
     const { range, program } = splitArguments(session, session);
@@ -57,11 +55,12 @@ function splitArguments(
 ): { range: string[]; program: readonly string[] } {
   const before = args.slice(0, dashAt);
   const program = dashAt === undefined ? [] : args.slice(dashAt);
-  if (dashAt !== undefined && program.length === 0) throw refuse(`${badNumber} (found separator --, but no commands)`);
+  if (dashAt !== undefined && program.length === 0)
+    throw usageError(`${badNumber} (found separator --, but no commands)`);
   const named = [env["ETCDCTL_WATCH_KEY"] ?? "", env["ETCDCTL_WATCH_RANGE_END"] ?? ""].filter((text) => text !== "");
-  if (named.length > 0 && before.length > 0) throw refuse(`${badNumber} (found conflicting environment key)`);
+  if (named.length > 0 && before.length > 0) throw usageError(`${badNumber} (found conflicting environment key)`);
   const range = before.length > 0 ? before : named;
-  if (range.length === 0) throw refuse(badNumber);
+  if (range.length === 0) throw usageError(badNumber);
   return { range, program };
 }
 
@@ -70,7 +69,7 @@ function watchRequest(flags: FlagValues, range: readonly string[]): Partial<Watc
   // Go's etcdctl treats the second argument as the range end only if there is no third.
   const end = range.length === 2 ? range[1] : undefined;
   const isPrefix = flags.isOn("prefix");
-  if (end !== undefined && isPrefix) throw refuse(endWithPrefix);
+  if (end !== undefined && isPrefix) throw usageError(endWithPrefix);
   const key = first === "" ? new Uint8Array(1) : bytesOf(first);
   return {
     key,
@@ -174,7 +173,7 @@ function parseWatchLine(session: Session, words: readonly string[]): Following |
   if (!hasKey) return "command type or key is not provided";
   const flags = new FlagValues(watchFlags);
   const parsed = parseFlags(words.slice(1), flags);
-  if (!parsed.ok) throw refuse(parsed.error);
+  if (!parsed.ok) throw usageError(parsed.error);
   const { range, program } = splitArguments(session, parsed);
   if (range.length === 2 && flags.isOn("prefix")) return endWithPrefix;
   return { request: watchRequest(flags, range), program };

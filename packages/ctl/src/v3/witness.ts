@@ -5,7 +5,7 @@
 import { EtcdError, services } from "@etcd-ts/client";
 import { etcdError, grpcCodes, type witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { commandError, ExitError, exitCodes } from "../ports/index.ts";
 import { Contacts, isReached, type Reached } from "./contacts.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
@@ -43,7 +43,7 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
     }
 
     show(session, status, notesOn(former));
-    if (status.problems.length > 0) throw new ExitError(exitCodes.error, "the witness is set, but is not ready");
+    if (status.problems.length > 0) throw commandError("the witness is set, but is not ready");
   },
 };
 
@@ -117,7 +117,7 @@ async function forgetAtUpgradedMember(session: Session, folder: string): Promise
   }
 
   if (outage !== undefined) throw session.failure(outage);
-  throw new ExitError(exitCodes.error, "witness forget needs the endpoint of a member with etcd-ts 1.2 or later");
+  throw commandError("witness forget needs the endpoint of a member with etcd-ts 1.2 or later");
 }
 
 /** Requests the status. With a password, it logs in as `doctor` does, because an ordinary login needs a quorum. */

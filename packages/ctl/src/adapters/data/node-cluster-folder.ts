@@ -21,7 +21,7 @@ import {
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { tryLockDescriptor } from "@etcd-ts/server/node";
-import { type ClusterFolder, ExitError, exitCodes } from "../../ports/index.ts";
+import { type ClusterFolder, commandError, type ExitError } from "../../ports/index.ts";
 
 const privateFile = 0o600;
 const privateFolder = 0o700;
@@ -111,7 +111,7 @@ class NodeClusterFolder implements ClusterFolder {
     mkdirSync(this.#dir, { recursive: true });
     mkdirSync(ca, { recursive: true, mode: privateFolder });
     if (readdirSync(ca).length > 0)
-      throw new ExitError(exitCodes.error, `${ca} already exists, and init overwrites nothing: choose another folder`);
+      throw commandError(`${ca} already exists, and init overwrites nothing: choose another folder`);
 
     // If two commands create the same cluster concurrently, only one of them can create the lock file.
     this.#lock = openSync(join(ca, "lock"), "wx", privateFile);
@@ -119,7 +119,7 @@ class NodeClusterFolder implements ClusterFolder {
   }
 
   #inUse(): ExitError {
-    return new ExitError(exitCodes.error, `another etcdutl command is using ${this.#dir}: try again when it has ended`);
+    return commandError(`another etcdutl command is using ${this.#dir}: try again when it has ended`);
   }
 }
 

@@ -2,6 +2,8 @@
  * Brings a folder that was restored from a backup up to date. The evidence is in the members' folders, which are newer
  * if only `ca/` was restored, or in what the running members report.
  */
+
+import { commandError } from "../../ports/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { extendCas, writeTrust } from "./cluster-cas.ts";
 import { type ClusterDraft, type DraftUse, withDraft } from "./cluster-draft.ts";
@@ -19,7 +21,6 @@ import {
 } from "./cluster-record.ts";
 import { copyText } from "./copy-text.ts";
 import { issueCertificates } from "./holder-files.ts";
-import { refusal } from "./refusal.ts";
 import { revokeEnrollment, unrecorded } from "./revocations.ts";
 
 /** The facts about the cluster that come from outside the cluster record. */
@@ -66,7 +67,7 @@ export function refuseOlderCas(draft: ClusterDraft): void {
   for (const { folder } of membersOf(draft.record)) {
     const cas = draft.pki.describe(draft.read(`${folder}/tls/peer-ca.crt`) ?? "");
     if (cas.some(({ subject }) => Number(/CN=etcd peer CA (\d+)$/.exec(subject)?.[1]) > newest))
-      throw refusal(
+      throw commandError(
         `${draft.shown(`${folder}/tls`)} has a CA that ${draft.shown("ca")} lacks, because that is from before a ` +
           'rotation: restore a newer backup of it, or see "Replace a lost CA folder" in docs/certificates.md',
       );

@@ -1,6 +1,6 @@
 /** `etcdutl cert check`: compares a cluster's folder with what each running member really uses. */
-import type { Command } from "../../cli/index.ts";
-import { ExitError } from "../../ports/index.ts";
+import { type Command, switchFlag } from "../../cli/index.ts";
+import { commandError, ExitError } from "../../ports/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { adoptRevocations, refuseOlderCas, revokedInFiles } from "./catch-up.ts";
 import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
@@ -8,7 +8,6 @@ import { membersOf, serversOf } from "./cluster-record.ts";
 import { type Cause, compareMembers, type Finding } from "./compare-members.ts";
 import { copyText } from "./copy-text.ts";
 import { probeMembers, type Sighting } from "./member-probes.ts";
-import { refusal } from "./refusal.ts";
 
 /** The exit code for each result, as for `etcdctl doctor`. */
 const exitCodeOf = { ok: 0, warning: 1, unknown: 3 } as const;
@@ -23,12 +22,10 @@ export const checkCommand: Command<UtlSession> = {
 The exit code is 0 if all agree, 1 if something differs or expires soon, and 3 if a member is unreachable or too old to report.`,
   argumentCount: 1,
   flags: [
-    {
-      name: "update-folder",
-      kind: "bool",
-      preset: "false",
-      usage: "Add to DIR the revocations that members enforce and that it lacks, as after a restore of DIR",
-    },
+    switchFlag(
+      "update-folder",
+      "Add to DIR the revocations that members enforce and that it lacks, as after a restore of DIR",
+    ),
   ],
   run: (session) =>
     withDraft(session, { isReadOnly: !session.flags.isOn("update-folder"), use: (draft) => check(session, draft) }),
@@ -36,7 +33,7 @@ The exit code is 0 if all agree, 1 if something differs or expires soon, and 3 i
 
 async function check(session: UtlSession, draft: ClusterDraft): Promise<void> {
   const format = session.checkFormat();
-  if (format !== "simple" && format !== "json") throw refusal(`cert check cannot print ${format}: use -w json`);
+  if (format !== "simple" && format !== "json") throw commandError(`cert check cannot print ${format}: use -w json`);
 
   let sightings = await probeMembers(session, draft);
   if (session.flags.isOn("update-folder")) {

@@ -1,8 +1,7 @@
 /** The certificate authorities (CAs) in `DIR/ca`, and the files through which members and users trust them. */
-import type { Credentials, Period } from "../../ports/index.ts";
+import { type Credentials, commandError, type Period } from "../../ports/index.ts";
 import type { ClusterDraft } from "./cluster-draft.ts";
 import { type CaKind, caKindOf, caKinds, type Holder, knownGenerations, trustedGenerations } from "./cluster-record.ts";
-import { refusal } from "./refusal.ts";
 
 /** Identifies one CA of a cluster. */
 export interface CaId {
@@ -34,7 +33,7 @@ export function readCa(draft: ClusterDraft, id: CaId): Credentials {
   const paths = caPaths(id);
   const ca = { cert: draft.readRequired(paths.cert), key: draft.readRequired(paths.key) };
   if (!draft.pki.isPair(ca))
-    throw refusal(
+    throw commandError(
       `${draft.shown(paths.key)} is not the key of ${draft.shown(paths.cert)}: restore both from your copy`,
     );
   return ca;

@@ -3,11 +3,10 @@
  * nothing.
  */
 import { shellWord } from "@etcd-ts/server";
-import { type ClusterFolder, ExitError, type Pki, type Shell } from "../../ports/index.ts";
+import { type ClusterFolder, commandError, ExitError, type Pki, type Shell } from "../../ports/index.ts";
 import { fileErrorText } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { type ClusterRecord, parseRecord, recordPath } from "./cluster-record.ts";
-import { refusal } from "./refusal.ts";
 
 /** A cluster's record and files, including the changes that are not committed yet. */
 export class ClusterDraft {
@@ -44,14 +43,14 @@ export class ClusterDraft {
   readRequired(path: string): string {
     const content = this.read(path);
     if (content === undefined)
-      throw refusal(`${this.shown(path)} is missing: restore it from your copy of ${this.shown("ca")}`);
+      throw commandError(`${this.shown(path)} is missing: restore it from your copy of ${this.shown("ca")}`);
     return content;
   }
 
   /** Throws if a file or folder already exists. */
   requireAbsent(path: string): void {
     if (this.#folder.exists(path))
-      throw refusal(
+      throw commandError(
         `${this.shown(path)} already exists, and nothing is overwritten: move it away, or choose another name`,
       );
   }
@@ -92,7 +91,7 @@ export async function withDraft(session: UtlSession, { create, isReadOnly, use }
     folder = await session.provisioning.openFolder(dir, { isReadOnly });
     const record = readRecord(folder, dir) ?? create?.();
     if (record === undefined)
-      throw refusal(
+      throw commandError(
         `${dir}/${recordPath} does not exist: give the folder that "etcdutl init" wrote, which contains ca/. ` +
           'If that is lost, see "Replace a lost CA folder" in docs/certificates.md',
       );
@@ -100,14 +99,14 @@ export async function withDraft(session: UtlSession, { create, isReadOnly, use }
     await use(new ClusterDraft(session, { folder, record }));
   } catch (error) {
     const isFileError = !(error instanceof ExitError) && error instanceof Error && "syscall" in error;
-    throw isFileError ? refusal(fileErrorText(error as Error)) : error;
+    throw isFileError ? commandError(fileErrorText(error as Error)) : error;
   } finally {
     folder?.close();
   }
 }
 
 function dirOf({ args: [dir = ""] }: UtlSession): string {
-  if (dir === "") throw refusal("the cluster's folder is missing: give it as the first argument");
+  if (dir === "") throw commandError("the cluster's folder is missing: give it as the first argument");
   return dir;
 }
 
@@ -117,6 +116,8 @@ function readRecord(folder: ClusterFolder, dir: string): ClusterRecord | undefin
 
   const record = parseRecord(text);
   if (record === undefined)
-    throw refusal(`${dir}/${recordPath} is damaged or was written by a newer release: restore it, or upgrade etcdutl`);
+    throw commandError(
+      `${dir}/${recordPath} is damaged or was written by a newer release: restore it, or upgrade etcdutl`,
+    );
   return record;
 }

@@ -1,7 +1,8 @@
 /** Resolves the NAME arguments of `etcdutl cert`. */
+
+import { commandError } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { ClusterRecord, Holder } from "./cluster-record.ts";
-import { refusal } from "./refusal.ts";
 
 /**
  * Returns the member or user with a name, or with a folder such as `users/alice` or `./m1`. Throws unless there is
@@ -12,9 +13,9 @@ export function findHolder({ holders }: ClusterRecord, name: string, hint = ""):
 
   if (holder === undefined) {
     const known = holders.map(({ folder }) => folder).join(", ");
-    throw refusal(`there is no member or user ${goQuote(name)}: choose one of ${known}${hint}`);
+    throw commandError(`there is no member or user ${goQuote(name)}: choose one of ${known}${hint}`);
   }
-  if (other !== undefined) throw refusal(`${name} is ambiguous: write ./${name} or users/${name}`);
+  if (other !== undefined) throw commandError(`${name} is ambiguous: write ./${name} or users/${name}`);
   return holder;
 }
 

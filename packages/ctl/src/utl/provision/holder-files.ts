@@ -1,5 +1,5 @@
 /** Writes the folder of a member or user: its certificates, and its `etcd.yaml` or `env`. */
-import type { CertificateRequest } from "../../ports/index.ts";
+import { type CertificateRequest, commandError } from "../../ports/index.ts";
 import { dayMs, periodOf, readCa, writeTrust } from "./cluster-cas.ts";
 import type { ClusterDraft } from "./cluster-draft.ts";
 import {
@@ -12,7 +12,6 @@ import {
   type Member,
 } from "./cluster-record.ts";
 import { memberConfig } from "./member-config.ts";
-import { refusal } from "./refusal.ts";
 import { firstValidEnrollmentMs, newSerial } from "./revocations.ts";
 import { userEnvironment } from "./user-environment.ts";
 
@@ -53,7 +52,7 @@ export async function issueCertificates(
     const generation = issuingGeneration(record, name);
     const ca = readCa(draft, { kind: caKindOf(name), generation });
     if (pki.expiryOf(ca.cert) <= nowMs)
-      throw refusal(`the CA has expired: first run "etcdutl cert renew ${draft.shown()}"`);
+      throw commandError(`the CA has expired: first run "etcdutl cert renew ${draft.shown()}"`);
 
     const path = `${holder.folder}/tls/${name}`;
     const old = { cert: draft.read(`${path}.crt`) ?? "", key: draft.read(`${path}.key`) ?? "" };

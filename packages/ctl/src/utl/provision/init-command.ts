@@ -3,7 +3,8 @@
  * network.
  */
 import { readGoDuration } from "@etcd-ts/proto";
-import type { Command, Flag } from "../../cli/index.ts";
+import { type Command, type Flag, listFlag, switchFlag, textFlag } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { changeFolder } from "./catch-up.ts";
@@ -13,7 +14,6 @@ import { type ClusterRecord, clusterNameOf, type Member, membersOf, type User } 
 import { addHolders, backupKeyPath } from "./holder-files.ts";
 import { addedMembersText, newClusterText, renamedText } from "./init-texts.ts";
 import { checkHosts, parseSan, planMembers } from "./plan-members.ts";
-import { refusal } from "./refusal.ts";
 import { clusterNameInFiles, renameCluster } from "./rewrite-settings.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
@@ -21,55 +21,30 @@ import { readValidityMs, validityFlag } from "./validity-flag.ts";
  * The flags that apply to the whole cluster. They can be used only with the first `init`, which creates the cluster.
  */
 const clusterFlags: readonly Flag[] = [
-  {
-    name: "witness-url",
-    kind: "string",
-    preset: "",
-    usage: "Witness for two members: s3://BUCKET/PREFIX or file:///SHARED/FOLDER",
-  },
-  {
-    name: "backup-url",
-    kind: "string",
-    preset: "",
-    usage: "Destination of a continuous backup, which is encrypted with a generated key",
-  },
-  {
-    name: "auto-compaction-retention",
-    kind: "string",
+  textFlag("witness-url", "Witness for two members: s3://BUCKET/PREFIX or file:///SHARED/FOLDER"),
+  textFlag("backup-url", "Destination of a continuous backup, which is encrypted with a generated key"),
+  textFlag("auto-compaction-retention", "How long old revisions are kept; 0 leaves compaction to Kubernetes", {
     preset: "1h",
-    usage: "How long old revisions are kept; 0 leaves compaction to Kubernetes",
-  },
-  {
-    name: "peer-skip-client-san-verification",
-    kind: "bool",
-    preset: "false",
-    usage: "Let members connect from other addresses than their HOST, as behind NAT",
-  },
+  }),
+  switchFlag(
+    "peer-skip-client-san-verification",
+    "Let members connect from other addresses than their HOST, as behind NAT",
+  ),
 ];
 
-const clusterNameFlag: Flag = {
-  name: "cluster-name",
-  kind: "string",
-  preset: "",
-  usage: "Name of the cluster (default: etcd- and a random suffix). For an existing DIR: its new name, after a restore",
-};
+const clusterNameFlag: Flag = textFlag(
+  "cluster-name",
+  "Name of the cluster (default: etcd- and a random suffix). For an existing DIR: its new name, after a restore",
+);
 
 /** The flags that the first `init` records as the defaults for members that are added later. */
 const memberFlags: readonly Flag[] = [
-  { name: "client-port", kind: "stringSlice", preset: "2379", usage: "Client port, or one for each member" },
-  { name: "peer-port", kind: "stringSlice", preset: "2380", usage: "Peer port, or one for each member" },
-  {
-    name: "metrics-port",
-    kind: "stringSlice",
+  listFlag("client-port", "Client port, or one for each member", { preset: "2379" }),
+  listFlag("peer-port", "Peer port, or one for each member", { preset: "2380" }),
+  listFlag("metrics-port", "Port on 127.0.0.1 for metrics and health checks, or one for each member; 0 for none", {
     preset: "2381",
-    usage: "Port on 127.0.0.1 for metrics and health checks, or one for each member; 0 for none",
-  },
-  {
-    name: "san",
-    kind: "stringSlice",
-    preset: "",
-    usage: "Further DNS names or IP addresses under which clients reach the members, such as a load balancer's",
-  },
+  }),
+  listFlag("san", "Further DNS names or IP addresses under which clients reach the members, such as a load balancer's"),
   validityFlag,
 ];
 
@@ -90,7 +65,7 @@ of the first ones. No key or certificate is overwritten.`,
   async run(session) {
     const [dir = "", ...members] = session.args;
     const isRenaming = session.flags.isSet(clusterNameFlag.name);
-    if ((members.length === 0 && !isRenaming) || /^[^/]*=[^/]*$/.test(dir)) throw refusal(usageError);
+    if ((members.length === 0 && !isRenaming) || /^[^/]*=[^/]*$/.test(dir)) throw commandError(usageError);
 
     await changeFolder(session, {
       create: () => newRecord(session),
@@ -101,7 +76,7 @@ of the first ones. No key or certificate is overwritten.`,
 
 async function createCluster(session: UtlSession, draft: ClusterDraft): Promise<void> {
   const members = readMembers(session, draft.record);
-  if (members[0] === undefined) throw refusal(usageError);
+  if (members[0] === undefined) throw commandError(usageError);
 
   const { clientPort, peerPort, metricsPort, sans, validityMs } = members[0];
   draft.record.defaults = { clientPort, peerPort, metricsPort, sans, validityMs };
@@ -119,7 +94,7 @@ async function addMembers(session: UtlSession, draft: ClusterDraft): Promise<voi
   const members = readMembers(session, draft.record);
   const clusterFlag = clusterFlags.find(({ name }) => session.flags.isSet(name));
   if (clusterFlag !== undefined)
-    throw refusal(
+    throw commandError(
       `--${clusterFlag.name} applies only to a new cluster: ` +
         `new members get the settings in ${draft.shown("ca/cluster.json")}`,
     );
@@ -138,7 +113,7 @@ async function addMembers(session: UtlSession, draft: ClusterDraft): Promise<voi
 function checkedName(name: string): string {
   // "etcd-cluster" is the default cluster token, which the server interprets as a cluster without a name.
   if (!/^[a-z\d][\w.-]{0,63}$/i.test(name) || name === "etcd-cluster")
-    throw refusal(
+    throw commandError(
       `invalid --cluster-name ${goQuote(name)}: use up to 64 letters, digits, ".", "_" and "-", and not "etcd-cluster"`,
     );
   return name;
@@ -151,7 +126,7 @@ function newRecord(session: UtlSession): ClusterRecord {
   const compactionRetention = flags.text("auto-compaction-retention");
   const isDuration = readGoDuration(compactionRetention).ok && !compactionRetention.startsWith("-");
   if (!isDuration && !/^\d+$/.test(compactionRetention))
-    throw refusal(
+    throw commandError(
       `invalid --auto-compaction-retention ${goQuote(compactionRetention)}: use a duration such as 30m or 72h, or 0`,
     );
 
@@ -178,7 +153,7 @@ function readStoreUrl({ flags, provisioning }: UtlSession, flag: string): string
   try {
     if (url !== "") provisioning.checkStoreUrl(url);
   } catch (error) {
-    throw refusal(`invalid --${flag}: ${(error as Error).message}`);
+    throw commandError(`invalid --${flag}: ${(error as Error).message}`);
   }
   return url;
 }

@@ -1,5 +1,6 @@
 /** `etcdutl cert issue`: writes a folder with a client certificate for a user. */
-import type { Command } from "../../cli/index.ts";
+import { type Command, listFlag, switchFlag } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { changeFolder } from "./catch-up.ts";
@@ -8,7 +9,6 @@ import { type ClusterRecord, membersOf, type User } from "./cluster-record.ts";
 import { addHolders } from "./holder-files.ts";
 import { clientUrlOf } from "./hosts.ts";
 import { parseSan } from "./plan-members.ts";
-import { refusal } from "./refusal.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
 /**
@@ -27,20 +27,15 @@ export const issueCommand: Command<UtlSession> = {
   argumentCount: 2,
   flags: [
     { ...validityFlag, preset: "", usage: `${validityFlag.usage} (default: as for the cluster)` },
-    {
-      name: "browser",
-      kind: "bool",
-      preset: "false",
-      usage:
-        "Issue a certificate for the dashboard and the JSON gateway. " +
+    switchFlag(
+      "browser",
+      "Issue a certificate for the dashboard and the JSON gateway. " +
         "It only opens the connection; its holder logs in with a password",
-    },
-    {
-      name: "proxy",
-      kind: "stringSlice",
-      preset: "",
-      usage: "Issue the certificates of a gRPC proxy that clients reach under these DNS names or IP addresses",
-    },
+    ),
+    listFlag(
+      "proxy",
+      "Issue the certificates of a gRPC proxy that clients reach under these DNS names or IP addresses",
+    ),
   ],
   run: (session) => changeFolder(session, { use: (draft) => issue(session, draft) }),
 };
@@ -48,13 +43,13 @@ export const issueCommand: Command<UtlSession> = {
 async function issue(session: UtlSession, draft: ClusterDraft): Promise<void> {
   const [, name = ""] = session.args;
   if (!userName.test(name))
-    throw refusal(
+    throw commandError(
       `invalid user name ${goQuote(name)}: use up to 64 letters, digits and "_.@:+-", starting with a letter or digit`,
     );
 
   const folder = `users/${name}`;
   if (draft.record.holders.some((holder) => holder.folder === folder))
-    throw refusal(
+    throw commandError(
       `${name} already has a certificate: renew it with "etcdutl cert renew ${draft.shown()} ${folder}", or revoke it`,
     );
 

@@ -1,10 +1,10 @@
 /** `etcdutl cert list`: prints when the CAs and the newest certificates of a cluster's folder expire. */
 import type { Command } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import { formatTable } from "../../print/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { caPaths, dayMs, readCa, trustedCas } from "./cluster-cas.ts";
 import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
-import { refusal } from "./refusal.ts";
 
 interface Listed {
   readonly file: string;
@@ -25,7 +25,7 @@ export const listCommand: Command<UtlSession> = {
 function list(session: UtlSession, draft: ClusterDraft): void {
   const format = session.checkFormat();
   if (format === "fields" || format === "protobuf")
-    throw refusal(`cert list cannot print ${format}: use -w table or -w json`);
+    throw commandError(`cert list cannot print ${format}: use -w table or -w json`);
 
   const listed = listCertificates(draft);
   if (format === "json") {

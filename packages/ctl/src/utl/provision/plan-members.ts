@@ -2,10 +2,10 @@
  * Turns the `NAME=HOST` arguments and port flags of `etcdutl init` into members whose names and ports do not collide.
  */
 import type { FlagValues } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { ClusterSettings, Defaults, MemberAddress } from "./cluster-record.ts";
 import { isLoopback, kindOfHost, parseHost } from "./hosts.ts";
-import { refusal } from "./refusal.ts";
 
 /**
  * Matches a valid member name. The name is also a folder name, and part of a certificate's common name (at most 64
@@ -33,7 +33,7 @@ export function planMembers(args: readonly string[], { flags, existing, defaults
     const { name, host } = parseMember(arg);
     // Compare names case-insensitively: they are folder names, and some file systems ignore case.
     if (members.some((other) => other.name.toLowerCase() === name.toLowerCase()))
-      throw refusal(
+      throw commandError(
         `the cluster already has a member named ${name}, and init overwrites nothing: ` +
           'to change its address or names, use "etcdutl cert renew"',
       );
@@ -54,13 +54,13 @@ export function checkHosts(members: readonly MemberAddress[], { skipsPeerSanVeri
   const local = members.find(({ host }) => isLoopback(host));
   const remote = members.filter(({ host }) => !isLoopback(host));
   if (local !== undefined && remote[0] !== undefined)
-    throw refusal(
+    throw commandError(
       `${local.host} and ${remote[0].host} cannot be in one cluster: other machines cannot reach a loopback address`,
     );
 
   const kinds = remote.map(({ host }) => kindOfHost(host));
   if (kinds.includes("ipv4") && kinds.includes("ipv6") && !skipsPeerSanVerification)
-    throw refusal(
+    throw commandError(
       "with both IPv4 and IPv6 hosts, members connect from addresses that their certificates lack: " +
         "use one kind, or create the cluster with --peer-skip-client-san-verification",
     );
@@ -69,7 +69,7 @@ export function checkHosts(members: readonly MemberAddress[], { skipsPeerSanVeri
   for (const { name, host, clientPort, peerPort, metricsPort } of members)
     for (const port of [clientPort, peerPort, metricsPort].filter((one) => one !== 0)) {
       const owner = owners.get(`${host} ${port}`);
-      if (owner !== undefined) throw refusal(`${owner} and ${name} cannot both use port ${port} of ${host}`);
+      if (owner !== undefined) throw commandError(`${owner} and ${name} cannot both use port ${port} of ${host}`);
       owners.set(`${host} ${port}`, name);
     }
 }
@@ -78,7 +78,7 @@ export function checkHosts(members: readonly MemberAddress[], { skipsPeerSanVeri
 export function parseSan(text: string, flag: string): string {
   const host = parseHost(text.trim());
   if (host === undefined)
-    throw refusal(
+    throw commandError(
       `invalid --${flag} ${goQuote(text)}: give a DNS name or IP address, without a scheme, port or wildcard`,
     );
   return host;
@@ -88,24 +88,24 @@ export function parseSan(text: string, flag: string): string {
 export function parseMember(arg: string): { name: string; host: string } {
   const [, name, hostText] = /^([^=]*)=(.*)$/s.exec(arg) ?? [];
   if (name === undefined || hostText === undefined)
-    throw refusal(`invalid member ${goQuote(arg)}: expected NAME=HOST, such as m1=10.0.0.1`);
+    throw commandError(`invalid member ${goQuote(arg)}: expected NAME=HOST, such as m1=10.0.0.1`);
 
   if (!memberName.test(name))
-    throw refusal(
+    throw commandError(
       `invalid member name ${goQuote(name)}: use up to 57 letters, digits, ".", "_" and "-", ` +
         "starting with a letter or digit",
     );
   if (reservedNames.includes(name.toLowerCase()))
-    throw refusal(`a member cannot be named ${name}, because init uses that folder: choose another name`);
+    throw commandError(`a member cannot be named ${name}, because init uses that folder: choose another name`);
 
   const host = parseHost(hostText);
   if (host === undefined)
-    throw refusal(
+    throw commandError(
       `invalid host ${goQuote(hostText)} of ${name}: give a DNS name or IP address, ` +
         "without a scheme or port (see --client-port and --peer-port)",
     );
   if (host === "0.0.0.0" || host === "::")
-    throw refusal(`invalid host ${host} of ${name}: give the address at which clients and other members reach it`);
+    throw commandError(`invalid host ${host} of ${name}: give the address at which clients and other members reach it`);
   return { name, host };
 }
 
@@ -121,13 +121,15 @@ function readPort(
 ): WantedPort {
   const values = flags.list(flag);
   if (values.length !== 1 && values.length !== count)
-    throw refusal(`--${flag} has ${values.length} ports for ${count} members: give one port, or one for each member`);
+    throw commandError(
+      `--${flag} has ${values.length} ports for ${count} members: give one port, or one for each member`,
+    );
 
   const text = values[values.length === 1 ? 0 : index] ?? "";
   const port = Number(text);
   const portMin = flag === "metrics-port" ? 0 : 1;
   if (!/^\d+$/.test(text) || port < portMin || port > portMax)
-    throw refusal(`invalid --${flag} ${goQuote(text)}: expected a number from ${portMin} to ${portMax}`);
+    throw commandError(`invalid --${flag} ${goQuote(text)}: expected a number from ${portMin} to ${portMax}`);
   return { port, isFixed: port === 0 || values.length === count };
 }
 
@@ -147,7 +149,7 @@ function choosePorts(
   const ports = wanted.map(({ port, isFixed }) => (isFixed ? port : port + offset));
   for (const port of ports.filter((one) => one !== 0)) {
     if (port > portMax || taken.has(port))
-      throw refusal(
+      throw commandError(
         `${name} cannot use port ${port}, which is taken on its host or too high: ` +
           "set --client-port, --peer-port and --metrics-port",
       );

@@ -2,7 +2,8 @@
  * `etcdutl cert renew`: reissues certificates, also with other names or addresses. It uses no network, so it works even
  * after all certificates have expired.
  */
-import type { Command } from "../../cli/index.ts";
+import { type Command, listFlag } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { changeFolder } from "./catch-up.ts";
 import { extendCas, writeTrust } from "./cluster-cas.ts";
@@ -13,7 +14,6 @@ import { findHolder } from "./find-holder.ts";
 import { issueCertificates } from "./holder-files.ts";
 import { clientUrlOf } from "./hosts.ts";
 import { checkHosts, parseMember, parseSan } from "./plan-members.ts";
-import { refusal } from "./refusal.ts";
 import { type Move, rewriteAddresses } from "./rewrite-settings.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
@@ -29,13 +29,8 @@ Without a NAME, the options also apply to members and users that are added later
   etcdutl cert renew cluster m2=10.0.0.22`,
   flags: [
     { ...validityFlag, preset: "", usage: `${validityFlag.usage} (default: as long as before)` },
-    {
-      name: "san",
-      kind: "stringSlice",
-      preset: "",
-      usage: "Add DNS names or IP addresses under which clients reach the members, such as a load balancer's",
-    },
-    { name: "remove-san", kind: "stringSlice", preset: "", usage: "Remove names or addresses that --san has added" },
+    listFlag("san", "Add DNS names or IP addresses under which clients reach the members, such as a load balancer's"),
+    listFlag("remove-san", "Remove names or addresses that --san has added"),
   ],
   run: (session) => changeFolder(session, { use: (draft) => renew(session, draft) }),
 };
@@ -70,7 +65,7 @@ function moveMembers(draft: ClusterDraft, args: readonly string[]): Move[] {
   for (const { name, host } of args.filter((arg) => arg.includes("=")).map(parseMember)) {
     const member = findHolder(draft.record, `./${name}`);
     if (member.kind !== "member" || member.host === host) continue;
-    if (moves.some(({ to }) => to === member)) throw refusal(`${name} is given two hosts: choose one`);
+    if (moves.some(({ to }) => to === member)) throw commandError(`${name} is given two hosts: choose one`);
 
     moves.push({ from: { ...member }, to: member });
     member.host = host;
@@ -91,10 +86,10 @@ function applyOptions(session: UtlSession, targets: readonly (Pick<Holder, "vali
   const removed = flags.list("remove-san").map((text) => parseSan(text, "remove-san"));
   const servers = targets.filter(({ sans }) => sans !== undefined);
   if (servers.length === 0 && added.length > 0)
-    throw refusal("--san applies to members: name one, or leave out the names");
+    throw commandError("--san applies to members: name one, or leave out the names");
 
   const absent = removed.find((name) => !servers.some(({ sans }) => sans?.includes(name)));
-  if (absent !== undefined) throw refusal(`invalid --remove-san ${absent}: --san has not added that name`);
+  if (absent !== undefined) throw commandError(`invalid --remove-san ${absent}: --san has not added that name`);
 
   for (const server of servers)
     server.sans = [...new Set([...(server.sans ?? []), ...added])].filter((name) => !removed.includes(name));

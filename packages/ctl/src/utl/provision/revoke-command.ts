@@ -1,5 +1,6 @@
 /** `etcdutl cert revoke`: puts all certificates of a member or user on the members' revocation lists. */
-import type { Command } from "../../cli/index.ts";
+import { type Command, switchFlag } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { changeFolder } from "./catch-up.ts";
 import { writeTrust } from "./cluster-cas.ts";
@@ -8,7 +9,6 @@ import { caKindOf, caKinds, certificatesOf, type Holder, membersOf, serversOf } 
 import { checkText, copyText } from "./copy-text.ts";
 import { findHolder, foldersNamed } from "./find-holder.ts";
 import { issueCertificates } from "./holder-files.ts";
-import { refusal } from "./refusal.ts";
 import { revokeEnrollment } from "./revocations.ts";
 
 /** Defines the command `etcdutl cert revoke`. */
@@ -19,18 +19,8 @@ export const revokeCommand: Command<UtlSession> = {
 Remove a member from the cluster before you revoke it. "admin" is always replaced, so that root can still log in.`,
   argumentCount: 2,
   flags: [
-    {
-      name: "replace",
-      kind: "bool",
-      preset: "false",
-      usage: "Keep the user or member, with new keys and certificates",
-    },
-    {
-      name: "force",
-      kind: "bool",
-      preset: "false",
-      usage: "Revoke a NAME that DIR does not list, because DIR was restored from an earlier backup",
-    },
+    switchFlag("replace", "Keep the user or member, with new keys and certificates"),
+    switchFlag("force", "Revoke a NAME that DIR does not list, because DIR was restored from an earlier backup"),
   ],
   run: (session) => changeFolder(session, { use: (draft) => revoke(session, draft) }),
 };
@@ -45,7 +35,7 @@ async function revoke(session: UtlSession, draft: ClusterDraft): Promise<void> {
   const holder = findHolder(record, name, ". If it was added after the backup that this folder is from, add --force");
   const isReplaced = flags.isOn("replace") || holder.folder === "admin";
   if (!isReplaced && membersOf(record).every((member) => member === holder))
-    throw refusal(`${holder.name} is the only member: add --replace to give it new keys`);
+    throw commandError(`${holder.name} is the only member: add --replace to give it new keys`);
 
   // Revoke up to now, because a restored folder does not know of the holder's later enrollments.
   const enrolledMs = Math.max(nowMs, holder.enrolledMs ?? 0);

@@ -4,7 +4,8 @@
  * steps' files. Members are therefore never locked out, in whichever order the operator runs the command and copies the
  * files.
  */
-import type { Command } from "../../cli/index.ts";
+import { type Command, switchFlag } from "../../cli/index.ts";
+import { commandError } from "../../ports/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { changeFolder } from "./catch-up.ts";
 import { caPaths, createCas, writeTrust } from "./cluster-cas.ts";
@@ -14,7 +15,6 @@ import { compareMembers } from "./compare-members.ts";
 import { copyText } from "./copy-text.ts";
 import { issueCertificates } from "./holder-files.ts";
 import { probeMembers } from "./member-probes.ts";
-import { refusal } from "./refusal.ts";
 import { type Expectation, findRotationProblems } from "./rotation-checks.ts";
 
 /** Defines the command `etcdutl cert rotate`. */
@@ -25,13 +25,8 @@ export const rotateCommand: Command<UtlSession> = {
 It first connects to the client and peer port of every member, and refuses to continue until the previous step is in place.`,
   argumentCount: 1,
   flags: [
-    {
-      name: "clients-updated",
-      kind: "bool",
-      preset: "false",
-      usage: "Confirm, for step 3, that all clients use the files of step 2",
-    },
-    { name: "again", kind: "bool", preset: "false", usage: "Start a new rotation after one has been completed" },
+    switchFlag("clients-updated", "Confirm, for step 3, that all clients use the files of step 2"),
+    switchFlag("again", "Start a new rotation after one has been completed"),
   ],
   run: (session) =>
     changeFolder(session, { use: async (draft) => session.shell.out(await takeNextStep(session, draft)) }),
@@ -55,12 +50,12 @@ function takeNextStep(session: UtlSession, draft: ClusterDraft): Promise<string>
 async function trustNewCas(session: UtlSession, draft: ClusterDraft): Promise<string> {
   const { record } = draft;
   if (record.generation > 1 && !session.flags.isOn("again"))
-    throw refusal("the last rotation is complete, and nothing was changed. To start another one, add --again");
+    throw commandError("the last rotation is complete, and nothing was changed. To start another one, add --again");
 
   // A folder that was restored from before step 1 would otherwise replace the CAs of a rotation that is in progress.
   const foreign = compareMembers(draft, await probeMembers(session, draft)).find(({ cause }) => cause === "foreign CA");
   if (foreign !== undefined)
-    throw refusal(
+    throw commandError(
       `${foreign.message}, so nothing was changed. For the remedy, run: etcdutl cert check ${draft.shown()}`,
     );
 
@@ -95,7 +90,7 @@ async function reissueMembers(session: UtlSession, draft: ClusterDraft): Promise
   const users = usersOf(draft.record);
   // The operator must confirm this step, because a server cannot find out which CAs its clients trust.
   if (!session.flags.isOn("clients-updated"))
-    throw refusal(
+    throw commandError(
       "after step 3, a client without the files of step 2 cannot connect. Nothing was changed.\n" +
         `${copyText(draft, users)}When all clients use them, add --clients-updated.`,
     );
@@ -144,7 +139,7 @@ async function requireInPlace(
   const problems = await findRotationProblems({ session, draft, expectation });
   if (problems.length === 0) return;
 
-  throw refusal(`step ${step} is not in place on every member, so nothing was changed:
+  throw commandError(`step ${step} is not in place on every member, so nothing was changed:
 ${problems.map((problem) => `  ${problem}\n`).join("")}
 ${copyText(draft, membersOf(draft.record))}
 All members must run, and this machine must reach both of their ports. Renew expired certificates first.

@@ -1,6 +1,6 @@
 /** The checks and the error handling that `ls`, `export`, `import` and `diff` share. */
 import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { ExitError, exitCodes, usageError } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
 import { helpTitles } from "../help-titles.ts";
 import type { Session } from "../session.ts";
@@ -45,7 +45,7 @@ export function dataCommand(command: Command<Session> & { run(session: Session):
 export function prefixArgument({ args }: Session, command: string): Uint8Array {
   if (args.length > 1) {
     const advice = command === "export" ? "; to write to a file, use --output" : "";
-    throw new ExitError(exitCodes.badArgs, `${command} command takes at most one argument as prefix${advice}`);
+    throw usageError(`${command} command takes at most one argument as prefix${advice}`);
   }
   return bytesOf(args[0] ?? "");
 }

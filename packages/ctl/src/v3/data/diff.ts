@@ -1,10 +1,9 @@
 /** `etcdctl diff`: compares two sources as streams, with the exit codes of diff(1). */
 import { differs, type KeyChange, pairKeys } from "@etcd-ts/data";
-import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { type Command, textFlag } from "../../cli/index.ts";
+import { ExitError, usageError } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
 import { decodeFlags, decoderOf, managedFieldsFlag } from "../decode.ts";
-import { textFlag } from "../flag.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { firstKeyOf, lookUpKeys } from "../sources/look-up-keys.ts";
@@ -64,12 +63,11 @@ ${sourceHelp}`,
 });
 
 function sourceNames({ args }: Session): Sides<SourceName> {
-  const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
   const [before, after, extra] = args.length === 1 ? ["@now", ...args] : args;
   if (before === undefined || after === undefined || extra !== undefined) {
-    throw refuse("diff command needs one or two sources as arguments");
+    throw usageError("diff command needs one or two sources as arguments");
   }
-  if (before === "-" && after === "-") throw refuse("only one source can be standard input");
+  if (before === "-" && after === "-") throw usageError("only one source can be standard input");
 
   return { before: parseSourceName(before), after: parseSourceName(after) };
 }

@@ -1,9 +1,8 @@
 /** `etcdctl export`: streams the keys of one revision as JSON Lines. */
 import { hasPrefix, type KeyRecord, writeExport } from "@etcd-ts/data";
-import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes, type Shell } from "../../ports/index.ts";
+import { type Command, numberFlag, switchFlag, textFlag } from "../../cli/index.ts";
+import { commandError, type Shell, usageError } from "../../ports/index.ts";
 import { bytesOf, fileErrorText, goQuote } from "../../text/index.ts";
-import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import { warnOfKeysOnly } from "../left-out.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
@@ -27,7 +26,7 @@ This is not "etcdutl export", which converts the data directory of a stopped mem
 
 ${sourceHelp}`,
   flags: [
-    { ...textFlag("output", "Write to this file, which only you can read, instead of standard output"), short: "o" },
+    textFlag("output", "Write to this file, which only you can read, instead of standard output", { short: "o" }),
     switchFlag("allow-empty", "With --output, replace an existing file even if no key is found"),
     numberFlag("rev", "Revision to export (default: the latest)"),
     ...fromFlags,
@@ -57,14 +56,14 @@ function outputPath({ flags }: Session): string | undefined {
 /** Throws an ExitError if `path` is a device, a pipe, a folder or a snapshot, which `saveFile` must not replace. */
 async function checkReplaceable(shell: Shell, path: string): Promise<void> {
   if (path === "" || /^\/dev\/(fd\/)?[^/]+$/.test(path) || (await shell.isSpecialFile?.(path))) {
-    throw new ExitError(exitCodes.badArgs, "--output needs the path of a regular file; omit it for standard output");
+    throw usageError("--output needs the path of a regular file; omit it for standard output");
   }
 
   const existing = await shell.openInput?.(path).catch(() => undefined);
   if (existing === undefined) return;
 
   if (await isSnapshot(existing).finally(() => existing.close())) {
-    throw new ExitError(exitCodes.badArgs, `--output would overwrite the snapshot ${path}; choose another file`);
+    throw usageError(`--output would overwrite the snapshot ${path}; choose another file`);
   }
 }
 
@@ -80,7 +79,7 @@ async function checkNotEmptying(
 
   const problem = prefix.length === 0 ? "the source has no keys" : `no key has the prefix ${goQuote(prefix)}`;
   const advice = "to replace it with an empty export, add --allow-empty";
-  throw new ExitError(exitCodes.error, `${problem}, so ${path} was left as it is; ${advice}`);
+  throw commandError(`${problem}, so ${path} was left as it is; ${advice}`);
 }
 
 /**
@@ -142,7 +141,7 @@ function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undef
   if (covered === undefined) return undefined;
   if (hasPrefix(prefix, covered)) return prefix;
   if (hasPrefix(covered, prefix)) return covered;
-  throw new ExitError(exitCodes.error, "the file is an export of a different prefix");
+  throw commandError("the file is an export of a different prefix");
 }
 
 /**
@@ -154,7 +153,7 @@ async function saveFile(
 ): Promise<void> {
   const partPath = `${path}.part`;
   const file = await shell.createFile(partPath).catch((error: Error) => {
-    throw new ExitError(exitCodes.error, fileErrorText(error));
+    throw commandError(fileErrorText(error));
   });
 
   try {

@@ -4,7 +4,7 @@
  */
 import { type EtcdClient, services } from "@etcd-ts/client";
 import { actionOf, batchChanges, type ChangeBatch, type ImportPolicy, type KeyChange, planImport } from "@etcd-ts/data";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { commandError, ExitError, exitCodes } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
@@ -195,7 +195,7 @@ export class ImportRun {
     if (largest === undefined || !(await this.#writer.isOversized(largest))) return;
 
     const problem = `line ${largest.line}: the value of ${goQuote(largest.key)} has ${largest.value.length} bytes`;
-    throw new ExitError(exitCodes.error, `${problem}, above the server's --max-request-bytes; nothing was imported`);
+    throw commandError(`${problem}, above the server's --max-request-bytes; nothing was imported`);
   }
 
   #confirmUnguardedPut({ key }: KeyChange, warning: string): void {
@@ -204,7 +204,7 @@ export class ImportRun {
       const problem = `the value of ${goQuote(key)} is too large for a transaction`;
       const advice =
         "raise the server's --max-request-bytes, or stop the key's other writers and add --allow-unguarded";
-      throw new ExitError(exitCodes.error, `${problem}; ${advice}`);
+      throw commandError(`${problem}; ${advice}`);
     }
 
     this.#progress.clear();
@@ -241,7 +241,7 @@ export class ImportRun {
 }
 
 function conflictError(problem: string): ExitError {
-  return new ExitError(exitCodes.error, `${problem}; check the difference with --dry-run, and run the import again`);
+  return commandError(`${problem}; check the difference with --dry-run, and run the import again`);
 }
 
 /**

@@ -9,7 +9,7 @@ import {
   pruneProblem,
 } from "@etcd-ts/data";
 import type { FlagValues } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { commandError, usageError } from "../../ports/index.ts";
 import { bytesOf, goQuote } from "../../text/index.ts";
 import { firstKeyOf } from "../sources/look-up-keys.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
@@ -26,8 +26,6 @@ export interface ImportScope {
   readonly largest: KeyFile["largest"];
 }
 
-const fail = (message: string) => new ExitError(exitCodes.error, message);
-
 /**
  * Returns the prefixes in `--prefix` and `--dest-prefix`. Throws if they would let `--prune` delete more than the user
  * meant.
@@ -35,14 +33,13 @@ const fail = (message: string) => new ExitError(exitCodes.error, message);
 export function moveOf(flags: FlagValues): PrefixMove {
   const from = flags.text("prefix");
   const to = flags.isSet("dest-prefix") ? flags.text("dest-prefix") : from;
-  const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
 
   const prunes = flags.isOn("prune");
   if (prunes && !flags.isSet("prefix") && !flags.isSet("dest-prefix")) {
-    throw refuse("--prune needs --prefix, which limits the keys that it may delete");
+    throw usageError("--prune needs --prefix, which limits the keys that it may delete");
   }
   if (prunes && to === "" && !flags.isOn("all") && !flags.isOn("dry-run")) {
-    throw refuse("the empty prefix covers every key; add --all to confirm that, or --dry-run to see the changes");
+    throw usageError("the empty prefix covers every key; add --all to confirm that, or --dry-run to see the changes");
   }
   return { from: bytesOf(from), to: bytesOf(to) };
 }
@@ -54,7 +51,7 @@ export function moveOf(flags: FlagValues): PrefixMove {
 export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValues): Promise<ImportScope> {
   const { file } = source;
   const problem = flags.isOn("prune") && file !== undefined ? pruneProblem(file, move.from) : undefined;
-  if (problem !== undefined) throw fail(`cannot prune ${goQuote(move.to)}: ${problem}; ${pruneAdvice(source)}`);
+  if (problem !== undefined) throw commandError(`cannot prune ${goQuote(move.to)}: ${problem}; ${pruneAdvice(source)}`);
 
   const firstKey = await firstKeyOf(source, move.from);
   if (firstKey === undefined) checkEmpty(source, move, flags);
@@ -87,11 +84,11 @@ function checkEmpty({ file }: Source, { from, to }: PrefixMove, flags: FlagValue
 
   if (from.length > 0 && file?.keyCount !== 0) {
     const advice = "--prefix selects keys, and --dest-prefix renames them";
-    throw fail(`the source has no key with the prefix ${goQuote(from)}; ${advice}`);
+    throw commandError(`the source has no key with the prefix ${goQuote(from)}; ${advice}`);
   }
   if (flags.isOn("prune")) {
     const advice = "nothing was deleted; to delete them all, add --allow-empty";
-    throw fail(`the source has no keys, so --prune would delete every key under ${goQuote(to)}; ${advice}`);
+    throw commandError(`the source has no keys, so --prune would delete every key under ${goQuote(to)}; ${advice}`);
   }
 }
 
@@ -102,7 +99,7 @@ function checkNewName(key: Uint8Array, move: PrefixMove): void {
   const renaming = `${goQuote(key)} would become ${goQuote(moveKey(key, move))}, which ${problem}`;
   const lacksPrefix = move.from.length === 0 && key[0] === "/".charCodeAt(0);
   const advice = lacksPrefix ? "name the part to replace, such as --prefix /" : 'end both with "/"';
-  throw fail(`${renaming}; --dest-prefix replaces --prefix, so ${advice}`);
+  throw commandError(`${renaming}; --dest-prefix replaces --prefix, so ${advice}`);
 }
 
 async function* moved(records: AsyncIterable<KeyRecord>, move: PrefixMove): AsyncGenerator<KeyRecord> {

@@ -3,9 +3,8 @@
  * `ImportRun`.
  */
 import { type ImportPolicy, leasePolicies, pairKeys } from "@etcd-ts/data";
-import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
-import { switchFlag, textFlag } from "../flag.ts";
+import { type Command, switchFlag, textFlag } from "../../cli/index.ts";
+import { usageError } from "../../ports/index.ts";
 import { warnOfKeysOnly } from "../left-out.ts";
 import type { Session } from "../session.ts";
 import { openCluster } from "../sources/cluster-source.ts";
@@ -16,8 +15,6 @@ import { parseSourceName, sourceFlags, sourceHelp } from "../sources/source-name
 import { dataCommand } from "./data-command.ts";
 import { ImportRun } from "./import-run.ts";
 import { moveOf, scopeOf } from "./import-scope.ts";
-
-const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
 
 /** Defines the command `etcdctl import`. */
 export const importCommand: Command<Session> = dataCommand({
@@ -52,7 +49,7 @@ ${sourceHelp}`,
   ],
   async run(session) {
     const { args, flags } = session;
-    if (args.length !== 1) throw refuse("import command needs one argument as file, or - for standard input");
+    if (args.length !== 1) throw usageError("import command needs one argument as file, or - for standard input");
     const policy = policyOf(session);
     const move = moveOf(flags);
 
@@ -73,7 +70,7 @@ ${sourceHelp}`,
 
 function policyOf({ flags }: Session): ImportPolicy {
   const leased = leasePolicies.find((name) => name === flags.text("leased"));
-  if (leased === undefined) throw refuse(`--leased must be one of ${leasePolicies.join(", ")}`);
+  if (leased === undefined) throw usageError(`--leased must be one of ${leasePolicies.join(", ")}`);
 
   return { prunes: flags.isOn("prune"), leased };
 }

@@ -3,10 +3,9 @@
  * separator.
  */
 import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
-import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { type Command, numberFlag, switchFlag, textFlag } from "../../cli/index.ts";
+import { usageError } from "../../ports/index.ts";
 import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
-import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import type { Session } from "../session.ts";
 import { sourceOfFlags, warnIfNotExported, withSource } from "../sources/open-source.ts";
 import { prefixRange, type ReadOptions, type Source } from "../sources/source.ts";
@@ -33,7 +32,7 @@ If the prefix matches nothing but the folder of that name, that folder is listed
 
 ${sourceHelp}`,
   flags: [
-    { ...switchFlag("recursive", "List all keys below the prefix, instead of one level"), short: "r" },
+    switchFlag("recursive", "List all keys below the prefix, instead of one level", { short: "r" }),
     textFlag("separator", "Text that ends the name of a folder", { preset: "/" }),
     numberFlag("rev", "Revision to list (default: the latest)"),
     ...fromFlags,
@@ -41,7 +40,7 @@ ${sourceHelp}`,
   async run(session) {
     const prefix = prefixArgument(session, "ls");
     const separator = bytesOf(session.flags.text("separator"));
-    if (separator.length === 0) throw new ExitError(exitCodes.badArgs, "--separator must not be empty");
+    if (separator.length === 0) throw usageError("--separator must not be empty");
 
     const format = session.format === "json" ? entryJson : entryText;
     const choice = { ...sourceOfFlags(session), readableKey: prefix, followsLatest: true };

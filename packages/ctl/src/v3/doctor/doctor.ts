@@ -8,9 +8,8 @@ import {
   diagnoseEndpoints,
   findSplit,
 } from "@etcd-ts/server";
-import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
-import { switchFlag } from "../flag.ts";
+import { type Command, durationFlag, listFlag, switchFlag } from "../../cli/index.ts";
+import { ExitError, usageError } from "../../ports/index.ts";
 import { helpTitles } from "../help-titles.ts";
 import type { Session } from "../session.ts";
 import { accessOf } from "./access-of.ts";
@@ -34,31 +33,22 @@ The exit code is 0 if the cluster is healthy, 1 for warnings, 2 for a critical p
 checks could not run, as on Go etcd. The security check changes the exit code only with --require-security.`,
   group: helpTitles.cluster,
   flags: [
-    {
-      name: "skip",
-      kind: "stringSlice",
-      preset: "",
-      usage: "checks to leave out; a cluster that is split or commits no write is reported in any case",
-    },
+    listFlag("skip", "checks to leave out; a cluster that is split or commits no write is reported in any case"),
     switchFlag("allow-unchecked", "exit with 0 instead of 3 if no problem was found but some checks could not run"),
     switchFlag(
       "require-security",
       "count the findings of the security check as warnings, instead of printing them as notes",
     ),
-    {
-      name: "cert-expiry-warning",
-      kind: "duration",
+    durationFlag("cert-expiry-warning", "how long before its expiry a certificate is reported", {
       preset: formatGoDuration(certificateWarningMsDefault),
-      usage: "how long before its expiry a certificate is reported",
-    },
+    }),
   ],
   argumentCount: 0,
   async run(session) {
     const { flags } = session;
     const skipped = flags.list("skip").map((name) => name.trim());
     const unknown = skipped.find((name) => !checkNames.some((known) => known === name));
-    if (unknown !== undefined)
-      throw new ExitError(exitCodes.badArgs, `unknown check "${unknown}": use ${checkNames.join(", ")}`);
+    if (unknown !== undefined) throw usageError(`unknown check "${unknown}": use ${checkNames.join(", ")}`);
 
     const diagnosis = await withOwnCertificates(session, await diagnoseCluster(session, skipped));
     session.show({ simple: () => diagnosisLines(diagnosis), json: () => JSON.stringify(diagnosis) });

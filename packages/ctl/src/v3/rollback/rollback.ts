@@ -6,11 +6,10 @@
 import { EtcdError, services } from "@etcd-ts/client";
 import { batchChanges, compareBytes, hasPrefix, type KeyChange, type KeyRecord } from "@etcd-ts/data";
 import type { quotapb } from "@etcd-ts/proto";
-import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { type Command, numberFlag, onlyArgument, switchFlag, textFlag } from "../../cli/index.ts";
+import { commandError, ExitError, exitCodes, usageError } from "../../ports/index.ts";
 import { bytesOf, goQuote, parseTime } from "../../text/index.ts";
 import { GuardedWriter, type WriteOutcome } from "../data/guarded-writer.ts";
-import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import { helpTitles } from "../help-titles.ts";
 import { warnOfLeftOut } from "../left-out.ts";
 import { ProgressLine } from "../progress-line.ts";
@@ -22,7 +21,6 @@ import { fromFlags, type SourceName, sourceHelp } from "../sources/source-name.t
 import { planRollback, type RollbackPlan } from "./plan-rollback.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
 
-const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
 const sizeOf = (kv: KeyRecord | undefined): number => (kv === undefined ? 0 : kv.key.length + kv.value.length);
 const growthOf = {
   keys: ({ current, target }: KeyChange) => Number(target !== undefined) - Number(current !== undefined),
@@ -70,18 +68,19 @@ ${sourceHelp}`,
 };
 
 async function readArguments(session: Session): Promise<Comparison & { isDryRun: boolean }> {
-  const { args, flags, format } = session;
-  const [prefix] = args;
+  const { flags, format } = session;
+  const prefix = onlyArgument(session, "rollback command needs one argument as prefix");
   const isDryRun = flags.isOn("dry-run");
-  if (prefix === undefined || args.length !== 1) throw refuse("rollback command needs one argument as prefix");
 
   const source = sourceOfFlags(session, "to-revision");
   const past = flags.isSet("to-time") ? await backupAtTime(session, source) : source;
   if (past.kind !== "file" && (past.revision ?? past.timeMs) === undefined)
-    throw refuse('rollback command needs --to-revision, 1 or higher; "etcdctl history KEY" shows revisions');
+    throw usageError('rollback command needs --to-revision, 1 or higher; "etcdctl history KEY" shows revisions');
   if (prefix === "" && !isDryRun && !flags.isOn("all"))
-    throw refuse("the empty prefix covers every key; add --all to confirm that, or --dry-run to see the difference");
-  if (flags.isSet("allow-unrelated") && !flags.isSet("from")) throw refuse("--allow-unrelated needs --from");
+    throw usageError(
+      "the empty prefix covers every key; add --all to confirm that, or --dry-run to see the difference",
+    );
+  if (flags.isSet("allow-unrelated") && !flags.isSet("from")) throw usageError("--allow-unrelated needs --from");
   // Check the output format now, so that an unsupported one does not fail the command after it has written keys.
   if (format !== "simple" && format !== "json")
     throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
@@ -92,14 +91,16 @@ async function readArguments(session: Session): Promise<Comparison & { isDryRun:
 async function backupAtTime(session: Session, source: SourceName): Promise<SourceName> {
   const { flags, timeoutMs } = session;
   const timeMs = parseTime(flags.text("to-time"));
-  if (timeMs === undefined) throw refuse("invalid --to-time: use RFC 3339 with a zone, such as 2026-01-31T09:30:00Z");
-  if ((source.revision ?? source.timeMs) !== undefined) throw refuse("use only one of --to-time, --to-revision and @");
+  if (timeMs === undefined)
+    throw usageError("invalid --to-time: use RFC 3339 with a zone, such as 2026-01-31T09:30:00Z");
+  if ((source.revision ?? source.timeMs) !== undefined)
+    throw usageError("use only one of --to-time, --to-revision and @");
   if (source.kind === "backup") return { ...source, timeMs };
 
   // The status omits the options of an S3 URL, such as its endpoint, so only a folder can be taken from there.
   const status = await ifServed(session, (await session.client()).call(services.Backup.Status, {}, { timeoutMs }));
   if (!flags.isSet("from") && status?.url.startsWith("file:")) return { kind: "backup", location: status.url, timeMs };
-  throw refuse("only a continuous backup records times: pass its URL as --from, or use --to-revision");
+  throw usageError("only a continuous backup records times: pass its URL as --from, or use --to-revision");
 }
 
 interface Comparison {
@@ -149,7 +150,7 @@ async function readPlan(session: Session, { prefix, past }: Comparison): Promise
 }
 
 function unrelated(reason: string): ExitError {
-  return new ExitError(exitCodes.error, `${reason}. Check --from, or pass --allow-unrelated to use it anyway`);
+  return commandError(`${reason}. Check --from, or pass --allow-unrelated to use it anyway`);
 }
 
 async function compareWithCluster(
@@ -160,7 +161,7 @@ async function compareWithCluster(
   const covered = target.file === undefined ? prefix : target.file.header?.prefix;
   if (covered === undefined || !hasPrefix(prefix, covered)) {
     const problem = `the file is not an export of all keys with the prefix ${goQuote(prefix)}`;
-    throw new ExitError(exitCodes.error, `${problem}; write its keys with "etcdctl import"`);
+    throw commandError(`${problem}; write its keys with "etcdctl import"`);
   }
 
   const current = await openCluster(session, { readableKey: prefix });
@@ -183,7 +184,7 @@ async function requireRoom(session: Session, { changes }: RollbackPlan): Promise
   const listed = await ifServed(session, (await session.client()).call(services.Quota.QuotaList, {}, { timeoutMs }));
   const excess = exceededQuota(changes, listed?.quotas ?? []);
   if (excess === undefined) return;
-  throw new ExitError(exitCodes.error, `${excess}: nothing was changed; raise the quota with "etcdctl quota set"`);
+  throw commandError(`${excess}: nothing was changed; raise the quota with "etcdctl quota set"`);
 }
 
 /** Writes the planned changes, and shows what was written even if an error ends the command early. */
@@ -222,7 +223,7 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
   }
   if (conflicts.length === 0) return;
   const advice = "stop the clients that write to the prefix, and run the command again";
-  throw new ExitError(exitCodes.error, `${conflicts.length} of ${total} keys changed during the rollback; ${advice}`);
+  throw commandError(`${conflicts.length} of ${total} keys changed during the rollback; ${advice}`);
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { commandError } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
 import { fetchHeldKinds } from "../left-out.ts";
 import type { Session } from "../session.ts";
@@ -94,7 +94,7 @@ function explained(
 ): unknown {
   if (!(error instanceof EtcdError)) return error;
 
-  const fail = (advice: string) => new ExitError(exitCodes.error, `${error.message}: ${advice}`);
+  const fail = (advice: string) => commandError(`${error.message}: ${advice}`);
   if (error.code === "futureRevision") return fail(`the cluster is at revision ${currentRevision}, before ${revision}`);
   if (error.code !== "compacted") return error;
   if (revision === currentRevision) return fail("a compaction interrupted the read; run the command again");

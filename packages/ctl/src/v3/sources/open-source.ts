@@ -1,7 +1,14 @@
 /** Opens a source of keys (a cluster, a backup or a file) by its name. */
 import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
 import type { FlagValues } from "../../cli/index.ts";
-import { type ArchiveSource, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
+import {
+  type ArchiveSource,
+  commandError,
+  ExitError,
+  exitCodes,
+  type InputFile,
+  usageError,
+} from "../../ports/index.ts";
 import { fileErrorText, terminalText } from "../../text/index.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
@@ -25,18 +32,17 @@ type Use<Result> = (source: Source) => Promise<Result>;
  * revision.
  */
 export function sourceOfFlags({ flags }: Session, revisionFlag = "rev"): SourceName {
-  const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
   const stray = sourceFlags.find(({ name }) => flags.isSet(name));
   if (stray !== undefined && !flags.isSet("from"))
-    throw refuse(`--${stray.name} needs --from: it describes the source, not the output`);
+    throw usageError(`--${stray.name} needs --from: it describes the source, not the output`);
 
   const name = parseSourceName(flags.isSet("from") ? flags.text("from") : "@now");
   const revision = flags.number(revisionFlag);
-  if (revision < 0) throw refuse(`--${revisionFlag} must not be negative`);
+  if (revision < 0) throw usageError(`--${revisionFlag} must not be negative`);
   if (revision === 0) return name;
 
   if ((name.revision ?? name.timeMs) !== undefined)
-    throw refuse(`use either --${revisionFlag} or @ in --from, not both`);
+    throw usageError(`use either --${revisionFlag} or @ in --from, not both`);
   return { ...name, revision };
 }
 
@@ -109,7 +115,7 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
   const { shell } = session;
   const label = name.location === "-" ? "standard input" : name.location;
   const input = await shell.openInput?.(name.location).catch((error: Error) => {
-    throw new ExitError(exitCodes.error, fileErrorText(error) + namingAdvice(name.location));
+    throw commandError(fileErrorText(error) + namingAdvice(name.location));
   });
   if (input === undefined) throw new ExitError(exitCodes.badFeature, `cannot read ${label}: the shell lacks openInput`);
 
@@ -125,7 +131,7 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
     const warnings: string[] = [];
     const source = await openFile(session, { name, input: { ...input, read }, warnings })
       .catch((error: Error) => {
-        throw error instanceof ExitError ? error : new ExitError(exitCodes.error, `${label}: ${error.message}`);
+        throw error instanceof ExitError ? error : commandError(`${label}: ${error.message}`);
       })
       .finally(() => progress.clear());
 
@@ -157,7 +163,7 @@ async function openFile(
 
   const format = keyFileFormats.find((known) => known === flags.text("format"));
   if (format === undefined && flags.isSet("format")) {
-    throw new ExitError(exitCodes.badArgs, `--format must be one of ${keyFileFormats.join(", ")}`);
+    throw usageError(`--format must be one of ${keyFileFormats.join(", ")}`);
   }
 
   const file = await readKeyFile(input, { name: location, format, isNested: flags.isOn("nested") });

@@ -5,16 +5,10 @@
 import { type BoltBucket, BoltFile } from "@etcd-ts/bbolt";
 import { binaryText, compareBytes } from "@etcd-ts/data";
 import { KeyValue, leasepb } from "@etcd-ts/proto";
-import type { DataFile, InputFile } from "../../ports/index.ts";
+import { blockBytes, checksumBytes, type DataFile, type InputFile } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
 import { isInRange, type KeyRange, type Source } from "./source.ts";
 
-const checksumBytes = 32;
-/**
- * The size of every database file is a multiple of this many bytes. A file of any other size is expected to end with a
- * checksum.
- */
-const blockBytes = 512;
 /** The size in bytes of a revision key in the backend. The key of a tombstone has one more byte. */
 const revisionBytes = 17;
 /** bbolt's magic number, which follows the header of the first page. */

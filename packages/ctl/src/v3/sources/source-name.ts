@@ -1,9 +1,8 @@
 /** The syntax by which a command line names a source, and the flags that go with it. */
 import { keyFileFormats } from "@etcd-ts/data";
-import { type Flag, singleFlag } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
+import { type Flag, singleFlag, switchFlag, textFlag } from "../../cli/index.ts";
+import { usageError } from "../../ports/index.ts";
 import { goQuote, parseTime } from "../../text/index.ts";
-import { switchFlag, textFlag } from "../flag.ts";
 
 /** The paragraph about sources in the help of a command. */
 export const sourceHelp = `A source is one of:
@@ -42,7 +41,7 @@ export interface SourceName {
  * invalid.
  */
 export function parseSourceName(text: string): SourceName {
-  const refuse = (advice: string) => new ExitError(exitCodes.badArgs, `invalid source ${goQuote(text)}: ${advice}`);
+  const refuse = (advice: string) => usageError(`invalid source ${goQuote(text)}: ${advice}`);
   if (text === "") throw refuse("name a file, a URL or @REVISION");
 
   const isCluster = /^(@|(https?|unixs?):\/\/)/i.test(text);
