@@ -115,6 +115,7 @@ export type Member = FullMember;
 export const Member = MemberClass;
 export { describeHistory } from "./features/joining/index.ts";
 export { revisionBump as defaultRevisionBump } from "./features/recovery/index.ts";
+export { parseSize } from "./lib/parse-size.ts";
 export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";
 export { readV2Summary, type V2Summary } from "./storage/bolt/index.ts";

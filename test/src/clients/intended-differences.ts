@@ -40,6 +40,10 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     applies: ({ env }) => ["30", "1d", "0", "-1s"].includes(env["ETCDCTL_COMMAND_TIMEOUT"] ?? ""),
   },
   {
+    why: "A duration may be given in days; Go refuses that unit.",
+    applies: ({ args }) => /command-timeout[= ]1d/.test(args.join(" ")),
+  },
+  {
     why: "3.4 cuts a word in single quotes at the wrong length.",
     onlyOlder: true,
     applies: (line) => readsLines(line) && /(^|[ \t\n\f\r"])'[^'\n]*'/.test(line.stdin),

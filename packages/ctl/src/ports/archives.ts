@@ -15,5 +15,4 @@ export interface Archives {
   readonly export: typeof server.exportArchive;
   readonly setDefault: typeof server.setArchiveDefault;
   readonly prune: typeof server.pruneArchive;
-  readonly parseDuration: typeof server.parseWithDays;
 }

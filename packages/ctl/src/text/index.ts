@@ -4,6 +4,5 @@ export { fileErrorText } from "./file-error-text.ts";
 export { clampInteger, type IntegerKind, parseBoolean, parseInteger, type Read } from "./go-numbers.ts";
 export { goQuote, readQuoted, type Unquoted } from "./go-quote.ts";
 export { trimSpace } from "./go-spaces.ts";
-export { parseSize } from "./parse-size.ts";
 export { parseTime } from "./parse-time.ts";
 export { terminalText } from "./terminal-text.ts";

@@ -1,4 +1,6 @@
 /** `etcdutl snapshot set-default` and `prune`: the commands that change the archive of a continuous backup. */
+
+import { readGoDuration } from "@etcd-ts/proto";
 import { type Command, switchFlag, textFlag } from "../cli/index.ts";
 import { failCommand, usageError } from "../ports/index.ts";
 import { archiveFlags, readingArchive, requireUrl } from "./archive-source.ts";
@@ -33,8 +35,8 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
     const { flags, shell, archives, args } = session;
     requireUrl(session, "prune");
 
-    const ageMs = archives.parseDuration(flags.text("older-than"));
-    if (ageMs === undefined || ageMs < 0)
+    const age = readGoDuration(flags.text("older-than"));
+    if (!age.ok || age.value < 0)
       throw usageError(
         `invalid --older-than ${JSON.stringify(flags.text("older-than"))}: use a duration such as 12h or 30d`,
       );
@@ -50,7 +52,7 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
     };
 
     const source = { url: args[0]!, keyFile: flags.text("backup-key-file") || undefined };
-    await archives.prune(source, { ageMs, isDryRun, onPruned }).catch(failCommand);
+    await archives.prune(source, { ageMs: age.value, isDryRun, onPruned }).catch(failCommand);
     if (count === 0) shell.out("no timeline is old enough to delete\n");
   },
 };

@@ -1,10 +1,11 @@
 /** `etcdctl usage`, `quota` and `rate-limit`, which only etcd-ts members serve. */
 import { EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
+import { parseSize } from "@etcd-ts/server";
 import { type Command, countFlag, onlyArgument, refuseArguments, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
 import { deletedView, printable, quotaListView, rateLimitListView, usageView } from "../print/index.ts";
-import { bytesOf, goQuote, isUtf8, parseSize } from "../text/index.ts";
+import { bytesOf, goQuote, isUtf8 } from "../text/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Durations in Go's syntax, which etcd uses in flags, logs and responses: `1h30m`, `100ms`, `1.5s`, `-2us`, `0`. Values
  * are milliseconds, rounded to nanoseconds. Source: the documentation of Go's `time.ParseDuration` and
- * `Duration.String`.
+ * `Duration.String`. The parser also accepts days, as in `7d`, which Go refuses.
  */
 const nsPerUnit: ReadonlyMap<string, number> = new Map([
   ["ns", 1],
@@ -12,6 +12,7 @@ const nsPerUnit: ReadonlyMap<string, number> = new Map([
   ["s", 1e9],
   ["m", 6e10],
   ["h", 3.6e12],
+  ["d", 8.64e13],
 ]);
 const termPattern = /^(\d+\.?\d*|\.\d+)([^\d.]*)/;
 /**

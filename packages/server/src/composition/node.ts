@@ -19,7 +19,6 @@ export {
   tryLockDescriptor,
 } from "../adapters/index.ts";
 export { type ArchivePoint, isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
-export { parseWithDays } from "../lib/go-duration.ts";
 export type { RestoreOptions } from "../member/index.ts";
 export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";

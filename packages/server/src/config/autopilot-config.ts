@@ -2,7 +2,7 @@
  * Reads the autopilot flags, such as `--dead-member-timeout` and `--target-voters`, which control the leader's
  * automatic actions.
  */
-import { parseWithDays } from "../lib/go-duration.ts";
+import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../state/membership/index.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
@@ -35,7 +35,7 @@ export function readAutopilot(settings: Settings): Parsed<Pick<ServerConfig, "le
 
 function readTimeout(settings: Settings, name: string): Parsed<number> {
   const text = settings.text(name);
-  const ms = text === "" || text.toLowerCase() === "off" ? 0 : parseWithDays(text);
+  const ms = text === "" || text.toLowerCase() === "off" ? 0 : parseGoDuration(text);
   if (ms !== undefined && (ms === 0 || ms >= timeoutMsMin)) return { ok: true, value: ms };
   return {
     ok: false,

@@ -1,6 +1,6 @@
 /** Reads the flags of continuous backup. */
 import { parseArchiveUrl } from "../features/backup/archive/index.ts";
-import { parseWithDays } from "../lib/go-duration.ts";
+import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
@@ -32,7 +32,7 @@ export function readBackup(settings: Settings): Parsed<BackupConfig | undefined>
   for (const name of ["backup-interval", "backup-snapshot-interval", "backup-retention"]) {
     const text = settings.text(name);
     const ms =
-      name === "backup-retention" && text.toLowerCase() === "off" ? Number.POSITIVE_INFINITY : parseWithDays(text);
+      name === "backup-retention" && text.toLowerCase() === "off" ? Number.POSITIVE_INFINITY : parseGoDuration(text);
     if (ms === undefined || ms < intervalMsMin) {
       return {
         ok: false,

@@ -1,4 +1,5 @@
 /** Parses the value of `--memory-limit`. */
+import { parseSize } from "../lib/parse-size.ts";
 import type { Parsed } from "../state/membership/index.ts";
 
 /** Minimum value of `--memory-limit`, in bytes. An idle member needs about half of it. */
@@ -15,10 +16,10 @@ export function parseMemoryLimit(text: string): Parsed<MemoryLimit> {
   const word = text.trim().toLowerCase();
   if (word === "" || word === "auto") return { ok: true, value: "auto" };
   if (word === "off" || word === "0") return { ok: true, value: "off" };
-  const [, number, prefix, binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b?$/.exec(word) ?? [];
-  if (number === undefined) return { ok: false, error: "expected a size such as 512MiB or 2GiB, auto, or off" };
-  const power = prefix === undefined ? 0 : "kmgt".indexOf(prefix) + 1;
-  const bytes = Math.floor(Number(number) * (binary === undefined ? 1000 : 1024) ** power);
+
+  // A cgroup without a limit reports a number beyond the safe integers.
+  const bytes = /^\d+$/.test(word) ? Number(word) : parseSize(word);
+  if (bytes === undefined) return { ok: false, error: "expected a size such as 512MiB or 2GiB, auto, or off" };
   if (bytes < limitBytesMin) return { ok: false, error: `${bytes} bytes is below the minimum of 128MiB` };
   return { ok: true, value: Math.min(bytes, Number.MAX_SAFE_INTEGER) };
 }

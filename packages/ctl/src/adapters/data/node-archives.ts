@@ -3,7 +3,6 @@ import {
   exportArchive,
   isArchiveUrl,
   listArchive,
-  parseWithDays,
   pruneArchive,
   restoreArchive,
   setArchiveDefault,
@@ -20,5 +19,4 @@ export const nodeArchives: Archives = {
   export: exportArchive,
   setDefault: setArchiveDefault,
   prune: pruneArchive,
-  parseDuration: parseWithDays,
 };

@@ -1,4 +1,6 @@
 /** The flag `--validity` of the commands that issue certificates. */
+
+import { readGoDuration } from "@etcd-ts/proto";
 import { type Flag, textFlag } from "../../cli/index.ts";
 import { commandError } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
@@ -15,10 +17,10 @@ export const validityFlag: Flag = textFlag("validity", "How long the certificate
 });
 
 /** Returns the value of `--validity`. Throws if it is not a duration within the limits. */
-export function readValidityMs({ flags, archives }: UtlSession): number {
+export function readValidityMs({ flags }: UtlSession): number {
   const text = flags.text(validityFlag.name);
-  const validityMs = archives.parseDuration(text);
-  if (validityMs === undefined || validityMs < validityMsMin || validityMs > validityMsMax)
+  const read = readGoDuration(text);
+  if (!read.ok || read.value < validityMsMin || read.value > validityMsMax)
     throw commandError(`invalid --validity ${goQuote(text)}: use a duration from 1s to 3650d, such as 90d`);
-  return validityMs;
+  return read.value;
 }

@@ -24,7 +24,6 @@ export interface Defect {
   beforeCommand?(site: ModelSite): void;
 }
 
-const dayMs = 86_400_000;
 const peerPort = "2380";
 
 /** A cluster's folder, its running members, and a clock. Each member's host name is its name. */
@@ -55,7 +54,7 @@ export class ModelSite {
     };
     const time = { nowMs: () => this.nowMs, sleep: async () => {}, onInterrupt: () => () => {} };
     const shell = { words: line.split(" "), env: {}, out: print, err: print, ...time } as unknown as Shell;
-    const archives = { parseDuration: (text: string) => Number.parseInt(text, 10) * dayMs } as Archives;
+
     const provisioning = {
       pki: this.pki,
       openFolder: async () => this.#folder(),
@@ -64,7 +63,7 @@ export class ModelSite {
     };
 
     try {
-      const code = await runEtcdutl(shell, {} as DataFiles, { archives, provisioning });
+      const code = await runEtcdutl(shell, {} as DataFiles, { archives: {} as Archives, provisioning });
       return { code, output };
     } catch (error) {
       if (!(error instanceof ExitError)) throw error;
