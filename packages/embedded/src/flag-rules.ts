@@ -1,4 +1,5 @@
 /** The flags of `etcd` that an embedded server refuses or ignores. It supports all others. */
+import { flagRows } from "@etcd-ts/server";
 import type { EtcdServerOptions } from "./server-options.ts";
 
 /** The normalized options of a server, and whether they are those of `startCluster`. */
@@ -11,18 +12,6 @@ const noRemotePeers =
 const joiningFlags = ["join", "discovery", "discovery-srv", "discovery-token", "discovery-endpoints", "peers"];
 const logFlags = /^(log-.*|logger|debug|enable-log-rotation)$/;
 const peerFlags = /^(listen-peer-urls|join-token-file|name-servers|discovery-.*|(experimental-)?peer-.*)$/;
-const raftFlags = [
-  ...[
-    "initial-cluster",
-    "initial-advertise-peer-urls",
-    "initial-cluster-token",
-    "wal-dir",
-    "max-wals",
-    "max-snapshots",
-  ],
-  ...["leader-priority", "dead-member-timeout", "min-voters", "target-voters", "slow-disk-timeout", "max-learners"],
-  ...["pre-vote", "strict-reconfig-check", "initial-election-tick-advance"],
-];
 
 /** Returns whether the servers with these flags keep their log in PostgreSQL. */
 export function usesJournal(flags: EtcdServerOptions["flags"]): boolean {
@@ -57,7 +46,7 @@ export function whyRefused(flag: string, { flags = {}, dataDir, isCluster }: Fla
 export function whyIgnored(flag: string, { flags = {}, dataDir, isCluster }: FlagContext): string | undefined {
   if (logFlags.test(flag)) return "the option log gets every entry";
   if (peerFlags.test(flag)) return "it opens no peer port";
-  if (usesJournal(flags) && raftFlags.includes(flag)) return "on PostgreSQL, it does not use Raft";
+  if (usesJournal(flags) && flagRows.get(flag)?.onJournal === "ignored") return "on PostgreSQL, it does not use Raft";
 
   switch (flag) {
     case "io-threads":

@@ -30,7 +30,7 @@ for (const [words, error] of [
   [["start", "--tls-min-version", "SSL3"], /^unexpected TLS version "SSL3"$/],
   [["start", "--dial-keepalive-time", "soon"], /^invalid argument "soon" for "--dial-keepalive-time" flag/],
   [["start", "--auto-tls=yes"], /^invalid argument "yes" for "--auto-tls" flag/],
-  [["start", "--max-recv-bytes=1MB"], /^invalid argument "1MB" for "--max-recv-bytes" flag/],
+  [["start", "--max-recv-bytes=1XB"], /^invalid argument "1XB" for "--max-recv-bytes" flag/],
   [["start", "--max-concurrent-streams=-1"], /^invalid argument "-1" for "--max-concurrent-streams" flag/],
 ] as const) {
   test(`parseProxyFlags() rejects "${words.join(" ")}" with an error that explains why`, () => {
@@ -44,6 +44,7 @@ for (const [words, name, value] of [
   [["--auto-tls=True"], "auto-tls", true],
   [["--auto-tls=T"], "auto-tls", true],
   [["--auto-tls", "--auto-tls=FALSE"], "auto-tls", false],
+  [["--max-recv-bytes=8MiB"], "max-recv-bytes", 2 ** 23],
   [["--max-recv-bytes=010"], "max-recv-bytes", 8],
   [["--dial-keepalive-time=1h30m"], "dial-keepalive-time", 5_400_000],
   [["--dial-keepalive-time=.5s500us"], "dial-keepalive-time", 500.5],

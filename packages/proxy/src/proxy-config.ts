@@ -82,7 +82,8 @@ function parseValue(name: FlagName, text: string): ReturnType<typeof parseFlagVa
   const [kind, value] = table[name];
   if (kind === "list") return { ok: true, value: splitListFlag(text) };
 
-  return parseFlagValue({ name, kind, value, help: "", status: "ready" }, text, "3.7");
+  const row = { name, kind, value, help: "", status: "ready" } as const;
+  return parseFlagValue(name.endsWith("-bytes") ? { ...row, unit: "bytes" } : row, text, "3.7");
 }
 
 const defaults = Object.fromEntries(

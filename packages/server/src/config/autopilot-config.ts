@@ -4,6 +4,7 @@
  */
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../state/membership/index.ts";
+import type { FlagName } from "./flag-table.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 
@@ -33,7 +34,7 @@ export function readAutopilot(settings: Settings): Parsed<Pick<ServerConfig, "le
   return { ok: true, value: { leaderPriority: settings.number("leader-priority"), autopilot } };
 }
 
-function readTimeout(settings: Settings, name: string): Parsed<number> {
+function readTimeout(settings: Settings, name: FlagName<"text">): Parsed<number> {
   const text = settings.text(name);
   const ms = text === "" || text.toLowerCase() === "off" ? 0 : parseGoDuration(text);
   if (ms !== undefined && (ms === 0 || ms >= timeoutMsMin)) return { ok: true, value: ms };

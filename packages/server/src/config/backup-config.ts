@@ -29,7 +29,7 @@ export function readBackup(settings: Settings): Parsed<BackupConfig | undefined>
     return { ok: false, error: `invalid --backup-url: ${(error as Error).message}` };
   }
   const durationsMs: number[] = [];
-  for (const name of ["backup-interval", "backup-snapshot-interval", "backup-retention"]) {
+  for (const name of ["backup-interval", "backup-snapshot-interval", "backup-retention"] as const) {
     const text = settings.text(name);
     const ms =
       name === "backup-retention" && text.toLowerCase() === "off" ? Number.POSITIVE_INFINITY : parseGoDuration(text);

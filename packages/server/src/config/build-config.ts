@@ -16,6 +16,7 @@ import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import type { Environment } from "./environment.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
+import type { FlagName } from "./flag-table.ts";
 import { readInitialRoot } from "./initial-root-config.ts";
 import { readJoin, readPeerAuth } from "./join-config.ts";
 import { readJournal } from "./journal-config.ts";
@@ -230,7 +231,7 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
  */
 function readChecks(settings: Settings) {
   const gates = settings.gates("feature-gates");
-  const isOn = (gate: string, flag: string) => gates.get(gate) ?? settings.switch(flag);
+  const isOn = (gate: string, flag: FlagName<"switch">) => gates.get(gate) ?? settings.switch(flag);
   return {
     initialCorruptCheck: isOn("InitialCorruptCheck", "experimental-initial-corrupt-check"),
     downgradeCheckMs: settings.number("downgrade-check-time"),
@@ -282,7 +283,7 @@ function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Par
   return { ok: true, value: retentionMs > 0 ? { mode: "periodic", retentionMs } : { mode: "off" } };
 }
 
-function readDialects(settings: Settings, flag: string): Parsed<ClientListenUrl[]> {
+function readDialects(settings: Settings, flag: FlagName<"urls">): Parsed<ClientListenUrl[]> {
   const urls: ClientListenUrl[] = [];
   for (const url of listenUrls(settings, flag)) {
     const unknown = [...url.query.keys()].find((key) => key !== "dialect");
@@ -303,7 +304,7 @@ function readDialects(settings: Settings, flag: string): Parsed<ClientListenUrl[
  * `?dialect=`.
  */
 function strayQuery(settings: Settings): string | undefined {
-  for (const flag of ["listen-peer-urls", "listen-metrics-urls"]) {
+  for (const flag of ["listen-peer-urls", "listen-metrics-urls"] as const) {
     const url = settings.urls(flag).find((one) => one.query.size > 0);
     if (url !== undefined) return `unexpected parameters in --${flag} ${url.text}`;
   }
@@ -400,10 +401,10 @@ function noteDoubts(settings: Settings, warn: (line: string) => void): void {
         "the WAL cannot store larger entries",
     );
   noteGates(settings, warn);
-  for (const [flag, needed] of Object.entries({
-    "discovery-srv-name": "discovery-srv",
-    "discovery-proxy": "discovery",
-  }))
+  for (const [flag, needed] of [
+    ["discovery-srv-name", "discovery-srv"],
+    ["discovery-proxy", "discovery"],
+  ] as const)
     if (settings.text(flag) !== "" && settings.text(needed) === "") warn(`--${flag} has no effect without --${needed}`);
   if (!["basic", "extensive"].includes(settings.text("metrics")))
     warn(`unknown --metrics ${JSON.stringify(settings.text("metrics"))} (must be basic or extensive); using basic`);

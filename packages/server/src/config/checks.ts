@@ -9,6 +9,7 @@ import { checkBindUrls, checkHostUrls, isIp, isSecure, quote } from "../state/me
 import { openSslCipherName } from "./cipher-suites.ts";
 import { checkDiscovery } from "./discovery-config.ts";
 import { checkGates } from "./feature-gates.ts";
+import type { FlagName } from "./flag-table.ts";
 import type { Settings } from "./settings.ts";
 
 interface Origin {
@@ -106,7 +107,7 @@ function checkAdvertised(settings: Settings): string | undefined {
   return `--advertise-client-urls ${listed(settings, "advertise-client-urls")} must be ${forms} (${client})`;
 }
 
-function listed(settings: Settings, name: string): string {
+function listed(settings: Settings, name: FlagName<"urls">): string {
   return quote(
     settings
       .urls(name)
@@ -147,7 +148,10 @@ function checkCipherSuites(settings: Settings): string | undefined {
   return isAnyLeft ? undefined : `none of the TLS cipher suites ${quote(names.join(","))} is available`;
 }
 
-function checkKeyPair(settings: Settings, [key, cert]: readonly [string, string]): string | undefined {
+function checkKeyPair(
+  settings: Settings,
+  [key, cert]: readonly [FlagName<"text">, FlagName<"text">],
+): string | undefined {
   const keyFile = settings.text(key);
   const certFile = settings.text(cert);
   if ((keyFile === "") === (certFile === "")) return undefined;
@@ -178,7 +182,7 @@ function checkWorkloadIdentities(settings: Settings): string | undefined {
   if (settings.switch("client-cert-spiffe") && !settings.switch("client-cert-auth"))
     return "--client-cert-spiffe needs --client-cert-auth";
 
-  for (const flag of ["client-cert-allowed-uri", "peer-cert-allowed-uri"]) {
+  for (const flag of ["client-cert-allowed-uri", "peer-cert-allowed-uri"] as const) {
     const bad = settings.list(flag).find((uri) => !/^[a-z][a-z0-9+.-]*:[^\s*]+$/i.test(uri));
     if (bad !== undefined)
       return `--${flag} takes whole URIs without wildcards, such as spiffe://example.org/etcd, not ${quote(bad)}`;

@@ -2,6 +2,7 @@
  * The `--discovery…` flags: at most one method to discover a cluster's initial members, and its settings. Conflicts are
  * rejected with etcd's messages, which name the flags of the emulated release.
  */
+import type { FlagName } from "./flag-table.ts";
 import type { Settings } from "./settings.ts";
 
 /** How the initial members are discovered when there is no `--initial-cluster`. */
@@ -112,7 +113,8 @@ function readV3(settings: Settings, endpoints: readonly string[]): V3DiscoveryCo
   const colon = written.indexOf(":");
   const password = settings.text("discovery-password");
   // A timeout of zero or less would fail every attempt, so it means no timeout.
-  const timeoutMs = (name: string) => (settings.number(name) > 0 ? settings.number(name) : Number.POSITIVE_INFINITY);
+  const timeoutMs = (name: FlagName<"duration">) =>
+    settings.number(name) > 0 ? settings.number(name) : Number.POSITIVE_INFINITY;
   const splits = password === "" && colon >= 0;
   return {
     kind: "v3",

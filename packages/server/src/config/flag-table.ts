@@ -33,13 +33,20 @@ export type FlagKind =
   | "ignored";
 
 /** One flag with its default and help text. */
-export interface FlagRow {
-  readonly name: string;
-  readonly kind: FlagKind;
+export interface FlagRow<Name extends string = string, Kind extends FlagKind = FlagKind> {
+  readonly name: Name;
+  readonly kind: Kind;
   /** The default, in command-line syntax. */
   readonly value: string;
   readonly help: string;
   readonly status: FlagStatus;
+  /** The unit of an integer flag. Such a flag also takes a size such as `8GiB`, or a duration such as `5m`. */
+  readonly unit?: "bytes" | "MiB" | "ms" | "s";
+  /**
+   * Set if the flag applies only to Raft. A server with `--journal-url` ignores a flag that only tunes Raft, because
+   * manifests often set it, and refuses one that requests something that it cannot do.
+   */
+  readonly onJournal?: "ignored" | "refused";
   /** Set for an `inert` flag that logs its own warning instead of the generic one. */
   readonly hasOwnWarning?: true;
   readonly choices?: readonly string[];
@@ -75,7 +82,13 @@ export interface FlagGroup {
 
 type Extra = Partial<Omit<FlagRow, "name" | "kind" | "value" | "help">>;
 
-function row(name: string, kind: FlagKind, value: string, help: string, extra: Extra = {}): FlagRow {
+function row<Name extends string, Kind extends FlagKind>(
+  name: Name,
+  kind: Kind,
+  value: string,
+  help: string,
+  extra: Extra = {},
+): FlagRow<Name, Kind> {
   return { name, kind, value, help, status: "ready", ...extra };
 }
 
@@ -84,6 +97,8 @@ const inert = { status: "inert" } as const;
 const inClientTls = (key: string) => ({ file: `client-transport-security.${key}` });
 const inPeerTls = (key: string) => ({ file: `peer-transport-security.${key}` });
 const inDiscovery = (key: string) => ({ file: `discovery-config.${key}` });
+const tunesRaft = { onJournal: "ignored" } as const;
+const needsRaft = { onJournal: "refused" } as const;
 const isOld = { isOld: true } as const;
 
 /**
@@ -99,7 +114,7 @@ const peerPorts = { value23: "http://localhost:2380,http://localhost:7001", valu
 /** The largest stream limit that HTTP/2 can express: effectively unlimited. */
 const uint32Max = "4294967295";
 
-const member: FlagGroup = {
+const member = {
   title: "Member",
   rows: [
     row("name", "text", "default", "Human-readable name of this member. Must be unique in the cluster."),
@@ -109,6 +124,7 @@ const member: FlagGroup = {
       "text",
       "",
       "Path to a dedicated directory for the write-ahead log (WAL), for example on a separate disk.",
+      tunesRaft,
     ),
     row(
       "paths-relative-to-config-file",
@@ -120,20 +136,27 @@ const member: FlagGroup = {
     row("snapshot-count", "unsigned", "10000", "Number of applied entries that triggers a Raft snapshot.", {
       value34: "100000",
     }),
-    row("heartbeat-interval", "unsigned", "100", "Interval between the leader's heartbeats, in milliseconds."),
+    row("heartbeat-interval", "unsigned", "100", "Interval between the leader's heartbeats, in milliseconds.", {
+      unit: "ms",
+    }),
     row(
       "election-timeout",
       "unsigned",
       "1000",
       "Time without a heartbeat before a follower starts an election, in milliseconds.",
+      { unit: "ms" },
     ),
     row(
       "initial-election-tick-advance",
       "switch",
       "true",
       "Shorten the first election timeout at startup, to elect a leader sooner.",
+      tunesRaft,
     ),
-    row("listen-peer-urls", "urls", "http://localhost:2380", "URLs to listen on for peer traffic.", peerPorts),
+    row("listen-peer-urls", "urls", "http://localhost:2380", "URLs to listen on for peer traffic.", {
+      ...peerPorts,
+      ...tunesRaft,
+    }),
     row(
       "listen-client-urls",
       "urls",
@@ -148,8 +171,8 @@ const member: FlagGroup = {
       "",
       "URLs to listen on for client HTTP traffic only. If set, --listen-client-urls serves gRPC only.",
     ),
-    row("max-snapshots", "unsigned", "5", "Maximum number of snapshot files to retain (0: unlimited)."),
-    row("max-wals", "unsigned", "5", "Maximum number of WAL segment files to retain (0: unlimited)."),
+    row("max-snapshots", "unsigned", "5", "Maximum number of snapshot files to retain (0: unlimited).", tunesRaft),
+    row("max-wals", "unsigned", "5", "Maximum number of WAL segment files to retain (0: unlimited).", tunesRaft),
     row("memory-mlock", "switch", "false", "Lock the database's pages in memory with mlock.", inert),
     row(
       "quota-backend-bytes",
@@ -157,6 +180,7 @@ const member: FlagGroup = {
       "0",
       "Storage quota: the database size that raises the NOSPACE alarm and stops writes (0: " +
         "2 GiB; negative: unlimited).",
+      { unit: "bytes" },
     ),
     row(
       "auto-defrag",
@@ -189,7 +213,7 @@ const member: FlagGroup = {
     row("backend-batch-interval", "duration", "0s", "Maximum time before a backend commit.", inert),
     row("backend-batch-limit", "signed", "0", "Maximum number of operations before a backend commit.", inert),
     row("max-txn-ops", "unsigned", "128", "Maximum number of operations in a transaction."),
-    row("max-request-bytes", "unsigned", "1572864", "Maximum size of a client request, in bytes."),
+    row("max-request-bytes", "unsigned", "1572864", "Maximum size of a client request, in bytes.", { unit: "bytes" }),
     row(
       "max-concurrent-streams",
       "uint32",
@@ -232,14 +256,14 @@ const member: FlagGroup = {
     row("raft-write-timeout", "duration", "5s", "Write timeout of peer connections, at least 5s.", inert),
     row("feature-gates", "gates", "", "Feature gates to enable or disable: Name=true,Other=false."),
     row("enable-v2", "switch", "true", "Serve the v2 API at /v2.", { value34: "false", value23: "true" }),
-    row("modules", "switch", "false", "Serve the modules of etcd 0.3 at /mod on every client URL."),
+    row("modules", "switch", "false", "Serve the lock and leader modules of etcd 0.x at /mod on every client URL."),
     row("compat", "choice", "3.7", "Compatibility mode: the etcd release whose defaults and responses to use.", {
       choices: ["0.2", "0.3", "0.4", "2.3", "3.4", "3.7"],
     }),
   ],
 };
 
-const clustering: FlagGroup = {
+const clustering = {
   title: "Clustering",
   rows: [
     row(
@@ -247,13 +271,14 @@ const clustering: FlagGroup = {
       "urls",
       "http://localhost:2380",
       "Peer URLs of this member to advertise to the rest of the cluster.",
-      peerPorts,
+      { ...peerPorts, ...tunesRaft },
     ),
     row(
       "initial-cluster",
       "text",
       "default=http://localhost:2380",
       "Initial members for bootstrapping a cluster: NAME=URL,NAME=URL,…",
+      tunesRaft,
     ),
     row(
       "initial-cluster-state",
@@ -270,6 +295,7 @@ const clustering: FlagGroup = {
       "etcd-cluster",
       "Token that makes the cluster ID unique at bootstrap, even if another cluster has the same URLs. " +
         "With --join, the name of the cluster.",
+      tunesRaft,
     ),
     row(
       "advertise-client-urls",
@@ -299,15 +325,15 @@ const clustering: FlagGroup = {
       "File with the shared token that joining and leaving require. " +
         "With several lines, the first is sent and all are accepted.",
     ),
-    row("discovery", "text", "", "URL of a v2 discovery service to bootstrap the cluster with."),
-    row("discovery-token", "text", "", "v3 discovery: token of the cluster to bootstrap.", inDiscovery("token")),
-    row(
-      "discovery-endpoints",
-      "set",
-      "",
-      "v3 discovery: endpoints of the discovery service.",
-      inDiscovery("client.endpoints"),
-    ),
+    row("discovery", "text", "", "URL of a v2 discovery service to bootstrap the cluster with.", needsRaft),
+    row("discovery-token", "text", "", "v3 discovery: token of the cluster to bootstrap.", {
+      ...inDiscovery("token"),
+      ...needsRaft,
+    }),
+    row("discovery-endpoints", "set", "", "v3 discovery: endpoints of the discovery service.", {
+      ...inDiscovery("client.endpoints"),
+      ...needsRaft,
+    }),
     row(
       "discovery-dial-timeout",
       "duration",
@@ -384,7 +410,13 @@ const clustering: FlagGroup = {
       },
     ),
     row("discovery-proxy", "text", "", "HTTP proxy for v2 discovery."),
-    row("discovery-srv", "text", "", "DNS domain whose SRV records list the members to bootstrap the cluster with."),
+    row(
+      "discovery-srv",
+      "text",
+      "",
+      "DNS domain whose SRV records list the members to bootstrap the cluster with.",
+      needsRaft,
+    ),
     row("discovery-srv-name", "text", "", "Suffix of the service name in DNS SRV discovery."),
     row(
       "name-servers",
@@ -398,12 +430,14 @@ const clustering: FlagGroup = {
       "uint32",
       "1",
       "Leadership moves to the healthy voter with the highest priority (0: lead only if no other member can).",
+      tunesRaft,
     ),
     row(
       "dead-member-timeout",
       "text",
       "off",
       "Remove a member that has been unreachable for this long, such as 10m. Set it alike on all members.",
+      tunesRaft,
     ),
     row(
       "target-voters",
@@ -411,12 +445,14 @@ const clustering: FlagGroup = {
       "0",
       "Number of voters to keep; further members with --join stay learners until a voter fails. " +
         "0 sets no limit. Set it alike on all members.",
+      tunesRaft,
     ),
     row(
       "min-voters",
       "uint32",
       "3",
       "Number of voters that --dead-member-timeout always leaves. Set it alike on all members.",
+      tunesRaft,
     ),
     row(
       "slow-disk-timeout",
@@ -424,8 +460,10 @@ const clustering: FlagGroup = {
       "off",
       "Transfer leadership once the leader's fsyncs have been much slower than a follower's for this long, " +
         "such as 1m. Set it alike on all members.",
+      tunesRaft,
     ),
     row("strict-reconfig-check", "switch", "true", "Reject membership changes that would cause quorum loss.", {
+      ...tunesRaft,
       value23: "false",
     }),
     row(
@@ -433,9 +471,7 @@ const clustering: FlagGroup = {
       "switch",
       "true",
       "Enable the Raft Pre-Vote phase, so that a member that rejoins after a partition does not disrupt the leader.",
-      {
-        value34: "false",
-      },
+      { ...tunesRaft, value34: "false" },
     ),
     row(
       "auto-compaction-retention",
@@ -460,7 +496,7 @@ const clustering: FlagGroup = {
   ],
 };
 
-const security: FlagGroup = {
+const security = {
   title: "Security",
   rows: [
     row("cert-file", "text", "", "TLS certificate file for client URLs (PEM).", inClientTls("cert-file")),
@@ -622,7 +658,7 @@ const security: FlagGroup = {
   ],
 };
 
-const auth: FlagGroup = {
+const auth = {
   title: "Authentication",
   rows: [
     row(
@@ -645,7 +681,9 @@ const auth: FlagGroup = {
       "Authentication token type: simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=TIME.",
     ),
     row("bcrypt-cost", "unsigned", "10", "Cost factor for hashing passwords with bcrypt, 4 to 31."),
-    row("auth-token-ttl", "unsigned", "300", "Time to live (TTL) of a simple token after its last use, in seconds."),
+    row("auth-token-ttl", "unsigned", "300", "Time to live (TTL) of a simple token after its last use, in seconds.", {
+      unit: "s",
+    }),
     row(
       "unsafe-auth-v3-only",
       "switch",
@@ -655,7 +693,7 @@ const auth: FlagGroup = {
   ],
 };
 
-const monitoring: FlagGroup = {
+const monitoring = {
   title: "Profiling and Monitoring",
   rows: [
     row("enable-pprof", "switch", "false", "Serve CPU and heap profiles at /debug/pprof/ on client URLs."),
@@ -677,7 +715,7 @@ const monitoring: FlagGroup = {
   ],
 };
 
-const logging: FlagGroup = {
+const logging = {
   title: "Logging",
   rows: [
     row("logger", "text", "zap", "Structured log format. Only zap is supported."),
@@ -711,7 +749,7 @@ const logging: FlagGroup = {
   ],
 };
 
-const replica: FlagGroup = {
+const replica = {
   title: "Replica cluster",
   rows: [
     row(
@@ -724,7 +762,7 @@ const replica: FlagGroup = {
   ],
 };
 
-const witness: FlagGroup = {
+const witness = {
   title: "Witness",
   rows: [
     row(
@@ -737,7 +775,7 @@ const witness: FlagGroup = {
   ],
 };
 
-const audit: FlagGroup = {
+const audit = {
   title: "Audit log",
   rows: [
     row(
@@ -747,7 +785,9 @@ const audit: FlagGroup = {
       "File, or 'stdout', that gets one JSON line for every write, administrative call, login and denial.",
     ),
     row("audit-log-reads", "switch", "false", "Also write audit lines for reads and watches."),
-    row("audit-log-max-size", "uint32", "100", "Size in MiB at which the audit log is rotated; 0 disables rotation."),
+    row("audit-log-max-size", "uint32", "100", "Size in MiB at which the audit log is rotated; 0 disables rotation.", {
+      unit: "MiB",
+    }),
     row("audit-log-max-backups", "uint32", "10", "Number of rotated audit log files to keep; 0 keeps all."),
     row(
       "audit-log-on-failure",
@@ -759,7 +799,7 @@ const audit: FlagGroup = {
   ],
 };
 
-const backup: FlagGroup = {
+const backup = {
   title: "Continuous backup",
   rows: [
     row(
@@ -793,7 +833,7 @@ const backup: FlagGroup = {
   ],
 };
 
-const tracing: FlagGroup = {
+const tracing = {
   title: "Distributed tracing",
   rows: [
     row("enable-distributed-tracing", "switch", "false", "Enable distributed tracing with OpenTelemetry."),
@@ -814,7 +854,7 @@ const tracing: FlagGroup = {
   ],
 };
 
-const features: FlagGroup = {
+const features = {
   title: "Features",
   rows: [
     row(
@@ -855,7 +895,7 @@ const features: FlagGroup = {
       "Defragment the database at startup if that frees at least this many megabytes.",
       { ...inert, hasOwnWarning: true },
     ),
-    row("max-learners", "signed", "1", "Maximum number of learners in the cluster."),
+    row("max-learners", "signed", "1", "Maximum number of learners in the cluster.", tunesRaft),
     row("downgrade-check-time", "duration", "5s", "Interval between status checks during a downgrade."),
     row(
       "snapshot-catchup-entries",
@@ -866,7 +906,7 @@ const features: FlagGroup = {
   ],
 };
 
-const unsafe: FlagGroup = {
+const unsafe = {
   title: "Unsafe",
   rows: [
     row(
@@ -874,6 +914,7 @@ const unsafe: FlagGroup = {
       "switch",
       "false",
       "Create a new single-member cluster from this member's data, for disaster recovery after quorum loss.",
+      needsRaft,
     ),
     row("unsafe-no-fsync", "switch", "false", "Disable fsync. A crash can lose acknowledged writes."),
   ],
@@ -905,7 +946,7 @@ function experimental({ name, kind, value, status, hasOwnWarning }: FlagRow): Fl
   });
 }
 
-const journal: FlagGroup = {
+const journal = {
   title: "PostgreSQL journal",
   rows: [
     row(
@@ -924,7 +965,7 @@ const journal: FlagGroup = {
 };
 
 /** Names that 3.4, 3.5 or 3.6 had and later releases dropped. */
-const old: FlagGroup = {
+const old = {
   title: "Deprecated flags (removed from etcd by 3.7, accepted here)",
   rows: [
     row("proxy", "choice", "off", "Run as a v2 proxy: off, readonly or on.", {
@@ -1006,7 +1047,6 @@ const old: FlagGroup = {
         ...isOld,
       },
     ),
-    ...formerExperiments.map(experimental),
   ],
 };
 
@@ -1034,7 +1074,7 @@ const ignored: FlagGroup = {
  * Flags that exist only with `--compat` 0.2 to 0.4. `legacy-flags.ts` maps old names such as `-f` and
  * `-cluster-active-size` to them.
  */
-const before2: FlagGroup = {
+const before2 = {
   title: "Before 2.0 (with --compat 0.2, 0.3 or 0.4)",
   rows: [
     row("peers", "list", "", "Peer addresses of a running cluster to join.", { only04: true }),
@@ -1063,8 +1103,7 @@ const before2: FlagGroup = {
   ],
 };
 
-/** The flags that `--help` shows, in its order. */
-export const flagGroups: readonly FlagGroup[] = [
+const currentGroups = [
   member,
   clustering,
   replica,
@@ -1079,9 +1118,19 @@ export const flagGroups: readonly FlagGroup[] = [
   tracing,
   features,
   unsafe,
-  old,
+] as const;
+
+/** The flags that `--help` shows, in its order. */
+export const flagGroups: readonly FlagGroup[] = [
+  ...currentGroups,
+  { ...old, rows: [...old.rows, ...formerExperiments.map(experimental)] },
   before2,
 ];
+
+type DeclaredRow = ((typeof currentGroups)[number] | typeof old | typeof before2)["rows"][number];
+
+/** The names of the flags of the given kinds. */
+export type FlagName<Kind extends FlagKind = FlagKind> = Extract<DeclaredRow, { kind: Kind }>["name"];
 
 /**
  * All flags by name, including ignored ones. `config-file`, `version` and `help` control the parser and are not listed.

@@ -5,6 +5,7 @@
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
+import { parseSize } from "../lib/parse-size.ts";
 import { type MemberUrl, type Parsed, parseUrls, quote } from "../state/membership/index.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import type { FlagRow } from "./flag-table.ts";
@@ -32,11 +33,11 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
     case "ignored":
       return accept(true);
     case "unsigned":
-      return parseInteger(text, { min: 0n, max: 2n ** 64n - 1n });
+      return parseInteger(inOwnUnit(row, text), { min: 0n, max: 2n ** 64n - 1n });
     case "signed":
-      return parseInteger(text, { min: -(2n ** 63n), max: 2n ** 63n - 1n });
+      return parseInteger(inOwnUnit(row, text), { min: -(2n ** 63n), max: 2n ** 63n - 1n });
     case "uint32":
-      return parseUint32(text);
+      return parseUint32(inOwnUnit(row, text));
     case "duration": {
       const ms = parseGoDuration(text);
       return ms === undefined ? refuse("parse error") : accept(ms);
@@ -60,6 +61,22 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
     default:
       return row.kind satisfies never;
   }
+}
+
+const units = {
+  bytes: { parse: parseSize, size: 1 },
+  MiB: { parse: parseSize, size: 2 ** 20 },
+  ms: { parse: parseGoDuration, size: 1 },
+  s: { parse: parseGoDuration, size: 1000 },
+};
+
+/** Converts a size or duration to a count of the flag's unit, rounded up. Returns any other text unchanged. */
+function inOwnUnit({ unit }: FlagRow, text: string): string {
+  if (unit === undefined || !/[a-z]$/i.test(text)) return text;
+
+  const { parse, size } = units[unit];
+  const amount = parse(text);
+  return amount === undefined || amount < 0 ? text : String(Math.ceil(amount / size));
 }
 
 /** Maximum value of `--io-threads`. Each thread takes file descriptors from the reserve of `connection-limit.ts`. */

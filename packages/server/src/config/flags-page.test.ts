@@ -13,6 +13,7 @@ and its environment variable is an error.
 the flag's name, unless the last column gives another.
 
 Values use etcd's syntax: durations as \`1m30s\`, booleans as \`--flag\` or \`--flag=false\`, and comma-separated lists.
+Durations may also be given in days, as \`7d\`, and sizes with a unit, as \`8GiB\` (powers of 1024) or \`8GB\` (powers of 1000).
 `;
 
 const notes: Readonly<Record<FlagRow["status"], string>> = {
@@ -24,7 +25,8 @@ const notes: Readonly<Record<FlagRow["status"], string>> = {
 function rowText(row: FlagRow): string {
   const value = row.value === "" ? "" : `\`${row.value.replaceAll("|", "\\|")}\``;
   const file = row.file === undefined ? "" : `\`${row.file}\``;
-  return `| \`--${row.name}\` | ${value} | ${row.help.replaceAll("|", "\\|")}${notes[row.status]} | ${file} |`;
+  const note = notes[row.status] + (row.onJournal === undefined ? "" : " *Raft only.*");
+  return `| \`--${row.name}\` | ${value} | ${row.help.replaceAll("|", "\\|")}${note} | ${file} |`;
 }
 
 function flagsPage(): string {

@@ -21,7 +21,7 @@ export function readJoin(settings: Settings, warn: (line: string) => void): Pars
   const isOneName = urls.length === 1 && urls.every(({ host }) => /^[^:]*[a-z][^:]*$/i.test(host));
   if (bootstrapExpect > urls.length + 1 && !isOneName)
     return refuse(`--bootstrap-expect ${bootstrapExpect} needs the peer URLs of all initial members in --join`);
-  for (const name of ["initial-cluster", "initial-cluster-state"])
+  for (const name of ["initial-cluster", "initial-cluster-state"] as const)
     if (settings.isSet(name)) warn(`--${name} has no effect with --join`);
   return { ok: true, value: { urls: urls.map(({ text }) => text), bootstrapExpect } };
 }

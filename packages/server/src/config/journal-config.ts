@@ -18,21 +18,6 @@ export interface JournalConfig {
   readonly defaultCompaction?: { readonly mode: "periodic"; readonly retentionMs: number };
 }
 
-/** The flags that conflict with `--journal-url`, because they request something that a journal server cannot do. */
-const conflicting = ["force-new-cluster", "discovery", "discovery-srv", "discovery-token", "discovery-endpoints"];
-/** Flags that only configure Raft. Deployment manifests often set them, so a journal server accepts them. */
-const raftOnly = [
-  "listen-peer-urls",
-  "initial-advertise-peer-urls",
-  "initial-cluster",
-  "wal-dir",
-  "leader-priority",
-  "dead-member-timeout",
-  "min-voters",
-  "target-voters",
-  "slow-disk-timeout",
-];
-
 /** Returns the journal's settings, or `undefined` if the member uses Raft. */
 export function readJournal(settings: Settings, warn: (line: string) => void): Parsed<JournalConfig | undefined> {
   const url = settings.text("journal-url");
@@ -42,15 +27,12 @@ export function readJournal(settings: Settings, warn: (line: string) => void): P
   }
   const conflict = isLegacy(settings.compat)
     ? `compat ${settings.compat}`
-    : conflicting.find((name) => isUsed(settings, name));
+    : settings.setRows().find((row) => row.onJournal === "refused" && !settings.hasDefault(row))?.name;
   if (conflict !== undefined)
     return { ok: false, error: `--${conflict} needs Raft, and cannot be used with --journal-url` };
   const checkpointIntervalMs = settings.number("journal-checkpoint-interval");
   if (checkpointIntervalMs < 0) return { ok: false, error: "--journal-checkpoint-interval must not be negative" };
-  for (const name of raftOnly.filter((one) => settings.isSet(one))) warn(`--${name} has no effect with --journal-url`);
+  for (const { name, onJournal } of settings.setRows())
+    if (onJournal === "ignored") warn(`--${name} has no effect with --journal-url`);
   return { ok: true, value: { url, checkpointIntervalMs } };
-}
-
-function isUsed(settings: Settings, name: string): boolean {
-  return name === "force-new-cluster" ? settings.switch(name) : String(settings.text(name)) !== "";
 }

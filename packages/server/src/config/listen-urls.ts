@@ -1,12 +1,13 @@
 /** Selects the addresses of a `--listen-…` flag that need a socket of their own. */
 import { isUnix, type MemberUrl } from "../state/membership/index.ts";
+import type { FlagName } from "./flag-table.ts";
 import type { Settings } from "./settings.ts";
 
 /**
  * Returns the URLs to bind. With `--socket-reuse-port`, etcd can bind both a wildcard and a specific address to one
  * port. Node 20 cannot, so a URL is left out if a wildcard serves its clients in the same way.
  */
-export function listenUrls(settings: Settings, flag: string): readonly MemberUrl[] {
+export function listenUrls(settings: Settings, flag: FlagName<"urls">): readonly MemberUrl[] {
   const urls = settings.urls(flag);
   if (!settings.switch("socket-reuse-port")) return urls;
 

@@ -362,3 +362,22 @@ test("--name-servers accepts only IP addresses, with or without a port", () => {
   for (const bad of ["ns1.example.com", "10.0.0:53", "10.0.0.1:x", "[10.0.0.1", ":53"])
     assert.match(errorOf(`--name-servers 10.0.0.1,${bad}`), /^--name-servers must hold IP addresses/, bad);
 });
+
+test("sizes and durations take units, in flags and in the config file", () => {
+  assert.equal(accepted("--quota-backend-bytes 8GiB").quotaBackendBytes, 2 ** 33);
+  assert.equal(accepted("--config-file f", { files: { f: "max-request-bytes: 2MB" } }).maxRequestBytes, 2e6);
+  assert.equal(accepted("--max-request-bytes 0x10b").maxRequestBytes, 267);
+  assert.equal(accepted("--audit-log a --audit-log-max-size 1GiB").audit?.rotation.sizeBytesMax, 2 ** 30);
+  assert.equal(accepted("--election-timeout 2s").electionMs, 2000);
+  assert.equal(accepted("--auth-token-ttl 1d").authTokenTtlSeconds, 86_400);
+  assert.equal(accepted("--corrupt-check-time 1d12h").corruptCheckMs, 36 * 3_600_000);
+  assert.deepEqual(accepted("--auto-compaction-retention 7d"), accepted("--auto-compaction-retention 168"));
+});
+
+test("with a journal, every flag that only tunes Raft causes a warning", () => {
+  for (const { name, value, onJournal } of flagRows.values()) {
+    if (onJournal !== "ignored") continue;
+    const result = JSON.stringify(parse(["--journal-url=postgres://localhost/db", `--${name}=${value}`]));
+    assert.ok(result.includes(`--${name} has no effect with --journal-url`), result);
+  }
+});

@@ -6,7 +6,7 @@ import type { MemberUrl, Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
 import { notDefined, type TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
-import { type FlagRow, flagRows } from "./flag-table.ts";
+import { type FlagName, type FlagRow, flagRows } from "./flag-table.ts";
 import { type FlagValue, parseFlagValue } from "./flag-value.ts";
 import type { MemoryLimit } from "./memory-limit.ts";
 
@@ -17,7 +17,7 @@ interface Setting {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Typed access to every flag's value; asking for a name or type that the table does not have is a bug. */
+/** Typed access to every flag's value. A name or kind that the table does not have fails to compile. */
 export class Settings {
   readonly compat: Compat;
   readonly #settings: ReadonlyMap<string, Setting>;
@@ -27,41 +27,51 @@ export class Settings {
     this.#settings = settings;
   }
 
-  text(name: string): string {
+  text(name: FlagName<"text" | "choice">): string {
     return this.#settings.get(name)!.value as string;
   }
 
-  number(name: string): number {
+  number(name: FlagName<"unsigned" | "signed" | "uint32" | "duration">): number {
     return this.#settings.get(name)!.value as number;
   }
 
-  switch(name: string): boolean {
+  switch(name: FlagName<"switch">): boolean {
     return this.#settings.get(name)!.value as boolean;
   }
 
-  list(name: string): readonly string[] {
+  list(name: FlagName<"list" | "set" | "origins">): readonly string[] {
     return this.#settings.get(name)!.value as readonly string[];
   }
 
-  urls(name: string): readonly MemberUrl[] {
+  urls(name: FlagName<"urls">): readonly MemberUrl[] {
     return this.#settings.get(name)!.value as readonly MemberUrl[];
   }
 
-  gates(name: string): ReadonlyMap<string, boolean> {
+  gates(name: FlagName<"gates">): ReadonlyMap<string, boolean> {
     return this.#settings.get(name)!.value as ReadonlyMap<string, boolean>;
   }
 
-  threads(name: string): number | "auto" {
+  threads(name: FlagName<"threads">): number | "auto" {
     return this.#settings.get(name)!.value as number | "auto";
   }
 
-  memory(name: string): MemoryLimit {
+  memory(name: FlagName<"memory">): MemoryLimit {
     return this.#settings.get(name)!.value as MemoryLimit;
   }
 
   /** Returns whether the operator set the flag explicitly, even to its default. */
-  isSet(name: string): boolean {
+  isSet(name: FlagName): boolean {
     return this.#settings.get(name)!.isSet;
+  }
+
+  /** Returns the rows of the flags that the operator set explicitly. */
+  setRows(): FlagRow[] {
+    return [...flagRows.values()].filter(({ name }) => this.#settings.get(name)!.isSet);
+  }
+
+  /** Returns whether the flag of this row has its default value. */
+  hasDefault(row: FlagRow): boolean {
+    return isDefault(row, { value: this.#settings.get(row.name)!.value, compat: this.compat });
   }
 }
 
