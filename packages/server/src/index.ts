@@ -118,4 +118,5 @@ export { revisionBump as defaultRevisionBump } from "./features/recovery/index.t
 export { parseSize } from "./lib/parse-size.ts";
 export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";
+export { similarNames, suggestFlags } from "./lib/similar-names.ts";
 export { readV2Summary, type V2Summary } from "./storage/bolt/index.ts";

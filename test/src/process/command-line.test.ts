@@ -18,7 +18,7 @@ test("--version and --help print to stdout and exit with 0", async (t) => {
 test("etcd exits with code 2 for an unknown flag, and prints the flag's name", async () => {
   const etcd = new EtcdProcess(["--data-dri", "x"]);
   assert.deepEqual(await etcd.exited, { code: 2, signal: null });
-  assert.match(etcd.stderr, /flag provided but not defined: -data-dri/);
+  assert.match(etcd.stderr, /flag provided but not defined: -data-dri\nDid you mean --data-dir\?/);
 });
 
 const refusals: readonly [flags: string, line: RegExp][] = [

@@ -36,6 +36,8 @@ export interface Command<Context> {
   readonly flags?: readonly Flag[];
   /** Flags that all subcommands inherit. */
   readonly commonFlags?: readonly Flag[];
+  /** Common flags that have no effect on this command and its subcommands. Setting one causes a warning. */
+  readonly ignoredFlags?: readonly string[];
   readonly groups?: readonly string[];
   readonly commands?: readonly Command<Context>[];
   /** The allowed arguments, of which exactly one must be given. */

@@ -2,6 +2,7 @@
  * Finds the command that a command line selects. Flags may precede its name, and names may be abbreviated to a unique
  * prefix. The remaining words are left for the flag parser.
  */
+import { similarNames } from "@etcd-ts/server";
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf } from "./command.ts";
 
 /** The command that a command line selects, and the words that remain after the command names are removed. */
@@ -62,20 +63,5 @@ export function suggestionsFor<Context>(parent: Command<Context>, typed: string)
   if (meant !== undefined) return [meant];
 
   const names = (parent.commands ?? []).filter(({ isHidden }) => !isHidden).map(nameOf);
-  const wanted = typed.toLowerCase();
-  return names.filter((name) => name.startsWith(wanted) || distance(wanted, name.toLowerCase()) <= 2).sort();
-}
-
-/** Returns the Levenshtein distance between two words. */
-function distance(one: string, other: string): number {
-  let row = Array.from({ length: other.length + 1 }, (_, at) => at);
-  for (let i = 1; i <= one.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= other.length; j++) {
-      const change = row[j - 1]! + (one[i - 1] === other[j - 1] ? 0 : 1);
-      next.push(Math.min(change, row[j]! + 1, next[j - 1]! + 1));
-    }
-    row = next;
-  }
-  return row[other.length]!;
+  return similarNames(typed, names);
 }

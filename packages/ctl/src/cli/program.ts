@@ -2,6 +2,7 @@
  * Runs one command line and returns its exit code: finds the command, parses its flags, and shows help on request.
  * Generic usage errors are reported here, in cobra's wording.
  */
+import { suggestFlags } from "@etcd-ts/server";
 import { goQuote } from "../text/index.ts";
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, spellPath } from "./command.ts";
 import { completeWords } from "./complete-words.ts";
@@ -70,9 +71,12 @@ export async function runProgram<Context>(program: Program<Context>, words: read
 
   const complaint = error ?? wrongArguments(path, { args: parsed.ok ? parsed.args : [], flags });
   if (complaint !== undefined || !parsed.ok) {
-    output.err(`Error: ${complaint}\n${formatUsage(path)}\n`);
+    output.err(`Error: ${complaint}\n${suggestFlags(error ?? "", flags.flags)}${formatUsage(path)}\n`);
     return command.usageExitCode ?? 1;
   }
+
+  for (const name of path.flatMap(({ ignoredFlags = [] }) => ignoredFlags))
+    if (flags.isSet(name)) output.err(`Warning: --${name} has no effect on ${spellPath(path)}\n`);
 
   await command.run?.(program.contextOf({ path, flags, args: parsed.args, dashAt: parsed.dashAt }));
   return 0;

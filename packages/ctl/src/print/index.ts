@@ -15,7 +15,7 @@ export {
 export { formatBinaryBytes, formatBytes } from "./format-bytes.ts";
 export { formatTable, type Rows } from "./format-table.ts";
 export { historyView } from "./history-view.ts";
-export { deleteView, eventName, putView, rangeView, txnView, watchView } from "./key-views.ts";
+export { deleteView, eventName, hexText, putView, rangeView, txnView, watchView } from "./key-views.ts";
 export { grantView, keepAliveView, leasesView, revokeView, timeToLiveView } from "./lease-views.ts";
 export { messageJson } from "./message-json.ts";
 export { deletedView, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";

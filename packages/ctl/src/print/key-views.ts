@@ -147,6 +147,11 @@ export function eventName({ type }: mvccpb.Event): string {
   return ["PUT", "DELETE"][type] ?? String(type);
 }
 
+/** Returns the bytes as `--hex` prints them: `\x61\x62`. */
+export function hexText(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("");
+}
+
 /** Yields a key and its value on separate lines: unchanged, decoded, or with every byte escaped as in `\x61`. */
 function* simpleKey({ key, value }: KeyValue, { isHex, valuesOnly, decoder }: Style): Generator<Piece> {
   if (decoder !== undefined) {
@@ -156,7 +161,7 @@ function* simpleKey({ key, value }: KeyValue, { isHex, valuesOnly, decoder }: St
   }
 
   for (const bytes of valuesOnly ? [value] : [key, value]) {
-    yield isHex ? Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("") : bytes;
+    yield isHex ? hexText(bytes) : bytes;
     yield "\n";
   }
 }

@@ -54,3 +54,21 @@ test("no command drops the first of two timelines, restore points or prefixes", 
   }
   assert.ok(count > 10);
 });
+
+test("a mistyped flag gets a suggestion", async () => {
+  assert.match(await refusalOf(["etcdctl", "get", "--prefx"]), /^Did you mean --prefix\?$/m);
+  assert.match(await refusalOf(["etcdutl", "defrag", "--data_dir=d"]), /^Did you mean --data-dir\?$/m);
+});
+
+test("a global flag that a command ignores causes a warning before the command runs", async () => {
+  const warnings: string[] = [];
+  const output = { out() {}, err: (text: string) => void warnings.push(text) };
+  const program = { root: etcdctlCommand, output, contextOf: () => assert.fail("ran") };
+  for (const line of ["get --max-recv-bytes=8MiB", "quota list --hex", "ls --hex", "get --hex"])
+    await assert.rejects(runProgram(program, line.split(" ")), /ran/);
+
+  assert.deepEqual(warnings, [
+    "Warning: --max-recv-bytes has no effect on etcdctl get\n",
+    "Warning: --hex has no effect on etcdctl quota list\n",
+  ]);
+});

@@ -32,7 +32,7 @@ import { userCommand } from "./user.ts";
 import { watchCommand } from "./watch.ts";
 import { witnessCommand } from "./witness.ts";
 
-/** The commands that Go's etcdctl lacks. */
+/** The commands that Go's etcdctl lacks. They ignore `--hex` unless they set `ignoredFlags` themselves. */
 const ownCommands = [
   replicaCommand,
   witnessCommand,
@@ -55,6 +55,7 @@ export const rootCommand: Command<Session> = {
   short: "A simple command line client for etcd3.",
   groups: Object.values(helpTitles),
   commonFlags: [...globalFlags, overrideEndpointsFlag],
+  ignoredFlags: ["max-request-bytes", "max-recv-bytes"],
   commands: [
     getCommand,
     putCommand,
@@ -77,7 +78,7 @@ export const rootCommand: Command<Session> = {
     userCommand,
     roleCommand,
     checkCommand,
-    ...ownCommands.map(withSingleFlags),
+    ...ownCommands.map((command) => withSingleFlags({ ignoredFlags: ["hex"], ...command })),
     completionCommand,
     downgradeCommand,
     optionsCommand,

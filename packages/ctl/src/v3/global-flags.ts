@@ -2,7 +2,7 @@
  * Flags that every command of etcdctl takes. Each can also be set as an environment variable, for example
  * `--dial-timeout` as `ETCDCTL_DIAL_TIMEOUT`.
  */
-import { durationFlag, type Flag, type FlagValues, listFlag, numberFlag, switchFlag, textFlag } from "../cli/index.ts";
+import { durationFlag, type Flag, type FlagValues, listFlag, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, type Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
 
@@ -20,11 +20,8 @@ const rows: readonly Flag[] = [
   durationFlag("command-timeout", "timeout for short running command (excluding dial timeout)", { preset: "5s" }),
   durationFlag("keepalive-time", "keepalive time for client connections", { preset: "2s" }),
   durationFlag("keepalive-timeout", "keepalive timeout for client connections", { preset: "6s" }),
-  numberFlag(
-    "max-request-bytes",
-    "client-side request send limit in bytes (if 0, it defaults to 2.0 MiB (2 * 1024 * 1024).)",
-  ),
-  numberFlag("max-recv-bytes", 'client-side response receive limit in bytes (if 0, it defaults to "math.MaxInt32")'),
+  textFlag("max-request-bytes", "no effect: only the server limits the size of a request", { preset: "0" }),
+  textFlag("max-recv-bytes", "no effect: responses of any size are accepted", { preset: "0" }),
   switchFlag("insecure-transport", "disable transport security for client connections", { preset: "true" }),
   switchFlag("insecure-discovery", "accept insecure SRV records describing cluster endpoints", { preset: "true" }),
   switchFlag(

@@ -2,7 +2,9 @@
  * Builds a `ServerConfig` from the command line, the environment and the config file. It is pure: it reads files
  * through the function passed in, prints nothing and never exits. The caller acts on the result.
  */
+
 import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
+import { suggestFlags } from "../lib/similar-names.ts";
 import { type Parsed, quote } from "../state/membership/index.ts";
 import { buildConfig } from "./build-config.ts";
 import { checkSettings } from "./checks.ts";
@@ -10,6 +12,7 @@ import { namesOf, parseCommandLine, type TypedFlag } from "./command-line.ts";
 import { compats, findCompat, isLegacy, type LegacyCompat, reportedVersions } from "./compat.ts";
 import { type ParseYaml, parseConfigFile } from "./config-file.ts";
 import { type Environment, environmentName, readEnvironment } from "./environment.ts";
+import { flagRows } from "./flag-table.ts";
 import { parseSwitch } from "./flag-value.ts";
 import { type BuildInfo, helpText, usageText, versionText } from "./help.ts";
 import { isFlagOf02, legacyRow, modernFlags } from "./legacy-flags.ts";
@@ -146,7 +149,8 @@ const mistyped =
 /** Returns a configuration error. Errors that Go's flag package would report include the usage and exit with code 2. */
 function refused(reason: string): ConfigResult {
   const error = redactQuotedDatabaseUrls(reason);
-  return mistyped.test(error) ? { ok: false, error, exitCode: 2, usage: usageText } : { ok: false, error, exitCode: 1 };
+  if (!mistyped.test(error)) return { ok: false, error, exitCode: 1 };
+  return { ok: false, error, exitCode: 2, usage: suggestFlags(error, flagRows.values()) + usageText };
 }
 
 /**

@@ -2,9 +2,11 @@
  * `etcdctl ls`: lists the keys and folders directly below a prefix, treating a separator in key names as a path
  * separator.
  */
+
 import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
 import { type Command, numberFlag, switchFlag, textFlag } from "../../cli/index.ts";
 import { usageError } from "../../ports/index.ts";
+import { hexText } from "../../print/index.ts";
 import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
 import type { Session } from "../session.ts";
 import { sourceOfFlags, warnIfNotExported, withSource } from "../sources/open-source.ts";
@@ -37,19 +39,21 @@ ${sourceHelp}`,
     numberFlag("rev", "Revision to list (default: the latest)"),
     ...fromFlags,
   ],
+  ignoredFlags: [],
   async run(session) {
     const prefix = prefixArgument(session, "ls");
     const separator = bytesOf(session.flags.text("separator"));
     if (separator.length === 0) throw usageError("--separator must not be empty");
 
     const format = session.format === "json" ? entryJson : entryText;
+    const spell = session.flags.isOn("hex") ? hexText : terminalText;
     const choice = { ...sourceOfFlags(session), readableKey: prefix, followsLatest: true };
     await withSource(session, choice, async (source) => {
       let isEmpty = true;
       const list = session.flags.isOn("recursive") ? listKeys : listFolder;
       for await (const entry of list(source, { prefix, separator })) {
         isEmpty = false;
-        session.shell.out(`${format(entry)}\n`);
+        session.shell.out(`${format(entry, spell)}\n`);
       }
 
       if (isEmpty) warnIfNotExported(session, { source, key: prefix });
@@ -57,8 +61,8 @@ ${sourceHelp}`,
   },
 });
 
-function entryText({ name, keyCount }: LevelEntry): string {
-  return keyCount === undefined ? terminalText(name) : `${terminalText(name)}\t${countedKeys(keyCount)}`;
+function entryText({ name, keyCount }: LevelEntry, spell: typeof hexText): string {
+  return keyCount === undefined ? spell(name) : `${spell(name)}\t${countedKeys(keyCount)}`;
 }
 
 function entryJson({ name, keyCount }: LevelEntry): string {
