@@ -11,6 +11,8 @@ const { setFlagsFromString } = require("node:v8");
  * the `settled` event on `process`.
  */
 module.exports = function launch(name, { isShortLived = false } = {}) {
+  require("./check-system.cjs")({ isServer: name === "etcd" });
+
   const bundle = join(__dirname, "../dist", `${name}.cjs`);
   if (!existsSync(bundle)) {
     console.error(`${name} is not built yet: run \`npm start\` or \`npm test\` once in this folder`);

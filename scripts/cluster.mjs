@@ -1,14 +1,19 @@
-// `npm run cluster [-- flags for every member]`: starts three members on this machine, m1 to m3, in `./cluster/`, with
-// clients on 2379, 22379 and 32379 and peers one port higher each, and prefixes their log lines with their names.
-// Ctrl-C stops all of them, and the next run reuses the data. To kill and restart a single member, use the command line
-// that is printed for it. With `--journal-url URL` they are three servers on that journal, in `./cluster/journal/`,
-// without peer ports.
+// `npm run cluster [-- [NAME] FLAG…]`: starts three members on this machine, m1 to m3, in `./cluster/`, with clients on
+// 2379, 22379 and 32379 and peers one port higher each. With NAME, it starts only that member. Ctrl-C stops all of
+// them, and the next run reuses the data. With `--journal-url URL` they are three servers on that journal, in
+// `./cluster/journal/`, without peer ports.
+//
+// On a terminal without log flags, it prints a summary and writes the logs to files. Otherwise it prints each member's
+// command line, and its log lines prefixed with its name.
 import "../bin/signals.cjs";
 import { spawn } from "node:child_process";
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { build, install, root } from "./setup.mjs";
+import checkSystem from "../bin/check-system.cjs";
+import { build, describeBuild, install, root } from "./setup.mjs";
 
+checkSystem({ isServer: true });
 install();
 build();
 
@@ -22,15 +27,50 @@ const joins = !process.argv.some((word) => /^--?compat(=|$)/.test(word)) && !pro
 const usesJournal =
   process.argv.some((word) => /^--?journal-url(=|$)/.test(word)) || Boolean(process.env.ETCD_JOURNAL_URL);
 
+const named = members.find(({ name }) => name === process.argv[2]);
+const chosen = named === undefined ? members : [named];
+const extraFlags = process.argv.slice(named === undefined ? 2 : 3);
+
+const setsLog = [...extraFlags, ...Object.keys(process.env)].some((word) => /^(--?|ETCD_)(log|debug)/i.test(word));
+const greets = process.stdout.isTTY && !setsLog;
+const folder = join("cluster", usesJournal ? "journal" : "");
+mkdirSync(folder, { recursive: true });
+if (greets)
+  console.log(
+    `etcd-ts ${describeBuild().version}: starting ${chosen.map(({ name }) => name).join(", ")}, with logs in ${folder}/`,
+  );
+
 const binary = join(root, "bin/etcd");
-const running = new Set(members.map(start));
+const starting = new Set(chosen.map(({ name }) => name));
+const running = new Set(chosen.map(start));
 let stopping = false;
 
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.on(signal, () => {
     stopping = true;
-    for (const child of running) child.kill("SIGTERM");
+    // The members take several SIGINTs in quick succession, as one Ctrl-C causes them, for one.
+    for (const child of running) child.kill(signal);
   });
+}
+
+function greet() {
+  const urls = chosen.map(({ client }) => `http://127.0.0.1:${client}`);
+  console.log(`
+  Endpoints  ${urls.join(",")}
+  Data       ${folder}/
+  Dashboard  ${urls[0]}/dashboard/
+  Try        ${joins ? "bin/etcdctl endpoint status --cluster" : `curl ${urls[0]}/version`}
+
+Ready. Press Ctrl-C to stop.`);
+}
+
+function report({ name, pid }, line) {
+  if (greets) appendFileSync(join(folder, `${name}.log`), `${line}\n`);
+  if (!greets || !/^\S+\t(info|warn)\t/.test(line)) console.log(`${name} | ${line}`);
+
+  const becameReady = line.includes("ready to serve client requests") && starting.delete(name);
+  if (becameReady) writeFileSync(join(folder, `${name}.pid`), `${pid}\n`);
+  if (greets && becameReady && starting.size === 0) greet();
 }
 
 function start({ name, client, peer }) {
@@ -41,23 +81,25 @@ function start({ name, client, peer }) {
     joins ? ["--join", peerUrls, "--bootstrap-expect", "3"] : ["--initial-cluster", initialCluster],
   ].flat();
   const flags = [
-    ["--name", name, "--data-dir", join("cluster", usesJournal ? "journal" : "", name)],
+    ["--name", name, "--data-dir", join(folder, name)],
     ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
     usesJournal ? [] : raftFlags,
-    ["--log-format", "console", ...process.argv.slice(2)],
+    ["--log-format", "console", ...extraFlags],
   ].flat();
 
   // Hide the PostgreSQL URL in the printed command, because it may contain a password.
   const shown = flags.map((word) => word.replace(/postgres(ql)?:\/\/.*/s, "URL"));
-  console.log(`${name}: ${[binary, ...shown].join(" ")}`);
+  if (!greets) console.log(`${name}: ${[binary, ...shown].join(" ")}`);
 
   const child = spawn(binary, flags, { stdio: ["ignore", "pipe", "pipe"] });
   for (const stream of [child.stdout, child.stderr]) {
-    createInterface({ input: stream }).on("line", (line) => console.log(`${name} | ${line}`));
+    createInterface({ input: stream }).on("line", (line) => report({ name, pid: child.pid }, line));
   }
 
-  child.on("exit", (code, signal) => {
+  child.on("close", (code, signal) => {
+    if (!starting.has(name)) rmSync(join(folder, `${name}.pid`), { force: true });
     console.log(`${name} ended: ${signal ?? code}`);
+    if (greets && !stopping) console.log(`To start it again, with the same flags: npm run cluster -- ${name}`);
     running.delete(child);
     if (running.size === 0) process.exit(stopping ? 0 : 1);
   });

@@ -4,8 +4,10 @@
 import "../bin/signals.cjs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import checkSystem from "../bin/check-system.cjs";
 import { build, install, root } from "./setup.mjs";
 
+checkSystem({ isServer: true });
 install();
 build();
 

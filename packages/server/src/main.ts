@@ -5,6 +5,7 @@
  */
 import type { EventEmitter } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
+import { isatty } from "node:tty";
 import {
   defaultHost,
   handleDaemonSignals,
@@ -30,9 +31,11 @@ import {
   olderMetricNames,
   type Running,
   type RunningServer,
+  readyText,
   runServer,
   StatefulSetPod,
   startGateway,
+  startingText,
   startLegacyMachine,
   startServer,
 } from "./composition/index.ts";
@@ -56,6 +59,8 @@ const stopGraceMs = 5_000;
 const failGraceMs = 500;
 /** The delay before the `settled` event, which lets a new process serve its first requests before V8 is tuned. */
 const settledMs = 1_000;
+/** The time within which a repeated SIGINT is the same Ctrl-C: the terminal sends one, and npm forwards another. */
+const forwardedSignalMs = 1_000;
 const releaseVersion = "3.7.1";
 
 /** Returns the version and commit that the build wrote next to this program's bundle. */
@@ -84,6 +89,7 @@ async function runCommandLine(words: readonly string[], pod?: PodConfig): Promis
     readFile: (path) => readFileSync(path),
     parseYaml,
     defaultHost: defaultHost(),
+    isTerminal: isatty(1) && isatty(2),
     build: {
       version: releaseVersion,
       ownVersion: version,
@@ -105,6 +111,8 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   let { config } = parsed;
   const log = openLog(config.log);
   if (log === undefined) return;
+  const greets = config.log.format === "terminal";
+  if (greets) process.stderr.write(startingText(config, build.version));
   for (const warning of parsed.warnings) log.warn(warning);
   logConfiguration(log, config, { runtime: process.version, os: process.platform, arch: process.arch });
   switchLevelOnSignal(log, config.log.level);
@@ -152,6 +160,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
     if (wasReady) return;
     wasReady = true;
     tell("READY=1");
+    if (greets) process.stderr.write(readyText(config, { addresses: server.clientAddresses, etcdctl: findEtcdctl() }));
     tuneProcess(ports);
   };
 
@@ -164,6 +173,11 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
     log.error("failed to start etcd", { error: reasonOf(error) });
     process.exit(1);
   }
+}
+
+/** Returns how to run `etcdctl` from the working directory, which may be a clone, an archive or an npm project. */
+function findEtcdctl(): string {
+  return ["./etcdctl", "bin/etcdctl", "node_modules/.bin/etcdctl"].find(existsSync) ?? "etcdctl";
 }
 
 /** Prepares a process that has begun to serve for a long run. */
@@ -291,12 +305,15 @@ async function runGateway(words: readonly string[]): Promise<void> {
  * during startup.
  */
 function stopOnSignals(log: PinoLogger, onStop: () => void): void {
-  let isStopping = false;
+  let firstMs: number | undefined;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.on(signal, () => {
+      if (signal === "SIGINT" && firstMs !== undefined && performance.now() - firstMs < forwardedSignalMs) return;
+
+      const isStopping = firstMs !== undefined;
       log.info(isStopping ? "received signal again; exiting" : "received signal; shutting down", { signal });
       if (isStopping) process.exit(1);
-      isStopping = true;
+      firstMs = performance.now();
       onStop();
     });
   }

@@ -48,6 +48,8 @@ interface BuildOptions {
   readonly warn: (line: string) => void;
   /** This host's externally reachable address, for members that listen on 0.0.0.0; undefined if it is unknown. */
   readonly defaultHost: string | undefined;
+  /** Whether the process prints a greeting, with its name and data directory, in place of its routine log. */
+  readonly greets: boolean;
 }
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
@@ -85,7 +87,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!initialRoot.ok) return initialRoot;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
-  noteDoubts(settings, options.warn);
+  noteDoubts(settings, options);
   return {
     ok: true,
     value: {
@@ -104,7 +106,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
         ...readTls(settings, { side: "peer", dataDir: dataDirOf(settings) }),
         skipClientSanVerification: settings.switch("peer-skip-client-san-verification"),
       },
-      log: log.value,
+      log: options.greets ? { ...log.value, level: "warn", format: "terminal" } : log.value,
       tracing: tracing.value,
       audit: readAudit(settings),
       join: join.value,
@@ -118,8 +120,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   };
 }
 
-function readMember(settings: Settings, { warn }: BuildOptions) {
-  if (settings.text("data-dir") === "") warn(`'data-dir' was empty; using default: ${dataDirOf(settings)}`);
+function readMember(settings: Settings, { warn, greets }: BuildOptions) {
+  if (settings.text("data-dir") === "" && !greets) warn(`'data-dir' was empty; using default: ${dataDirOf(settings)}`);
   return {
     compat: settings.compat,
     reportedVersion: reportedVersions[settings.compat],
@@ -376,7 +378,7 @@ function logLevelOf(text: string): LogLevel {
   return levelAliases[name] ?? (name as LogLevel);
 }
 
-function noteDoubts(settings: Settings, warn: (line: string) => void): void {
+function noteDoubts(settings: Settings, { warn, greets }: BuildOptions): void {
   if (settings.isSet("max-snapshots") && settings.compat !== "3.4")
     warn("--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.");
   if (settings.isSet("v2-deprecation") && settings.compat !== "3.4") {
@@ -387,7 +389,7 @@ function noteDoubts(settings: Settings, warn: (line: string) => void): void {
     warn(
       "Skipping defragmentation at startup: free pages are reused; run `etcdctl defrag` to shrink the database file",
     );
-  if (settings.text("name") === "default")
+  if (settings.text("name") === "default" && !greets)
     warn("it isn't recommended to use default name, please set a value for --name. Members need different names.");
   const quota = settings.number("quota-backend-bytes");
   if (quota > quotaBytesAdvised)

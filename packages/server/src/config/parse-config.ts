@@ -34,6 +34,8 @@ export interface ConfigInput {
   readonly build: BuildInfo;
   /** This host's externally reachable address, if it is known. */
   readonly defaultHost?: string | undefined;
+  /** Whether standard output and standard error are both terminals. */
+  readonly isTerminal?: boolean;
 }
 
 /** A configuration, an error, or a text to print before exiting with 0. */
@@ -135,7 +137,10 @@ function finish(
   if (!settings.ok) return refused(settings.error);
   const refusal = checkSettings(settings.value, { isFile: given.some(({ source }) => source === file) });
   if (refusal !== undefined) return refused(refusal);
-  const config = buildConfig(settings.value, { warn, env: input.env, defaultHost: input.defaultHost });
+
+  const { env, defaultHost, isTerminal = false } = input;
+  const greets = isTerminal && !given.some(({ flag }) => /^(log|debug$|enable-log)/.test(flag.name));
+  const config = buildConfig(settings.value, { warn, env, defaultHost, greets });
   return config.ok ? { ok: true, config: config.value, warnings } : refused(config.error);
 }
 

@@ -36,7 +36,8 @@ export type AutoCompaction =
 /** The logging settings: level, format and outputs. */
 export interface LogConfig {
   readonly level: LogLevel;
-  readonly format: "json" | "console";
+  /** `terminal` is chosen when a person watches the output and has set no log flag. */
+  readonly format: "json" | "console" | "terminal";
   /**
    * The log destinations: `stderr`, `stdout`, `systemd/journal` or file paths. `default` is already resolved to
    * `stderr`.

@@ -25,7 +25,7 @@ function loadPino(): typeof pino {
 /** The logging flags, as parsed into the configuration. */
 export interface PinoLoggerOptions {
   readonly level: LogLevel;
-  readonly format: "json" | "console";
+  readonly format: "json" | "console" | "terminal";
   /** `stderr`, `stdout`, `systemd/journal`, or paths of files to append to. */
   readonly outputs: readonly string[];
   /** Rotation settings for file outputs. If omitted, files grow without limit. */
@@ -45,7 +45,7 @@ export class PinoLogger implements Logger {
     this.#files = targets.filter((_, i) => outputs[i] !== "stderr" && outputs[i] !== "stdout");
 
     const write = (line: string) => {
-      const text = format === "console" ? consoleLine(line) : line;
+      const text = format === "json" ? line : textLine(line, format);
       for (const target of targets) target.write(text);
     };
 
@@ -122,9 +122,10 @@ function openOutput(
   return isFile && rotating !== undefined ? new RotatingFile(target, { path: dest, ...rotating }) : target;
 }
 
-/** Formats a JSON line as tab-separated time, level, caller, message and JSON fields. */
-function consoleLine(line: string): string {
+/** Formats a JSON line as tab-separated time, level, caller, message and JSON fields; shorter for a terminal. */
+function textLine(line: string, format: "console" | "terminal"): string {
   const { level, ts, caller, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const rest = Object.keys(fields).length > 0 ? `\t${JSON.stringify(fields)}` : "";
+  if (format === "terminal") return `${ts} ${level}: ${msg}${rest}\n`;
   return `${ts}\t${level}\t${caller}\t${msg}${rest}\n`;
 }

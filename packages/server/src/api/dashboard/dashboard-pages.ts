@@ -68,7 +68,7 @@ function moved(request: HttpRequest, path: string): HttpRequest {
 }
 
 /**
- * Returns the redirect that adds the missing trailing slash. Its location is relative, so it works behind any proxy.
+ * Returns the redirect from `/` and `/dashboard`. Its location is relative, so it works behind any proxy.
  */
 export function dashboardRedirect(): HttpResponse {
   return { status: 302, headers: { Location: "dashboard/", "Cache-Control": "no-cache" }, body: "" };

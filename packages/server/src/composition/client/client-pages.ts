@@ -93,6 +93,10 @@ function withDashboard(
   const hasModules = config.modules || dialect === "0.2" || dialect === "0.3";
   const mounts = ["/dashboard", ...(hasModules || dialect === "3.7" ? ["/mod/dashboard"] : [])];
   return (request) => {
+    // Only browsers are redirected, because probes and scripts may rely on etcd's 404.
+    if (request.path === "/" && request.method === "GET" && request.headers["accept"]?.includes("text/html"))
+      return dashboardRedirect();
+
     const mount = mounts.find((one) => request.path.startsWith(one));
     if (mount === undefined) return pages(request);
     const rest = request.path.slice(mount.length);

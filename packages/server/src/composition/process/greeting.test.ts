@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseConfig } from "../../config/index.ts";
+import { readyText } from "./greeting.ts";
+
+const build = { version: "3.7.1", gitSha: "abc", nodeVersion: "v20.19.0", os: "linux", arch: "x64" };
+
+function parse(argv: string[], { isTerminal = true, env = {} } = {}) {
+  const result = parseConfig({ argv, env, isTerminal, build, readFile: assert.fail, parseYaml: assert.fail });
+  assert.ok("config" in result, JSON.stringify(result));
+  return result;
+}
+
+test("only a terminal without log settings gets the greeting, and no warning about defaults", () => {
+  assert.equal(parse([]).config.log.format, "terminal");
+  assert.deepEqual(parse([]).warnings, []);
+
+  assert.equal(parse([], { isTerminal: false }).config.log.format, "json");
+  assert.equal(parse(["--log-level=info"]).config.log.format, "json");
+  assert.equal(parse([], { env: { ETCD_LOG_OUTPUTS: "stdout" } }).config.log.format, "json");
+});
+
+test("the greeting names a dashboard and a command that fit the listener", () => {
+  const greet = (...argv: string[]) =>
+    readyText(parse(argv).config, { addresses: ["0.0.0.0:999"], etcdctl: "etcdctl" });
+
+  assert.match(greet(), /localhost:2379\/dashboard\/\n +Try +etcdctl put /);
+  assert.match(greet("--compat=0.4"), /curl -L http:..127.0.0.1:4001\/v2\/keys/);
+  assert.doesNotMatch(greet("--enable-dashboard=false"), /dashboard/i);
+  const wildcard = greet("--listen-client-urls=http://0.0.0.0:0", "--advertise-client-urls=http://localhost:1");
+  assert.match(wildcard, /--endpoints http:..localhost:999 put/);
+});

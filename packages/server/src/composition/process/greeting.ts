@@ -1,0 +1,43 @@
+/** The lines that a server prints on a terminal in place of its routine log. */
+import type { ServerConfig } from "../../config/index.ts";
+import { isSecure, isUnix } from "../../state/membership/index.ts";
+
+/** Returns the line for a server that starts, and may have to wait for other members. */
+export function startingText({ name, reportedVersion }: ServerConfig, version: string): string {
+  return `etcd-ts ${version} (etcd API ${reportedVersion}): starting member "${name}"\n`;
+}
+
+/** Returns the lines for a server that serves clients. `addresses` are the bound ones; `etcdctl` runs that command. */
+export function readyText(
+  config: ServerConfig,
+  { addresses = [], etcdctl }: { readonly addresses?: readonly string[] | undefined; readonly etcdctl: string },
+): string {
+  const urls = config.listenClientUrls.map((url, i) =>
+    url.port === "0" ? `${url.scheme}://${addresses[i]}` : url.text.replace(/\?.*/, ""),
+  );
+  const first = config.listenClientUrls[0]!;
+  const endpoint = reachable(urls[0]!);
+  const [httpUrl] = config.listenClientHttpUrls;
+  const pages = httpUrl === undefined ? endpoint : reachable(`${httpUrl.scheme}://${httpUrl.address}`);
+
+  const target = /^http:..(localhost|127.0.0.1):2379$/.test(endpoint) ? "" : ` --endpoints ${endpoint}`;
+  const trust = isSecure(first) ? " --cacert CA_FILE" : "";
+  const command = first.dialect.startsWith("3.")
+    ? `${etcdctl}${target}${trust} put greeting hello`
+    : `curl -L${trust} ${pages}/v2/keys/greeting -X PUT -d value=hello`;
+
+  return [
+    "",
+    `  Endpoints  ${urls.join(", ")}`,
+    `  Data       ${config.dataDir}`,
+    ...(config.enableDashboard && !isUnix(httpUrl ?? first) ? [`  Dashboard  ${pages}/dashboard/`] : []),
+    `  Try        ${command}`,
+    "",
+    "Ready. Press Ctrl-C to stop. For the full log, start with --log-level info.\n",
+  ].join("\n");
+}
+
+/** Replaces a wildcard address, to which a client cannot connect. */
+function reachable(url: string): string {
+  return url.replace(/\/\/(0\.0\.0\.0|\[::\]|):/, "//localhost:");
+}
