@@ -4,8 +4,9 @@
 //   node scripts/publish.mjs check FOLDER --tag vX.Y.Z         on each platform: tests the archive, and on Linux builds
 //                                                              the images
 //   node scripts/publish.mjs push FOLDER… --out FOLDER --image HOST/OWNER/NAME --charts HOST/OWNER/charts
-//   [--plain-http] node scripts/publish.mjs attach FOLDER --tag vX.Y.Z --repository OWNER/NAME node scripts/publish.mjs
-//   npm FOLDER --registry URL
+//                            [--plain-http]
+//   node scripts/publish.mjs attach FOLDER --tag vX.Y.Z --repository OWNER/NAME
+//   node scripts/publish.mjs npm FOLDER --registry URL [--repository OWNER/NAME]
 //
 // `push` takes the checked folders of all platforms, and writes the folder that `attach` and `npm` take.
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -103,7 +104,25 @@ function npm(folder) {
 
   const options = ["--registry", required("registry"), "--access", "public", "--tag", isPrerelease ? "next" : "latest"];
   for (const file of [`etcd-ts-client-${version}.tgz`, `etcd-ts-${version}.tgz`])
-    run("npm", ["publish", join(folder, file), "--ignore-scripts", ...options], { cwd: work });
+    run("npm", ["publish", withRepository(join(folder, file)), "--ignore-scripts", ...options], { cwd: work });
+}
+
+/**
+ * Returns the path of a copy of an npm package that names `--repository`, if that is set. npm refuses trusted
+ * publishing unless `repository.url` is the repository in which the workflow runs.
+ */
+function withRepository(tarball) {
+  if (values.repository === undefined) return tarball;
+
+  const parent = mkdtempSync(join(work, "npm-"));
+  run("tar", ["-xzf", tarball, "-C", parent]);
+  const file = join(parent, "package/package.json");
+  const manifest = JSON.parse(readFileSync(file, "utf8"));
+  manifest.repository = { type: "git", url: `git+https://github.com/${values.repository}.git` };
+  writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`);
+
+  writeTarball(`${parent}.tgz`, { parent, name: "package" });
+  return `${parent}.tgz`;
 }
 
 /** Rewrites the packed chart so that its default image is the published one. */

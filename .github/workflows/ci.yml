@@ -48,3 +48,20 @@ jobs:
         with:
           name: logs-${{ matrix.stage }}
           path: /tmp/artifacts
+
+  # A release needs the macOS archives, so they are built and checked here as in release.yml.
+  macos:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15-intel, macos-15]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - run: npm run release
+      - run: node scripts/publish.mjs check release --tag "v$(node -p 'require("./package.json").version')"
+      - run: npm test

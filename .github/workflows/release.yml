@@ -1,5 +1,5 @@
 # Publishes a release for a tag: the archives on the repository's releases page, and the images and the chart in its container
-# registry. It publishes to npm only if the repository has the variable PUBLISH_TO_NPM=true and the secret NPM_TOKEN.
+# registry. It publishes to npm only if the repository has the variable PUBLISH_TO_NPM=true, by trusted publishing.
 # The logic is in scripts/publish.mjs.
 name: Release
 
@@ -41,6 +41,8 @@ jobs:
     permissions:
       contents: write
       packages: write
+      # Trusted publishing needs this, a GitHub-hosted runner, and npm 11.5.1 or later, which Node 26 includes.
+      id-token: write
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
@@ -61,6 +63,4 @@ jobs:
             --image "ghcr.io/$GITHUB_REPOSITORY" --charts "ghcr.io/$GITHUB_REPOSITORY_OWNER/charts"
       - run: node scripts/publish.mjs attach release --tag "$GITHUB_REF_NAME" --repository "$GITHUB_REPOSITORY"
       - if: vars.PUBLISH_TO_NPM == 'true'
-        run: node scripts/publish.mjs npm release --registry https://registry.npmjs.org
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: node scripts/publish.mjs npm release --registry https://registry.npmjs.org --repository "$GITHUB_REPOSITORY"

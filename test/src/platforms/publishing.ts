@@ -56,7 +56,7 @@ export async function checkPublishing(resources: Resources, release: ReleaseFile
   for (const file of readdirSync(out)) assert.ok(attached.includes(`${join(out, file)}\n`), file);
   await output(["sha256sum", "--check", "SHA256SUMS"], { cwd: out });
 
-  await publish("npm", out, `--registry=${npm.url}`);
+  await publish("npm", out, `--registry=${npm.url}`, "--repository=owner/etcd-ts");
   assert.deepEqual(npm.published, ["/@etcd-ts%2fclient", "/etcd-ts"]);
 
   appendFileSync(join(built, `etcd-ts-${version}.tgz`), "changed");
