@@ -1,7 +1,4 @@
-/**
- * Tests replicas, `etcdctl rollback --from` and the runbooks of docs/replica.md with real processes and a file://
- * archive.
- */
+/** Tests replicas, `etcdctl rollback --from` and their runbooks with real processes and a file:// archive. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -41,14 +38,14 @@ async function start(t: TestContext, flags: readonly string[]): Promise<ServerPr
   return server;
 }
 
-test("docs/rollback.md and docs/replica.md print the documented output, and a promoted replica backs up to a new timeline", async (t) => {
+test("the runbooks for rollback and failover print the documented output, and a promoted replica backs up to a new timeline", async (t) => {
   const cwd = freshDirectory(t);
   const url = `file://${cwd}/archive`;
   const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms"]);
   const replica = await start(t, ["--replica-of", url, "--backup-url", url]);
   const adapt = (command: string) => command.replace("file:///var/backups/etcd", url);
   const at = ({ endpoint }: ServerProcess) => ({ cwd, adapt, env: { ETCDCTL_ENDPOINTS: endpoint } });
-  await runPage("rollback.md", at(primary));
+  await runPage("data-tools.md", { heading: "Undo a delete", ...at(primary) });
   assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
   assert.match(await ctl(replica.endpoint, "snapshot backup-status"), /: failing\n.*until it is promoted/s);
   await primary.stop();
@@ -58,7 +55,7 @@ test("docs/rollback.md and docs/replica.md print the documented output, and a pr
   const events = (await fetch(`http://${replica.endpoint}/v3/watch`, { method: "POST", body })).body!.getReader();
   const nextEvent = async () => Buffer.from((await events.read()).value!).toString();
   assert.match(await nextEvent(), /"created":true/);
-  await runPage("replica.md", { heading: "Fail over", ...at(replica) });
+  await runPage("disaster-recovery.md", { heading: "Fail over", ...at(replica) });
   assert.match(await nextEvent(), /"compact_revision":"1000000007"/);
   await events.cancel();
 

@@ -178,6 +178,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
 
       const expected = '"l/\\x1b"\nl/big\nl/big/\t100 keys\nl/big0\nl/small/\t1 key\n';
       assert.equal(await etcd.ctl("ls l/"), expected);
+      assert.match(await etcd.ctl("ls l/ --hex"), /^\\x6c\\x2f/);
       assert.equal(await etcd.ctl("ls l"), expected);
       assert.equal(await etcd.ctl("ls l/ --from -", await etcd.ctl("export")), expected);
       assert.equal(await etcd.ctl("ls -r l/s"), "l/small/a/b\n");

@@ -1,5 +1,5 @@
 /**
- * Takes the screenshots of docs/dashboard.md: a cluster under load, in light and dark mode, shortly after a member
+ * Takes the screenshots of the manual: a cluster under load, in light and dark mode, shortly after a member
  * restart.
  */
 import { mkdirSync } from "node:fs";

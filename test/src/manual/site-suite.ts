@@ -143,7 +143,7 @@ function sectionAt(page: Page, link: string): Promise<string> {
 }
 
 async function drawsDiagrams(page: Page): Promise<void> {
-  for (const name of ["cluster-reference", "backup-reference", "architecture"]) {
+  for (const name of ["clusters", "backup", "architecture"]) {
     await page.goto(`${origin}/docs/${name}.html`);
     await page.locator(".diagram svg").first().waitFor();
     await page.locator(".diagram:empty").first().waitFor({ state: "detached" });

@@ -13,7 +13,6 @@ import { freshDirectory, startMember } from "./start-member.ts";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 /** Matches the commands that work against any running member, and need no name or file from the reader. */
 const runnable = /^(export |rev=|etcdctl |etcdutl |curl |$)/;
-const waits = /^etcdctl watch|wait=true/;
 
 function blocksOf(page: string): string[][] {
   const text = readFileSync(join(root, page), "utf8");
@@ -26,9 +25,7 @@ function blocksOf(page: string): string[][] {
  * Starts a server, and returns a function that runs a shell script against it. The script is rewritten to use the
  * server's addresses, and to record pprof profiles for only 1 s.
  */
-async function serve(
-  t: TestContext,
-): Promise<(script: string) => { done: Promise<number | null>; said(): string; end(): void }> {
+async function serve(t: TestContext): Promise<(script: string) => { done: Promise<number | null>; said(): string }> {
   const server = await ServerProcess.start({
     binary: join(root, "bin/etcd"),
     flags: ["--enable-v2", "--enable-pprof"],
@@ -45,7 +42,7 @@ async function serve(
       .replaceAll("$PWD/bin", `${root}/bin`)
       .replaceAll(/seconds=\d+/g, "seconds=1");
     const shell = new Program(["bash", "-ec", `set -o pipefail\n${here}`], { env, cwd });
-    return { done: shell.exited.then(({ code }) => code), said: () => shell.output, end: () => shell.child.kill() };
+    return { done: shell.exited.then(({ code }) => code), said: () => shell.output };
   };
 }
 
@@ -58,7 +55,7 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
     const blocks = blocksOf(page);
     assert.ok(blocks.length > 0);
     for (const lines of blocks) {
-      const shell = run(lines.filter((line) => !waits.test(line)).join("\n"));
+      const shell = run(lines.join("\n"));
       assert.equal(await shell.done, 0, shell.said());
       // An unknown subcommand prints the usage but exits with code 0, so check the output too.
       assert.doesNotMatch(shell.said(), /^usage:/im);
@@ -66,23 +63,14 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
   });
 }
 
-test("the README's etcdctl watch and v2 long poll print the values that its put commands write", {
-  skip: skipWithout("curl"),
-}, async (t) => {
-  const run = await serve(t);
-  const lines = blocksOf("README.md").flat();
-  const [watch = "", longPoll = ""] = lines.filter((line) => waits.test(line));
-  const put = lines.filter((line) => /^etcdctl put|-XPUT/.test(line)).join("\n");
-  for (const [line, shown] of [
-    [watch, /hello/],
-    [longPoll, /Hello world/],
-  ] as const) {
-    const waiting = run(`exec ${line}`);
-    // A long poll sees only changes made after it starts.
-    while (!shown.test(waiting.said())) assert.equal(await run(put).done, 0);
-    waiting.end();
-    await waiting.done;
-  }
+test("a browser at / is redirected to the dashboard, and other clients get etcd's 404", async (t) => {
+  const { etcd, endpoint } = await startMember(freshDirectory(t));
+  t.after(() => etcd.stop());
+
+  const page = await fetch(`http://${endpoint}/`, { headers: { Accept: "text/html,*/*;q=0.8" } });
+  assert.equal(page.url, `http://${endpoint}/dashboard/`);
+  assert.match(await page.text(), /<html/);
+  assert.equal((await fetch(`http://${endpoint}/`)).status, 404);
 });
 
 test("/metrics is compressed on request, and a disabled gateway returns the 404 that APISIX recognizes", async (t) => {

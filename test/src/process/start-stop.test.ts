@@ -64,6 +64,16 @@ test("on SIGTERM a member exits with 0 even if a watch is open, and its data sur
   assert.deepEqual(await next.etcd.stop(), { code: 0, signal: null });
 });
 
+test("a SIGINT that arrives twice, as under npm, is one graceful shutdown", async (t) => {
+  const { etcd } = await startMember(freshDirectory(t));
+  void etcd.kill("SIGINT");
+  await etcd.logged("received signal; shutting down");
+  void etcd.kill("SIGINT");
+  await etcd.exited;
+  assert.match(etcd.stderr, /closed etcd server/);
+  assert.doesNotMatch(etcd.stderr, /received signal again/);
+});
+
 test("after a second SIGTERM during shutdown, the process exits and its data survives", async (t) => {
   const dataDir = freshDirectory(t);
   const { etcd, endpoint } = await startMember(dataDir);
