@@ -44,9 +44,10 @@ function script(name) {
   };
 }
 
-/** Returns the compiled files that `npm test` runs, relative to the repository's root. */
-function quickTests() {
-  const files = testFiles(testFolders()).filter((file) => quickKinds.includes(kindOf(file)));
+/** Returns the compiled files of `npm test` and of the server's simulations, relative to the repository's root. */
+function mutantTests() {
+  const simulations = testFiles(["packages/server/dist"]).filter((file) => kindOf(file) === "simulation");
+  const files = [...testFiles(testFolders()).filter((file) => quickKinds.includes(kindOf(file))), ...simulations];
   return files.map((file) => relative(root, file));
 }
 
@@ -109,7 +110,7 @@ export const programs = {
     kubernetes: compiled("test/dist/kubernetes/run.js"),
     large: compiled("test/dist/large/run.js"),
     limits: compiled("test/dist/large/limits.js"),
-    mutants: compiled("test/dist/mutants/main.js", ({ main }, args) => main(args, { root, testFiles: quickTests() })),
+    mutants: compiled("test/dist/mutants/main.js", ({ main }, args) => main(args, { root, testFiles: mutantTests() })),
     platforms: compiled("test/dist/platforms/run.js"),
     properties: script("properties.mjs"),
     restores: compiled("test/dist/restores/run.js"),

@@ -10,9 +10,14 @@ export const quickKinds = ["unit", "smoke"];
 export const allKinds = [...quickKinds, "simulation", "integration"];
 
 /**
- * Matches the paths of tests that run many seeds of a simulation. They need CPU time, and have no real-time deadline.
+ * Match the paths of tests that run many seeds, whole clusters or every crash point on a simulated clock and disk. They
+ * need CPU time, and have no real-time deadline.
  */
-const simulationPath = /^(test\/dist\/sim\/(?!model\/)|packages\/raft\/dist\/testing\/simulation\/)/;
+const simulationPaths = [
+  /^test\/dist\/sim\/(?!model\/)/,
+  /^packages\/raft\/dist\/testing\/simulation\//,
+  /^packages\/server\/dist\/(features\/scenarios\/|member\/start\/all-or-nothing\.|storage\/wal\/crash\.)/,
+];
 
 /** Matches the folders that hold only unit tests, although they are outside `packages/` or import an adapter. */
 const unitPath =
@@ -33,10 +38,10 @@ const systemImport =
 export function kindOf(file) {
   const path = relative(root, file).replaceAll(sep, "/");
   if (/[/-]smoke\.test\.js$/.test(path)) return "smoke";
-  if (simulationPath.test(path)) return "simulation";
 
   const source = readFileSync(sourceOf(file), "utf8");
   if (/^\/\/ Not a unit test: /m.test(source)) return "integration";
+  if (simulationPaths.some((pattern) => pattern.test(path))) return "simulation";
   if (unitPath.test(path) || /^\/\/ A unit test: /m.test(source)) return "unit";
   if (!path.startsWith("packages/") || path.includes("/adapters/")) return "integration";
 

@@ -23,12 +23,12 @@ const optionNames = ["seed", "count", "only", "tests", "simulation", "budget-ms"
 
 const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts", "mutants");
 
-/** Matches the files of `npm test` that can catch a mutant within their own process. */
+/** Matches the test files that can catch a mutant within their own process. */
 const inProcessTest = /^(packages\/(raft|server)\/|test\/dist\/sim\/smoke)/;
 /** Matches the server's folders whose tests do not run the mutated code. */
 const unrelatedTest = /^packages\/server\/dist\/(lib|ports|config|adapters|storage\/b\w+|state\/(mvcc|v2|auth))\//;
 
-/** Runs the suite, and returns the exit code. `repository.testFiles` are the files of `npm test`. */
+/** Runs the suite, and returns the exit code. `repository.testFiles` are the candidate test files. */
 export async function main(args: readonly string[], repository: Repository): Promise<number> {
   const options = parseOptions(args, optionNames);
   if (options["help"] === true) {
