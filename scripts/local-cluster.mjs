@@ -23,19 +23,17 @@ const usesJournal =
 
 const named = members.find(({ name }) => name === process.argv[2]);
 const chosen = named === undefined ? members : [named];
+const names = chosen.map(({ name }) => name);
 const extraFlags = process.argv.slice(named === undefined ? 2 : 3);
 
 const setsLog = [...extraFlags, ...Object.keys(process.env)].some((word) => /^(--?|ETCD_)(log|debug)/i.test(word));
 const greets = process.stdout.isTTY && !setsLog;
 const folder = join("cluster", usesJournal ? "journal" : "");
 mkdirSync(folder, { recursive: true });
-if (greets)
-  console.log(
-    `etcd-ts ${describeBuild().version}: starting ${chosen.map(({ name }) => name).join(", ")}, with logs in ${folder}/`,
-  );
+if (greets) console.log(`etcd-ts ${describeBuild().version}: starting ${names.join(", ")}, with logs in ${folder}/`);
 
 const binary = join(root, "bin/etcd");
-const starting = new Set(chosen.map(({ name }) => name));
+const starting = new Set(names);
 const running = new Set(chosen.map(start));
 let stopping = false;
 

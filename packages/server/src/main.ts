@@ -305,15 +305,16 @@ async function runGateway(words: readonly string[]): Promise<void> {
  * during startup.
  */
 function stopOnSignals(log: PinoLogger, onStop: () => void): void {
+  const clock = new NodeClock();
   let firstMs: number | undefined;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.on(signal, () => {
-      if (signal === "SIGINT" && firstMs !== undefined && performance.now() - firstMs < forwardedSignalMs) return;
+      if (signal === "SIGINT" && firstMs !== undefined && clock.nowMs() - firstMs < forwardedSignalMs) return;
 
       const isStopping = firstMs !== undefined;
       log.info(isStopping ? "received signal again; exiting" : "received signal; shutting down", { signal });
       if (isStopping) process.exit(1);
-      firstMs = performance.now();
+      firstMs = clock.nowMs();
       onStop();
     });
   }

@@ -21,7 +21,7 @@ for (const [heading, flags] of [
   ["v2: keys", []],
   ["0.x: locks", ["--compat=0.4", "--modules"]],
   ["0.x: locks", ["--compat=0.3"]],
-  ["0.x: locks", ["--compat=0.2"]],
+  ["0.x: locks", ["--compat=0.2", "--modules"]],
 ] as const) {
   test(`the example "${heading}" of docs/apis.md works with [${flags}]`, { skip: skipWithout("curl") }, async (t) => {
     const { etcd, endpoint } = await startMember(freshDirectory(t), [...flags]);

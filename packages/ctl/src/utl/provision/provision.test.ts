@@ -181,7 +181,7 @@ test("init and cert reject invalid arguments before they write any file", async 
     ["m1=a --peer-port 65536", /from 1 to 65535/],
     ["m1=a --validity 365", /invalid --validity/],
     ["m1=a --backup-url /mnt", /invalid --backup-url/],
-    ["m1=a --auto-compaction-retention 1d", /invalid --auto-compaction-retention/],
+    ["m1=a --auto-compaction-retention 1w", /invalid --auto-compaction-retention/],
     ["m1=a --cluster-name etcd-cluster", /invalid --cluster-name/],
   ];
   for (const [words, message] of cases) await site.refuses(`init DIR ${words}`, message);
