@@ -24,7 +24,10 @@ class Reports {
 @Module({
   imports: [ScheduleModule.forRoot()],
   providers: [
-    { provide: "etcd server", useFactory: () => EtcdServer.start({ postgres: process.env.DATABASE_URL }) },
+    {
+      provide: "etcd server",
+      useFactory: () => EtcdServer.start({ postgres: process.env.DATABASE_URL, schema: "etcd" }),
+    },
     { provide: EtcdClient, useFactory: (server: EtcdServer) => server.client(), inject: ["etcd server"] },
     Reports,
   ],

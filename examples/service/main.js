@@ -17,7 +17,7 @@ function onFailure(error) {
 }
 
 const { DATABASE_URL, ETCD_ENDPOINTS = "http://127.0.0.1:2379" } = process.env;
-const server = DATABASE_URL ? await EtcdServer.start({ postgres: DATABASE_URL, onFailure }) : undefined;
+const server = DATABASE_URL ? await EtcdServer.start({ postgres: DATABASE_URL, schema: "etcd", onFailure }) : undefined;
 const client = server?.client() ?? new EtcdClient({ endpoints: ETCD_ENDPOINTS });
 const service = await openService(client, log);
 

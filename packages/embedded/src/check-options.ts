@@ -1,9 +1,21 @@
 /** Validates the options of an embedded server, so that none is silently ignored. */
+
 import { emitWarning } from "./adapters/index.ts";
-import { usesJournal, whyIgnored, whyRefused } from "./flag-rules.ts";
+import { whyIgnored, whyRefused } from "./flag-rules.ts";
+import { journalFlagOf } from "./postgres-options.ts";
 import type { EtcdServerOptions } from "./server-options.ts";
 
-const optionNames = ["postgres", "dataDir", "listen", "flags", "log", "onFailure", "onWarning"];
+const optionNames = [
+  "postgres",
+  "schema",
+  "acceptDataLoss",
+  "dataDir",
+  "listen",
+  "flags",
+  "log",
+  "onFailure",
+  "onWarning",
+];
 
 /**
  * Returns the normalized options, and warns about each option that has no effect. Throws a TypeError for one that
@@ -20,7 +32,7 @@ export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluste
   const flags = { ...otherFlags, ...journalFlagOf(given) };
   const onWarning = given.onWarning ?? emitWarning;
   const onFailure = given.onFailure ?? ((error: Error) => onWarning(`EtcdServer has failed: ${error.message}`));
-  const options = { ...given, flags, onFailure, ...(dataDir ? { dataDir: String(dataDir) } : {}) };
+  const options = { ...given, flags, onWarning, onFailure, ...(dataDir ? { dataDir: String(dataDir) } : {}) };
 
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || optionNames.includes(name)) continue;
@@ -35,21 +47,4 @@ export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluste
   }
 
   return options;
-}
-
-/** Returns the flag that the option `postgres` stands for. The URL is never quoted, because it may hold a password. */
-function journalFlagOf(given: EtcdServerOptions): { "journal-url"?: string } {
-  if (!("postgres" in given)) return {};
-
-  // An unset environment variable must not give each instance a private store, in which every lock is free.
-  const { postgres } = given;
-  if (typeof postgres !== "string" || postgres === "") {
-    const kind = postgres === "" ? "empty" : typeof postgres;
-    throw new TypeError(
-      `postgres must be a URL such as postgres://USER@HOST/DATABASE, but is ${kind}: ` +
-        "leave the option out to keep the data in this process",
-    );
-  }
-  if (usesJournal(given.flags)) throw new TypeError("set either the option postgres or the flag journal-url, not both");
-  return { "journal-url": postgres };
 }

@@ -2,4 +2,4 @@
 
 export type { ClusterMember } from "./cluster-member.ts";
 export { EtcdServer } from "./etcd-server.ts";
-export type { EtcdServerOptions, LocalClientOptions, LogEntry } from "./server-options.ts";
+export type { EtcdServerOptions, LocalClientOptions, LogEntry, PostgresConfig } from "./server-options.ts";

@@ -40,7 +40,7 @@ export class MemberGroup {
   /** Starts all members concurrently. If one fails to start, stops the others and rejects. */
   static async start(all: readonly EmbeddedOptions[]): Promise<MemberGroup> {
     // Imported lazily, so that programs which only use the client do not load the server.
-    const { EmbeddedWorld, startEmbedded } = await import("@etcd-ts/server");
+    const { EmbeddedWorld, startEmbedded } = await import("@etcd-ts/server").catch(explainMissingServer);
     const world = new EmbeddedWorld();
     const members = all.map((options) => new RestartableMember(options, (each) => startEmbedded(world, each)));
 
@@ -148,6 +148,14 @@ export class MemberGroup {
       reconnect: () => faults.setIsolated(member, false),
     };
   }
+}
+
+function explainMissingServer(cause: Error): never {
+  throw new Error(
+    `EtcdServer cannot load its server: ${cause.message}. The package etcd-ts must be installed for this platform ` +
+      "where the program runs. With Next.js, list it under serverExternalPackages",
+    { cause },
+  );
 }
 
 /** Finds a member by any of its listen or advertised client URLs. */

@@ -1,17 +1,22 @@
 /** Converts the public server options to the options of an embedded member. */
+
 import type { EmbeddedOptions } from "@etcd-ts/server";
+import { overridesOf } from "./postgres-options.ts";
 import type { EtcdServerOptions, LogEntry } from "./server-options.ts";
 
 /** Returns the member options for the given server options. */
-export function memberOptionsOf({
-  dataDir,
-  listen,
-  flags,
-  log,
-  onFailure,
-  onWarning,
-}: EtcdServerOptions): EmbeddedOptions {
-  return { dataDir, flags, listen: addressOf(listen), log: log && loggerOf(log), onFatal: onFailure, warn: onWarning };
+export function memberOptionsOf(options: EtcdServerOptions): EmbeddedOptions {
+  const { dataDir, listen, flags, log, acceptDataLoss, onFailure, onWarning } = options;
+  return {
+    dataDir,
+    flags,
+    listen: addressOf(listen),
+    postgres: overridesOf(options),
+    acceptsLoss: acceptDataLoss,
+    log: log && loggerOf(log),
+    onFatal: onFailure,
+    warn: onWarning,
+  };
 }
 
 function addressOf(listen: EtcdServerOptions["listen"]): string | undefined {

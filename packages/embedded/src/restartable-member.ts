@@ -74,6 +74,7 @@ export class RestartableMember {
           },
         });
         this.#isUp = true;
+        void this.#latest.stale?.then(() => this.#reload());
       } catch (error) {
         if (!signal.aborted) throw error;
       } finally {
@@ -92,6 +93,12 @@ export class RestartableMember {
       this.#isUp = false;
       await this.latest.stop();
     });
+  }
+
+  /** Restarts a member after a database failover, unless it has been stopped meanwhile. Its clients reconnect. */
+  async #reload(): Promise<void> {
+    if (!this.#isUp) return;
+    await Promise.all([this.stop(), this.start()]).catch((error: Error) => this.options.onFatal?.(error));
   }
 
   #enqueue(step: () => Promise<void>): Promise<void> {

@@ -9,14 +9,37 @@ export interface LogEntry {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
+/** The configuration of a `pg` client or pool. Other fields, such as pool sizes and query timeouts, are ignored. */
+export interface PostgresConfig {
+  /** A URL, whose settings take precedence over the other fields. */
+  readonly connectionString?: string | undefined;
+  readonly host?: string | undefined;
+  readonly port?: number | undefined;
+  readonly database?: string | undefined;
+  readonly user?: string | undefined;
+  /** The password, or a function that is called for each new connection. */
+  readonly password?: string | (() => string | Promise<string>) | undefined;
+  /** Whether to use TLS and verify the certificate, or the options of `tls.connect`. */
+  readonly ssl?: boolean | "no-verify" | object | undefined;
+  readonly options?: string | undefined;
+  readonly connectionTimeoutMillis?: number | undefined;
+}
+
 /** Options of an embedded server. By default it starts empty, stores its data in memory, and opens no port. */
 export interface EtcdServerOptions {
   /**
-   * URL of a PostgreSQL database that stores the data: `postgres://USER@HOST/DATABASE`. All servers with this database
-   * and schema, in any process, form one cluster. `dataDir` is then only a cache. An undefined or empty value is an
-   * error.
+   * The PostgreSQL database that stores the data, as `postgres://USER@HOST/DATABASE` or a `pg` configuration. All
+   * servers with this database and schema, in any process, form one cluster. `dataDir` is then only a cache. An
+   * undefined or empty value is an error.
    */
-  readonly postgres?: string | undefined;
+  readonly postgres?: string | PostgresConfig | undefined;
+  /** The PostgreSQL schema of the tables, created if it does not exist. Default: that of the URL or the user. */
+  readonly schema?: string | undefined;
+  /**
+   * Keeps the server running if PostgreSQL loses acknowledged writes. Every failover or restore then raises the
+   * revision, so that no fencing token repeats. Default: such a loss stops all servers.
+   */
+  readonly acceptDataLoss?: boolean | undefined;
   /**
    * Data directory, created if it does not exist. The start fails if another server still uses it after 10 s. Default:
    * the data is stored in memory.

@@ -46,7 +46,10 @@ const contractChecks = ways.flatMap(({ way, database, isPooled }) =>
   journalDatabaseContract.map(({ name, run }) => {
     const check = async (t: Resources, { postgres, pooled }: TestDatabase) => {
       const url = isPooled ? pooled(database) : postgres.url(database);
-      await postgres.query("DROP TABLE IF EXISTS etcd_head, etcd_batches, etcd_checkpoints, etcd_servers", database);
+      await postgres.query(
+        "DROP TABLE IF EXISTS etcd_head, etcd_batches, etcd_checkpoints, etcd_servers, etcd_timers",
+        database,
+      );
       await run({ openDigest: openSha256, connect: () => connect(t, url) });
     };
     return [`${way}: ${name}`, check] as const;
@@ -356,10 +359,27 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     assert.deepEqual((await journal.open())?.hash, hash);
   },
 
+  "the batches that a restore adds to another journal are deleted, but not those without a head": async (
+    t,
+    { postgres },
+  ) => {
+    const database = await postgres.createDatabase();
+    const journal = connect(t, postgres.url(database));
+    await journal.create(initial);
+    await journal.append(request);
+    await postgres.query("INSERT INTO etcd_batches VALUES (150, '', 1, 1, 1, 1, 0, '')", database);
+    await assert.rejects(journal.read(0), /batches of another journal/);
+    assert.equal((await journal.read(0)).batches.length, 1);
+
+    await postgres.query("DELETE FROM etcd_head", database);
+    await assert.rejects(journal.create(initial), /a restore is not complete/);
+  },
+
   "new tables get no default grants": async (t, { postgres }) => {
     const database = await postgres.createDatabase();
     await postgres.query("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO app, PUBLIC", database);
     await connect(t, postgres.url(database)).create(initial);
+    await connect(t, postgres.url(database)).readTimers();
 
     const sql = "SELECT DISTINCT grantee FROM information_schema.table_privileges WHERE table_name LIKE 'etcd%'";
     assert.deepEqual(await postgres.query(sql, database), [{ grantee: "postgres" }]);

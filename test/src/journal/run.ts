@@ -6,7 +6,7 @@
 import { checkersFail, detectsLoss, journalFaultNames, survivesFaults } from "../chaos/index.ts";
 import { type Check, defineSuite, kubeApiServer, PostgresProcess, type SuiteContext } from "../harness/index.ts";
 import { databaseChecks } from "./database-check.ts";
-import { embeddedChecks } from "./embedded-check.ts";
+import { embeddedChecks, guestChecks } from "./embedded-check.ts";
 import { checkFailover } from "./failover-check.ts";
 import type { ChecksOn } from "./journal-fixture.ts";
 import { checkKubernetes } from "./kubernetes-check.ts";
@@ -64,7 +64,7 @@ function postgresChecks(fixture: SuiteContext["fixture"]): Check[] {
   return [
     ...inLane("servers", { checks: serverChecks, open: postgres }),
     ...inLane("embedded", { checks: embeddedChecks, open: postgres }),
-    ...inLane("database", { checks: databaseChecks, open: fixture(openTestDatabase) }),
+    ...inLane("database", { checks: { ...databaseChecks, ...guestChecks }, open: fixture(openTestDatabase) }),
     { name: "kube-apiserver loses no acknowledged write", needs: [kubeApiServer], run: checkKubernetes },
     { name: "a journal of 0.3.0 opens and accepts writes", run: checkReleasedJournal },
     { name: "a database failover fails no write", run: checkFailover },

@@ -1,5 +1,7 @@
 /** The clients of the journal's operator model, and the invariants that they check. */
+
 import { LeaseGrantRequest } from "@etcd-ts/proto";
+import type { ExcuseCounts } from "./excuses.ts";
 import type { OperatedServer, Site, Surroundings } from "./journal-operator-server.ts";
 
 /**
@@ -16,6 +18,13 @@ const ttl = 2;
 const renewEveryMs = 500;
 /** Maximum duration of a request when there is no fault. */
 const requestMs = 300;
+
+/** The steps of one schedule, and the invariants that it violated. */
+export interface OperatorReport {
+  readonly steps: readonly string[];
+  readonly violations: readonly string[];
+  readonly excused: ExcuseCounts;
+}
 
 /**
  * Sends writes, reads and lease requests to the production cluster, and reports the invariant violations that clients

@@ -1,5 +1,5 @@
 /**
- * The databases and servers of the journal's operator model. The servers are real members on fake I/O, and can be
+ * The databases and servers of the journal's operator model. The servers run the real start on fake I/O, and can be
  * copied, killed or pointed at the wrong database.
  */
 
@@ -13,20 +13,27 @@ import {
   MemoryBackend,
   MemoryDisk,
   MemoryJournal,
+  noPeers,
   openSha256,
-  RecordedMetrics,
+  runServer,
   type SeededRandom,
-  startJournalMember,
+  startServer,
+  unreadMetrics,
 } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError } from "./bugs.ts";
 import type { Excuse } from "./excuses.ts";
 import { memberOptions } from "./member-options.ts";
+import { configOf } from "./operations/server-process.ts";
 import { ProcessClock } from "./process-clock.ts";
 import type { ProcessMutation } from "./process-mutation.ts";
 import type { World } from "./world.ts";
 
 const baseOptions = memberOptions({ bootstrapMembers: 1, snapshotCount: 60, tickAdvance: true, preVote: true }, 0);
 const { dataDir } = baseOptions;
+const baseConfig = {
+  ...configOf(["--journal-url=postgres://simulated", "--journal-checkpoint-interval=0s"]),
+  ...baseOptions,
+};
 const identityPath = `${dataDir}/member/journal`;
 const allKeys = RangeRequest.create({
   key: new TextEncoder().encode("key-"),
@@ -105,6 +112,10 @@ export class OperatedServer {
    * Whether the server is a clone, or has been directed to another site since its last wipe. Such a server may exit.
    */
   isStray = false;
+  /** The settings of an embedded server. Without them it keeps no timers, like any server of release 1.3. */
+  embedded: { readonly acceptsLoss: boolean } | undefined;
+  /** The server, once it accepts clients. */
+  running: { stop(graceMs: number): Promise<void> } | undefined;
   clock: ProcessClock | undefined;
   member: Member | undefined;
   readonly #around: Surroundings;
@@ -157,20 +168,37 @@ export class OperatedServer {
 
     const store = this.#store;
     const openBackend = () => new MemoryBackend({ disk: store });
-    const ports = { clock, random, log, disk: this.#disk, metrics: new RecordedMetrics(), openBackend };
-    const own = { name: this.name, initialClusterState };
-    const connected = this.#connect(clock);
-    const database = { ...connected, ...mutation?.database?.(connected) };
-    const journal = { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal };
+    const start = () => {
+      const connected = this.#connect(clock);
+      const database = { ...connected, ...mutation?.database?.(connected) };
+      this.member = undefined;
+      this.running = undefined;
 
-    startJournalMember(mutation?.ports?.(ports) ?? ports, { ...baseOptions, ...own, ...mutation?.options }, journal)
-      .then((member) => {
-        if (clock.dead) return;
-        this.member = member;
-        mutation?.member?.(member);
-        return member.published();
-      })
-      .catch(onFatal);
+      return startServer({
+        config: { ...baseConfig, name: this.name, initialClusterState, ...mutation?.options },
+        ports: { clock, random, log, disk: this.#disk, metrics: unreadMetrics },
+        log: { ...log, setLevel() {} },
+        metrics: unreadMetrics,
+        runtime: "",
+        onFatal,
+        place: {
+          peers: noPeers,
+          connectionClock: clock,
+          openBackend,
+          journal: { database, embedded: this.embedded && { ...this.embedded, warn() {} } },
+          adaptPorts: ({ dns: _realDns, ...ports }) => mutation?.ports?.(ports) ?? ports,
+          onMember: (member) => {
+            if (clock.dead) return;
+            this.member = member;
+            mutation?.member?.(member);
+          },
+        },
+      });
+    };
+
+    runServer(start, (server) => {
+      if (!clock.dead) this.running = server;
+    }).catch(onFatal);
   }
 
   kill(): void {
@@ -178,6 +206,7 @@ export class OperatedServer {
     this.clock.kill();
     this.clock = undefined;
     this.member = undefined;
+    this.running = undefined;
     this.#disk = this.#disk.killProcess();
     this.#store = this.#store.copy();
   }
@@ -194,10 +223,10 @@ export class OperatedServer {
     this.#disk.place(identityPath, source.#disk.contents(identityPath));
   }
 
-  /** Writes a key, and calls `done` if the write is acknowledged. */
-  put(key: string, done: () => void): void {
+  /** Writes a key, and calls `done` with its revision if the write is acknowledged. */
+  put(key: string, done: (revision: number) => void): void {
     const request = PutRequest.encode(PutRequest.create({ key: new TextEncoder().encode(key) }));
-    this.member?.propose("put", request, (error) => error === undefined && done());
+    this.member?.propose("put", request, (error, response) => error === undefined && done(response!.header!.revision));
   }
 
   /**
@@ -238,6 +267,7 @@ export class OperatedServer {
       },
       probeWrite: () => committing((port) => port.probeWrite()),
       pulse: (heartbeat) => committing((port) => port.pulse(heartbeat)),
+      writeTimers: (changes, term) => committing((port) => port.writeTimers(changes, term)),
       append: (request) => committing((port) => port.append(request)),
     };
   }

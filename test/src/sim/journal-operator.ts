@@ -6,20 +6,14 @@
 
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { describeError, reportAssertions } from "./bugs.ts";
-import { type ExcuseCounts, Excuses } from "./excuses.ts";
-import { expiredAfterMs, OperatorChecks, writableAfterMs } from "./journal-operator-checks.ts";
+import { Excuses } from "./excuses.ts";
+import { expiredAfterMs, OperatorChecks, type OperatorReport, writableAfterMs } from "./journal-operator-checks.ts";
 import { type JournalMutation, OperatedServer, Site, type Surroundings } from "./journal-operator-server.ts";
+import { runJournalService } from "./journal-service.ts";
 import { World } from "./world.ts";
 
 const stepCount = 7;
 const pausesMs = [100, 700, writableAfterMs, writableAfterMs, expiredAfterMs];
-
-/** The steps of one schedule, and the invariants that it violated. */
-export interface OperatorReport {
-  readonly steps: readonly string[];
-  readonly violations: readonly string[];
-  readonly excused: ExcuseCounts;
-}
 
 /**
  * Runs one schedule on three databases: production, staging for clones, and one that is empty until another cluster is
@@ -261,8 +255,8 @@ export function runJournalOperator(seed: number, mutation?: JournalMutation): Pr
 }
 
 /**
- * Runs a range of seeds and prints each failing seed. For a single seed it also prints the steps. Returns the exit
- * code.
+ * Runs a range of seeds of this model and of the service model, and prints each failing seed. For a single seed it also
+ * prints the steps. Returns the exit code.
  */
 export async function runJournalOperatorSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
@@ -271,9 +265,10 @@ export async function runJournalOperatorSeeds(
   const excuses = new Excuses();
   let failedCount = 0;
   for (let seed = first; seed < first + seeds; seed++) {
-    const { steps, violations, excused } = await runJournalOperator(seed);
-    excuses.add(excused);
-    if (seeds === 1) for (const step of steps) print(step);
+    const reports = [await runJournalOperator(seed), await runJournalService(seed)];
+    const violations = reports.flatMap((report) => report.violations);
+    for (const { excused } of reports) excuses.add(excused);
+    if (seeds === 1) for (const step of reports.flatMap(({ steps }) => steps)) print(step);
     if (violations.length === 0) continue;
     failedCount++;
     print(`npm run suite -- sim --journal-operator --seed ${seed} fails: ${violations[0]}`);

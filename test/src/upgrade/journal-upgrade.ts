@@ -2,9 +2,18 @@
  * Upgrades three servers of a release on one PostgreSQL journal, one at a time, under v2 and v3 writes with simple
  * tokens.
  */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type ClusterMember, PostgresProcess, ProcessCluster, startJournalServer } from "../harness/index.ts";
+import { pathToFileURL } from "node:url";
+import type { EtcdServer } from "@etcd-ts/embedded";
+import {
+  type ClusterMember,
+  eventually,
+  PostgresProcess,
+  ProcessCluster,
+  startJournalServer,
+} from "../harness/index.ts";
 import { type Release, workingTree } from "./releases.ts";
 import { compareMembers, enableAuth, logIn } from "./rolling-upgrade.ts";
 import { WriteLoad } from "./write-load.ts";
@@ -57,6 +66,46 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
   } finally {
     await load?.stop();
     await cluster.stop();
+    await postgres.stop();
+  }
+}
+
+/**
+ * Deploys a service from a release to the working tree, back, and forward again, with overlapping instances. Throws if
+ * they disagree on a lock or tick, or if a leader trusts the timers from before a term of the release.
+ */
+export async function checkEmbeddedDeploy(release: Release): Promise<string> {
+  const postgres = await PostgresProcess.start({ fsync: "off" });
+  const servers: EtcdServer[] = [];
+  const start = async (root: string) => {
+    const library: { EtcdServer: typeof EtcdServer } = await import(pathToFileURL(join(root, "dist/index.js")).href);
+    const eager = { "snapshot-count": 5, "snapshot-catchup-entries": 2, "journal-checkpoint-interval": "0s" };
+    servers.push(await library.EtcdServer.start({ postgres: postgres.url(), flags: eager }));
+    return servers.at(-1)!;
+  };
+
+  try {
+    let previous = await start(release.root);
+    await previous.client().put("setting", "1", { ttlSeconds: 200 });
+
+    for (const [step, root] of [workingTree, release.root, workingTree].entries()) {
+      const next = await start(root);
+      await next.client().lock(`job${step}`);
+      assert.equal(await previous.client().tryLock(`job${step}`), undefined);
+      const claims = await Promise.all([previous, next].map((server) => server.client().claimTick("report", step)));
+      assert.equal(claims.filter(Boolean).length, 1);
+
+      if (step === 2) await postgres.query("UPDATE etcd_timers SET started_at = started_at - interval '1 day'");
+      await previous.stop();
+      await eventually("the new instance leads", async () => next.leader);
+      previous = next;
+    }
+
+    await previous.stop();
+    assert.equal((await (await start(workingTree)).client().get("setting"))?.value, "1");
+    return "three deploys";
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
     await postgres.stop();
   }
 }

@@ -14,7 +14,7 @@ import {
   checkWitnessUpgrade,
 } from "./feature-upgrades.ts";
 import { checkFlags } from "./flags.ts";
-import { checkJournalUpgrade } from "./journal-upgrade.ts";
+import { checkEmbeddedDeploy, checkJournalUpgrade } from "./journal-upgrade.ts";
 import { checkNodeUpdate, installOtherNode } from "./node-update.ts";
 import { buildRelease, type Release, releasedCommits } from "./releases.ts";
 import { checkRollingUpgrade } from "./rolling-upgrade.ts";
@@ -46,6 +46,7 @@ const releaseChecks: readonly ReleaseCheck[] = [
   { name: "I/O threads", since: "0a243e62", run: checkThreadsUpgrade },
   { name: "encrypted backup and replica", since: "5e95a8c7", run: checkArchiveUpgrade },
   { name: "journal", since: "5e95a8c7", run: checkJournalUpgrade },
+  { name: "embedded journal", since: "e91f2b55", run: checkEmbeddedDeploy },
   { name: "data directory after a graceful shutdown", run: (release) => checkDataDirectory(release, "SIGTERM") },
   { name: "data directory after SIGKILL", run: (release) => checkDataDirectory(release, "SIGKILL") },
   { name: "compile cache of another Node release", since: "b838e57", until: "b838e57", run: checkNodeUpdate },

@@ -34,7 +34,7 @@ export { watchDescriptors } from "./os/descriptor-watch.ts";
 export { tryLockDescriptor } from "./os/file-lock.ts";
 export { hostPathOf } from "./os/host-path.ts";
 export { releaseMemoryByLoad, releaseMemoryWhenIdle } from "./os/memory-release.ts";
-export { retainNativeLibraries } from "./os/native-libraries.ts";
+export { checkNativeLibraries, retainNativeLibraries } from "./os/native-libraries.ts";
 export { NodeClock } from "./os/node-clock.ts";
 export { NodeDisk } from "./os/node-disk.ts";
 export { openProcessMemory } from "./os/node-memory.ts";
@@ -47,6 +47,7 @@ export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts
 export { readPodAddresses, readStatefulSetSize, runProgram } from "./os/statefulset.ts";
 export { lowerV8ThreadPriority } from "./os/v8-thread-priority.ts";
 export { sizeYoungGenerationByLoad } from "./os/young-generation.ts";
+export type { PostgresOverrides } from "./postgres/connection-settings.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
 export { IoThreads, type IoThreadsOptions, type ThreadMemory } from "./threads/io-threads.ts";
 export { loadThreadProgram } from "./threads/main-side/thread-program.ts";

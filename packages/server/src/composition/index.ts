@@ -8,6 +8,7 @@ export {
 } from "./embedded/start-embedded.ts";
 export { PeerServer } from "./peer/peer-server.ts";
 export { readyText, startingText } from "./process/greeting.ts";
+export { noPeers } from "./process/journal-server.ts";
 export { leaveCluster } from "./process/leave-cluster.ts";
 export { startLegacyMachine } from "./process/legacy-machine.ts";
 export { localFacts } from "./process/local-facts.ts";

@@ -7,7 +7,15 @@ export { MemoryNetwork } from "../adapters/memory/index.ts";
 export { DatagramReceiver } from "../adapters/testing/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
 export { plainPasswords } from "../api/v3/testing/index.ts";
-export { type ClientPort, localFacts, obeyTrigger, PeerServer, runServer, startServer } from "../composition/index.ts";
+export {
+  type ClientPort,
+  localFacts,
+  noPeers,
+  obeyTrigger,
+  PeerServer,
+  runServer,
+  startServer,
+} from "../composition/index.ts";
 export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
 export {
   ArchiveError,

@@ -24,7 +24,7 @@ export function checkLockSupport(): void {
   if (existsSync("/etc/alpine-release") || (existsSync(maps) && readFileSync(maps, "utf8").includes("/ld-musl-")))
     throw new Error(
       "a data directory needs Linux with glibc; Alpine and other systems with musl are not supported: " +
-        "use an image based on Debian, such as node:slim",
+        "use an image based on Debian, such as node:slim, or an embedded server without dataDir",
     );
 }
 

@@ -21,7 +21,13 @@ interface NativeLibraries {
 
 type LibraryName = keyof NativeLibraries;
 
-const names: readonly LibraryName[] = ["@node-rs/bcrypt", "lz4-napi", "koffi"];
+/** Each name is spelled out in its call, so that file tracers, such as that of Next.js, find the library. */
+const loaders: Record<LibraryName, () => unknown> = {
+  "@node-rs/bcrypt": () => createRequire(import.meta.url)("@node-rs/bcrypt"),
+  "lz4-napi": () => createRequire(import.meta.url)("lz4-napi"),
+  koffi: () => createRequire(import.meta.url)("koffi"),
+};
+const names = Object.keys(loaders) as LibraryName[];
 const openFiles = "/proc/self/fd";
 const loaded = new Map<LibraryName, unknown>();
 /**
@@ -37,6 +43,13 @@ export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibra
     if (name === "koffi" && isMainThread) process.on("exit", avoidKoffiDeadlock);
   }
   return loaded.get(name) as NativeLibraries[Name];
+}
+
+/** Throws if a library that a request can need is not installed. It loads only those whose addon it cannot find. */
+export function checkNativeLibraries(): void {
+  for (const name of ["@node-rs/bcrypt", "lz4-napi"] as const) {
+    if (!loaded.has(name) && addonFilesOf(name).length === 0) nativeLibrary(name);
+  }
 }
 
 /**
@@ -74,7 +87,7 @@ function avoidKoffiDeadlock(exitCode: number): void {
 
 function load(name: LibraryName): unknown {
   try {
-    return loadAddon(name, (): unknown => createRequire(import.meta.url)(name));
+    return loadAddon(name, loaders[name]);
   } catch (error) {
     const addon = loadRetained(name);
     if (addon === undefined) throw error;

@@ -8,9 +8,9 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
+import type { ConnectionOptions } from "node:tls";
 import { JournalError } from "../../features/journal/index.ts";
 import { type AuthMethod, allowedAuthMethods } from "./required-auth.ts";
-import { searchPathOption } from "./schema-check.ts";
 
 const sslModes = ["disable", "allow", "prefer", "no-verify", "require", "verify-ca", "verify-full"] as const;
 /** The parameters that libpq or `pg` translates to an `sslmode`. */
@@ -93,12 +93,26 @@ export interface PostgresHost {
   readonly port: number;
 }
 
+/** The settings that a program passes together with the URL. */
+export interface PostgresOverrides {
+  /** Values of libpq's keywords. As in `pg`, those in the URL take precedence. */
+  readonly keywords?: Readonly<Partial<Record<Keyword, string | undefined>>>;
+  /** The schema of the tables. It takes precedence over the URL's, which may be meant for the program's own tables. */
+  readonly schema?: string | undefined;
+  /** Returns the password for each new connection, unless the URL has one. */
+  readonly password?: (() => string | Promise<string>) | undefined;
+  /** Node's TLS options, in place of libpq's files, unless the URL names such a file. */
+  readonly tls?: ConnectionOptions | undefined;
+}
+
 /** All settings that are needed to connect to PostgreSQL. */
-export interface ConnectionSettings {
+export interface ConnectionSettings extends Omit<PostgresOverrides, "keywords"> {
   readonly hosts: readonly PostgresHost[];
   readonly user: string;
   readonly database: string;
   readonly sslMode: (typeof sslModes)[number];
+  /** Whether `pg` would check the certificate and its host name with these settings, while libpq does not. */
+  readonly verifiesLessThanPg: boolean;
   /** The authentication methods that the server may ask for. */
   readonly authMethods: readonly AuthMethod[];
   readonly connectTimeoutMs: number;
@@ -116,7 +130,11 @@ function invalid(problem: string): JournalError {
 }
 
 /** Returns the settings for a `postgres://` URL. Throws a `JournalError` if they are invalid. */
-export function readConnectionSettings(url: string, env: Environment): ConnectionSettings {
+export function readConnectionSettings(
+  url: string,
+  env: Environment,
+  overrides: PostgresOverrides = {},
+): ConnectionSettings {
   const home = env["HOME"] ?? homedir();
   const inUrl = keywordsOfUrl(url.trim());
   const service = inUrl.get("service") ?? env[variables.service];
@@ -129,13 +147,14 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
 
   const given: Partial<Record<Keyword, string>> = {};
   for (const [keyword, variable] of Object.entries(variables)) {
-    const value = inUrl.get(keyword) || inService.get(keyword) || env[variable];
+    const value =
+      inUrl.get(keyword) || overrides.keywords?.[keyword as Keyword] || inService.get(keyword) || env[variable];
     if (value) given[keyword as Keyword] = value;
   }
 
-  // Prisma's URLs name `public` by default, also behind poolers that refuse `options`.
-  if (given.schema !== undefined && given.schema !== "public")
-    given.options = `${given.options ?? ""} ${searchPathOption(given.schema)}`.trimStart();
+  // The name also appears inside SQL strings, where these characters would need escapes.
+  const { schema = given.schema } = overrides;
+  if (/['$\\\0]/.test(schema ?? "")) throw invalid(`the schema "${schema}" must not contain ' $ or \\`);
 
   const sslMode = sslModes.find(
     (mode) => mode === (given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer")),
@@ -156,9 +175,19 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
   const hosts = hostsOf(given);
   checkSupported(given, hosts);
 
-  const location = `postgres://${user}@${hosts.map(formatHost).join(",")}/${database}`;
+  const location = `postgres://${user}@${hosts.map(formatHost).join(",")}/${database}${schema ? `?schema=${schema}` : ""}`;
   const connectTimeoutMs = 1000 * (timeoutSeconds > 0 ? timeoutSeconds : 3);
-  return { hosts, user, database, sslMode, authMethods, connectTimeoutMs, home, given, location };
+  const password = inUrl.get("password") ? undefined : overrides.password;
+  const tls = inUrl.has("sslrootcert") || inUrl.has("sslcert") ? undefined : overrides.tls;
+  const verifiesLessThanPg =
+    ["prefer", "require", "verify-ca"].includes(sslMode) &&
+    (given.sslmode ?? given.sslrootcert) !== undefined &&
+    given.sslrootcert !== "system" &&
+    inUrl.get("uselibpqcompat") !== "true" &&
+    tls === undefined;
+
+  const security = { sslMode, authMethods, password, tls, verifiesLessThanPg };
+  return { hosts, user, database, schema, ...security, connectTimeoutMs, home, given, location };
 }
 
 /** Throws for a setting that is invalid, or that libpq would honour and this server cannot. */

@@ -21,6 +21,17 @@ export interface Statement {
   readonly name?: string;
 }
 
+/** Returns a name as a quoted SQL identifier. */
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+/** Qualifies the journal's tables in `text`. Unlike a `search_path`, that also works behind a connection pooler. */
+export function inSchema(text: string, schema: string | undefined): string {
+  if (schema === undefined) return text;
+  return text.replace(/(?<![\w."])etcd_(head|batches|checkpoints|servers|timers)\b/g, `${quoted(schema)}.$&`);
+}
+
 /** Thrown when a statement has failed, or when its outcome is unknown. */
 export class StatementError extends JournalUnavailableError {
   /** The SQLSTATE, if the server has rejected the statement. */
@@ -103,7 +114,8 @@ export class Connection {
   async #query<Row>({ text, name }: Statement, values: readonly unknown[]): Promise<Row[]> {
     const isUsable = this.#open?.socket.destroyed === false && this.#open.host === this.#primary.host;
     const { client, hasSession } = isUsable ? this.#open! : await this.#connect();
-    const query = { text, values: values as unknown[], ...(hasSession && name !== undefined ? { name } : {}) };
+    const sql = inSchema(text, this.#primary.settings.schema);
+    const query = { text: sql, values: values as unknown[], ...(hasSession && name !== undefined ? { name } : {}) };
     this.#isRunning = true;
 
     try {

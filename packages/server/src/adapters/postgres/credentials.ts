@@ -40,7 +40,15 @@ export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSe
 }
 
 /** Returns the TLS options for a server. Throws a `JournalError` if a file that the settings need cannot be read. */
-export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: ConnectionSettings): ConnectionOptions {
+export function tlsOptionsFor({ host }: PostgresHost, settings: ConnectionSettings): ConnectionOptions {
+  const { given, home, sslMode, tls } = settings;
+  const servername = isIP(host) === 0 ? host : undefined;
+  if (tls !== undefined) {
+    const isWaived = sslMode === "no-verify" || (tls.rejectUnauthorized === false && !sslMode.startsWith("verify"));
+    // `pg` makes `key` non-enumerable in an object that the program has also given to it.
+    return { host, servername, ca: systemAndNodeAuthorities(), ...tls, key: tls.key, rejectUnauthorized: !isWaived };
+  }
+
   const fileOf = (keyword: "sslcert" | "sslkey" | "sslrootcert" | "sslcrl", name: string, isNeeded = false) => {
     const path = given[keyword] ?? `${home}/.postgresql/${name}`;
     return isNeeded || existsSync(path) ? readFile(path, keyword) : undefined;
@@ -66,7 +74,7 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
       minVersion: (given.ssl_min_protocol_version ?? "TLSv1.2") as SecureVersion,
       maxVersion: given.ssl_max_protocol_version as SecureVersion | undefined,
     }),
-    servername: isIP(host) === 0 ? host : undefined,
+    servername,
     // As in libpq, each of its modes verifies the chain if there is a root certificate.
     rejectUnauthorized: ca !== undefined && sslMode !== "no-verify",
     checkServerIdentity: (_name, certificate) =>

@@ -3,6 +3,7 @@
  * heartbeats never wait for each other, and opens a fourth while it writes or loads a checkpoint, or trims. The driver
  * is loaded on the first connection.
  */
+import { createHash } from "node:crypto";
 import {
   type AppendRequest,
   type AppendResult,
@@ -18,12 +19,15 @@ import {
   journalFormat,
   type Pulse,
   type ServerRecord,
+  type StoredBatch,
+  type TimerChanges,
+  type Timers,
 } from "../../features/journal/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { compress, decompress } from "./compression.ts";
 import type { OpenConnection } from "./connect.ts";
-import { Connection, type Primary, type Statement, StatementError } from "./connection.ts";
-import { readConnectionSettings } from "./connection-settings.ts";
+import { Connection, inSchema, type Primary, quoted, type Statement, StatementError } from "./connection.ts";
+import { type PostgresOverrides, readConnectionSettings } from "./connection-settings.ts";
 import {
   type BatchRow,
   batchOf,
@@ -37,7 +41,16 @@ import {
   unsigned,
 } from "./rows.ts";
 import { checkSchemas, type Schemas } from "./schema-check.ts";
-import { createTables, hintChannel, lockTimeoutMs, optional, statementsFor, tables, trimStep } from "./statements.ts";
+import {
+  createTables,
+  createTimers,
+  hintChannel,
+  lockTimeoutMs,
+  optional,
+  statementsFor,
+  tables,
+  trimStep,
+} from "./statements.ts";
 
 const sqlStates = {
   uniqueViolation: "23505",
@@ -60,6 +73,26 @@ function hasState(error: unknown, state: string): error is StatementError {
   return error instanceof StatementError && error.state === state;
 }
 
+/**
+ * Returns whether the batches beyond the head are those of another journal. `pg_restore` leaves such rows if a server
+ * has created the tables first: it fails to load the head, and goes on.
+ */
+function hasForeignBatches(head: JournalHead, batches: readonly StoredBatch[]): boolean {
+  const next = batches.find(({ index }) => index > head.index);
+  if (next === undefined) return false;
+
+  const digest = createHash("sha256").update(next.data).digest();
+  return !createHash("sha256").update(head.hash).update(digest).digest().equals(next.hash);
+}
+
+interface PostgresJournalOptions {
+  readonly log: Logger;
+  readonly env?: NodeJS.ProcessEnv;
+  readonly overrides?: PostgresOverrides | undefined;
+  /** Receives the warnings about settings that only a Node service is likely to get wrong. */
+  readonly warn?: (message: string) => void;
+}
+
 /** A journal in PostgreSQL. `JournalDatabase` documents the methods. */
 export class PostgresJournal implements JournalDatabase {
   readonly location: string;
@@ -69,6 +102,8 @@ export class PostgresJournal implements JournalDatabase {
   readonly #control: Connection;
   readonly #bulk: Connection;
   readonly #options: string | undefined;
+  readonly #schema: string | undefined;
+  readonly #warn: (message: string) => void;
   #standbyCheckMs = Number.NEGATIVE_INFINITY;
   #bulkTimer: NodeJS.Timeout | undefined;
   #sql = statementsFor({ isPostgres: false });
@@ -81,15 +116,24 @@ export class PostgresJournal implements JournalDatabase {
   #onHint: Parameters<JournalDatabase["onHint"]>[0] = () => {};
 
   /** Does not connect yet. Throws a `JournalError` if the URL or a `PG*` variable is invalid. */
-  constructor(url: string, { log, env = process.env }: { readonly log: Logger; readonly env?: NodeJS.ProcessEnv }) {
-    const primary: Primary = { settings: readConnectionSettings(url, env), host: undefined };
+  constructor(url: string, { log, env = process.env, overrides, warn = () => {} }: PostgresJournalOptions) {
+    const primary: Primary = { settings: readConnectionSettings(url, env, overrides), host: undefined };
     this.location = primary.settings.location;
     this.#options = primary.settings.given.options;
+    this.#schema = primary.settings.schema;
+    this.#warn = warn;
     this.#log = log;
     this.#writer = new Connection(primary, { silenceMs });
     this.#reader = new Connection(primary, { silenceMs, onOpen: (open) => this.#listen(open) });
     this.#control = new Connection(primary, { silenceMs });
     this.#bulk = new Connection(primary, { silenceMs: bulkSilenceMs });
+
+    if (primary.settings.verifiesLessThanPg) {
+      warn(
+        `sslmode=${primary.settings.sslMode} does not verify the identity of ${this.location}, unlike in pg. ` +
+          "Use sslmode=verify-full, or add uselibpqcompat=true to accept that",
+      );
+    }
   }
 
   get hasHints(): boolean {
@@ -104,7 +148,8 @@ export class PostgresJournal implements JournalDatabase {
     this.#isPostgres = (await this.#tryOptional(optional.probe)) !== undefined;
     this.#sql = statementsFor({ isPostgres: this.#isPostgres });
     const [schemas] = (await this.#tryOptional<Schemas>(optional.schemas)) ?? [];
-    if (schemas !== undefined) checkSchemas(schemas, { location: this.location, options: this.#options });
+    if (schemas !== undefined && this.#schema === undefined)
+      checkSchemas(schemas, { location: this.location, options: this.#options });
 
     const [row] = await this.#control.query<HeadRow>(this.#sql.head).catch((error) => {
       if (hasState(error, sqlStates.noTable)) return [];
@@ -112,9 +157,7 @@ export class PostgresJournal implements JournalDatabase {
     });
     if (row === undefined) return undefined;
 
-    const missing = await this.#tryOptional<{ name: string; privilege: string }>(optional.missingPrivileges, [tables]);
-    if (missing?.[0] !== undefined)
-      throw this.#noPrivilege(`no ${missing[0].privilege} privilege on ${missing[0].name}`);
+    await this.#checkPrivileges(tables);
 
     const [durability = {}] = (await this.#tryOptional<Record<string, string>>(optional.durability)) ?? [];
     for (const setting of Object.keys(durability).filter((name) => durability[name] === "off"))
@@ -126,22 +169,22 @@ export class PostgresJournal implements JournalDatabase {
   async create(initial: Parameters<JournalDatabase["create"]>[0]): Promise<void> {
     const values = [journalFormat, signed(initial.clusterId), initial.hash, initial.stopReason];
     try {
-      for (const statement of createTables) {
-        // IF NOT EXISTS fails if another server creates the table concurrently. That server has committed by then, so
-        // retry once.
-        await this.#control.query(statement).catch(() => this.#control.query(statement));
-      }
+      if (this.#schema !== undefined) await this.#createSchema(this.#schema);
+      for (const statement of createTables) await this.#createObject(statement);
+      if ((await this.#control.query(this.#sql.batchWithoutHead)).length > 0)
+        throw new JournalUnavailableError("etcd_batches has rows, but etcd_head has none: a restore is not complete");
+
       for (const statement of optional.tuning) await this.#tryOptional(statement);
       // A revocation fails if another server changes the same table at that moment. That server revokes afterwards.
-      await this.#tryOptional(optional.revokeDefaultGrants);
+      await this.#tryOptional(optional.revokeDefaultGrants(tables));
       if (initial.compactsByDefault) await this.#tryOptional(optional.createCompactingHead, values);
       await this.#control.query(this.#sql.createHead, values);
     } catch (error) {
       if (!hasState(error, sqlStates.noPrivilege) && !hasState(error, sqlStates.noSchema)) throw error;
       throw new JournalError(
         `cannot create the journal's tables at ${this.location}: ${error.message}. ` +
-          "The first schema of the search_path must exist, and the user needs CREATE and USAGE on it: " +
-          "GRANT CREATE, USAGE ON SCHEMA public TO the user, or make it the database's owner",
+          "The schema must exist, and the user needs CREATE and USAGE on it: " +
+          `GRANT CREATE, USAGE ON SCHEMA ${this.#schema ?? "public"} TO the user, or make it the database's owner`,
       );
     }
   }
@@ -186,8 +229,8 @@ export class PostgresJournal implements JournalDatabase {
 
   async read(afterIndex: number): Promise<JournalReading> {
     const rows = await this.#reader.query<ReadRow>(this.#sql.read, [afterIndex]).catch((error) => {
-      if (hasState(error, sqlStates.noTable)) return [];
-      throw error;
+      if (!hasState(error, sqlStates.noTable)) throw error;
+      throw new JournalError(`the journal at ${this.location} has been deleted: ${error.message}`);
     });
     const [first] = rows;
     if (first === undefined) throw new JournalError(`the journal at ${this.location} has been deleted`);
@@ -204,11 +247,54 @@ export class PostgresJournal implements JournalDatabase {
       return [{ ...batch, data: decompress(data, Number(size)) }];
     });
     batches.sort((left, right) => left.index - right.index);
-    return { head: headOf(first), batches, origin: await this.#originOf(first) };
+
+    const head = headOf(first);
+    // A reader that is ahead of the head does not get the batch that follows the head.
+    if (afterIndex <= head.index && hasForeignBatches(head, batches)) {
+      await this.#control.query(this.#sql.deleteBeyondHead);
+      throw new JournalUnavailableError("deleted the batches of another journal, which a restore had added");
+    }
+
+    return { head, batches, origin: await this.#originOf(first) };
   }
 
   async stopJournal(clusterId: bigint, reason: string): Promise<void> {
     await this.#control.query(this.#sql.stop, [signed(clusterId), reason]);
+  }
+
+  async resumeJournal(reason: string): Promise<void> {
+    await this.#control.query(this.#sql.resume, [reason]);
+  }
+
+  async readTimers(): Promise<Timers> {
+    const read = () => this.#control.query<Record<"name" | "value" | "seconds", string>>(this.#sql.readTimers);
+    await this.#checkPrivileges(["etcd_timers"]);
+
+    try {
+      const rows = await read().catch(async (error) => {
+        if (!hasState(error, sqlStates.noTable)) throw error;
+        await this.#createObject(createTimers);
+        await this.#tryOptional(optional.revokeDefaultGrants(["etcd_timers"]));
+        return read();
+      });
+      return new Map(rows.map(({ name, value, seconds }) => [name, { value, ageMs: 1000 * Number(seconds) }]));
+    } catch (error) {
+      if (!hasState(error, sqlStates.noPrivilege)) throw error;
+      throw new JournalError(
+        `cannot create the table etcd_timers at ${this.location}: ${error.message}. Grant CREATE on the schema`,
+      );
+    }
+  }
+
+  async writeTimers(changes: TimerChanges, term?: number): Promise<boolean> {
+    try {
+      const rows = await this.#writer.query(this.#sql.writeTimers, [[...changes.keys()], [...changes.values()], term]);
+      return rows.length > 0;
+    } catch (error) {
+      // If the table has been dropped, it holds no outdated timer either, so renewals can go on.
+      if (hasState(error, sqlStates.noTable)) return true;
+      throw await this.#afterFailedWrite(error);
+    }
   }
 
   async heartbeat({ id, session, info, ttlMs, takesOver }: Heartbeat): Promise<readonly ServerRecord[] | "taken"> {
@@ -290,6 +376,28 @@ export class PostgresJournal implements JournalDatabase {
     return this.#origin;
   }
 
+  /** Creates the schema unless it exists. Even with IF NOT EXISTS, the statement needs a privilege on the database. */
+  async #createSchema(schema: string): Promise<void> {
+    const found = await this.#control.query({ text: "SELECT 1 FROM pg_namespace WHERE nspname = $1" }, [schema]);
+    if (found.length === 0) await this.#createObject({ text: `CREATE SCHEMA IF NOT EXISTS ${quoted(schema)}` });
+
+    const [other] = (await this.#tryOptional<{ name: string }>(optional.defaultSchema)) ?? [];
+    if (other !== undefined && other.name !== schema)
+      this.#warn(`the new journal in schema ${schema} shares no keys or locks with the one in schema ${other.name}`);
+  }
+
+  /** IF NOT EXISTS fails if another server creates the object concurrently. That one has committed by the retry. */
+  async #createObject(statement: Statement): Promise<void> {
+    await this.#control.query(statement).catch(() => this.#control.query(statement));
+  }
+
+  async #checkPrivileges(names: readonly string[]): Promise<void> {
+    type Row = { name: string; privilege: string };
+    const qualified = names.map((name) => inSchema(name, this.#schema));
+    const [missing] = (await this.#tryOptional<Row>(optional.missingPrivileges, [qualified])) ?? [];
+    if (missing !== undefined) throw this.#noPrivilege(`no ${missing.privilege} privilege on ${missing.name}`, names);
+  }
+
   async #queryBulk<Row>(statement: Statement, values?: readonly unknown[]): Promise<Row[]> {
     clearTimeout(this.#bulkTimer);
     try {
@@ -352,10 +460,10 @@ export class PostgresJournal implements JournalDatabase {
     );
   }
 
-  #noPrivilege(cause: string): JournalError {
+  #noPrivilege(cause: string, names: readonly string[] = tables): JournalError {
     return new JournalError(
       `cannot use the journal at ${this.location}: ${cause}. ` +
-        `Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${tables.join(", ")} TO the user`,
+        `Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${inSchema(names.join(", "), this.#schema)} TO the user`,
     );
   }
 }

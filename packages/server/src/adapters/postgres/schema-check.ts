@@ -7,11 +7,6 @@ export interface Schemas {
   readonly found: string | null;
 }
 
-/** Returns the word of libpq's `options` that makes `schema` the only schema of the `search_path`. */
-export function searchPathOption(schema: string): string {
-  return `-csearch_path="${schema.replaceAll('"', '""')}"`.replace(/[\s\\]/g, "\\$&");
-}
-
 /** Returns the first schema of the `search_path` in libpq's `options`, or undefined if they name none. */
 function requestedSchema(options: string): string | undefined {
   const words = (options.match(/(?:\\.|\S)+/g) ?? []).map((word) => word.replace(/\\(.)/g, "$1"));

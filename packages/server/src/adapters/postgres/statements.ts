@@ -9,7 +9,7 @@
  */
 import type { Statement } from "./connection.ts";
 
-/** The names of the journal's tables, in the first schema of the `search_path`. */
+/** The names of the journal's tables that every server needs. `inSchema` qualifies them. */
 export const tables = ["etcd_head", "etcd_batches", "etcd_checkpoints", "etcd_servers"] as const;
 
 /** The statements that create the tables. `etcd_head` comes last, so if it exists, all tables do. */
@@ -29,6 +29,12 @@ export const createTables = [
     last_index bigint NOT NULL DEFAULT 0, appended_bytes bigint NOT NULL DEFAULT 0, hash bytea NOT NULL,
     compacts_by_default boolean)`,
 ].map((text): Statement => ({ text }));
+
+/** Creates the table of timers. Only embedded servers use it, and add it to an existing journal. */
+export const createTimers: Statement = {
+  text: `CREATE TABLE IF NOT EXISTS etcd_timers (
+    name text PRIMARY KEY, value text NOT NULL, started_at timestamptz NOT NULL)`,
+};
 
 /** The NOTIFY channel for hints that a batch was appended. Their payload is `cluster:writer:index`. */
 export const hintChannel = "etcd_journal";
@@ -118,15 +124,9 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
       text: `DELETE FROM etcd_servers WHERE ((id = $1 AND session = $2) OR expires_at < now() - interval '1 minute')
         AND ${isPostgres ? withoutWaiting : "true"}`,
     },
-    createHead: {
-      text:
-        "INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason) VALUES (1, $1, $2, " +
-        "$3, $4) ON CONFLICT (id) DO NOTHING",
-    },
-    stop: {
-      text: `UPDATE etcd_head SET stop_reason = $2 WHERE cluster_id = $1 AND stop_reason IS NULL AND ${bounded}`,
-    },
+    ...headStatements(bounded),
     ...checkpointStatements(bounded),
+    ...timerStatements(bounded),
   } satisfies Record<string, Statement>;
 }
 
@@ -149,6 +149,40 @@ function pulseStatement({ bounded, instance }: { readonly bounded: string; reado
       SELECT probed.*, EXISTS (SELECT 1 FROM own) AS has_row, other.id AS other_id, other.session, other.info,
         extract(epoch FROM other.expires_at - now()) AS left_seconds
       FROM probed LEFT JOIN etcd_servers other ON other.id <> $1::bigint AND other.expires_at > now()`,
+  };
+}
+
+function headStatements(bounded: string) {
+  return {
+    createHead: {
+      text:
+        "INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason) VALUES (1, $1, $2, " +
+        "$3, $4) ON CONFLICT (id) DO NOTHING",
+    },
+    stop: {
+      text: `UPDATE etcd_head SET stop_reason = $2 WHERE cluster_id = $1 AND stop_reason IS NULL AND ${bounded}`,
+    },
+    resume: { text: `UPDATE etcd_head SET stop_reason = NULL WHERE stop_reason = $1 AND ${bounded}` },
+    batchWithoutHead: { text: "SELECT 1 FROM etcd_batches WHERE NOT EXISTS (SELECT 1 FROM etcd_head) LIMIT 1" },
+    deleteBeyondHead: { text: "DELETE FROM etcd_batches WHERE last_index > (SELECT last_index FROM etcd_head)" },
+  };
+}
+
+function timerStatements(bounded: string) {
+  return {
+    readTimers: { text: "SELECT name, value, extract(epoch FROM now() - started_at) AS seconds FROM etcd_timers" },
+    // The head's row lock orders this statement with the append that begins the next term.
+    writeTimers: {
+      name: "etcd_write_timers",
+      text: `WITH head AS (
+          UPDATE etcd_head SET format = format WHERE id = 1 AND term = coalesce($3::bigint, term) AND ${bounded} RETURNING id),
+        changes AS (SELECT name, value FROM head, unnest($1::text[], $2::text[]) given (name, value)),
+        deleted AS (DELETE FROM etcd_timers WHERE name IN (SELECT name FROM changes WHERE value IS NULL)),
+        started AS (
+          INSERT INTO etcd_timers AS kept SELECT name, value, now() FROM changes WHERE value IS NOT NULL
+          ON CONFLICT (name) DO UPDATE SET value = excluded.value, started_at = greatest(kept.started_at, now()))
+        SELECT id FROM head`,
+    },
   };
 }
 
@@ -217,14 +251,18 @@ export const optional = {
       VALUES (1, $1, $2, $3, $4, true) ON CONFLICT (id) DO NOTHING`,
   },
   /** Revokes what `ALTER DEFAULT PRIVILEGES` has granted on new tables, such as to the roles of a public data API. */
-  revokeDefaultGrants: {
+  revokeDefaultGrants: (names: readonly string[]): Statement => ({
     text: `DO $$ DECLARE name text; BEGIN
       FOR name IN
         SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
         FROM pg_class JOIN pg_default_acl ON defaclrole = relowner AND defaclnamespace IN (0, relnamespace), aclexplode(defaclacl)
-        WHERE pg_class.oid = 'etcd_head'::regclass AND defaclobjtype = 'r' AND grantee <> relowner
-      LOOP EXECUTE 'REVOKE ALL ON ${tables.join(", ")} FROM ' || name; END LOOP;
+        WHERE pg_class.oid = '${names[0]}'::regclass AND defaclobjtype = 'r' AND grantee <> relowner
+      LOOP EXECUTE 'REVOKE ALL ON ${names.join(", ")} FROM ' || name; END LOOP;
     END $$`,
+  }),
+  /** Selects the schema of the journal that a server without the setting `schema` would use. */
+  defaultSchema: {
+    text: `SELECT relnamespace::regnamespace AS name FROM pg_class WHERE oid = to_regclass('"etcd_head"')`,
   },
   awaitedStandbys: {
     text:

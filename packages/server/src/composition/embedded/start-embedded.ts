@@ -3,8 +3,10 @@
  * Members of one `EmbeddedWorld` share a clock and an in-memory network. Data is in memory too, unless a data directory
  * is given.
  */
+
 import { type ByteStream, streamPair } from "@etcd-ts/wire";
 import {
+  checkNativeLibraries,
   LeapingClock,
   MemoryNetwork,
   NodeClock,
@@ -27,6 +29,7 @@ import { noPeers } from "../process/journal-server.ts";
 import { endingTexts } from "../process/run-server.ts";
 import { startServer } from "../process/start-server.ts";
 import { withDefaultCompaction } from "./default-compaction.ts";
+import { type EmbeddedJournalOptions, inEmbeddedTerms, journalPlaceOf } from "./embedded-journal.ts";
 import { LockTimeoutDisk } from "./lock-timeout-disk.ts";
 
 /** Polling interval while waiting for leases that expired in a `leap` to be revoked through the Raft log. */
@@ -63,7 +66,7 @@ export interface MemoryData {
 }
 
 /** Options of an embedded member, all of them optional. */
-export interface EmbeddedOptions {
+export interface EmbeddedOptions extends EmbeddedJournalOptions {
   /** Flags of `etcd` by name, without dashes. */
   readonly flags?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
@@ -87,9 +90,6 @@ export interface EmbeddedOptions {
    * works even if the start then fails.
    */
   readonly onOpen?: ((copyData: EmbeddedMember["copyData"]) => void) | undefined;
-  /** Receives a warning if the start has to wait because another server uses the data directory. */
-  readonly warn?: ((message: string) => void) | undefined;
-  readonly log?: Logger | undefined;
   /** Called on a fatal error, after which the member no longer serves requests. */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -99,6 +99,8 @@ export interface EmbeddedMember {
   readonly member: FullMember;
   /** URLs for clients outside this program. Empty if the member does not listen. */
   readonly urls: readonly string[];
+  /** Resolves if the member has stopped serving after a database failover, and must be stopped and started again. */
+  readonly stale: Promise<unknown> | undefined;
   /** Returns an in-process client connection, which uses no socket. */
   connect(): ByteStream;
   /** Returns a copy of the current data; undefined if the member uses a data directory. */
@@ -117,6 +119,13 @@ const segmentSizeBytes = 250_000;
  * unavailable.
  */
 export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
+  checkNativeLibraries();
+
+  const onFatal = (error: Error) => options.onFatal?.(inEmbeddedTerms(error));
+  return start(world, { ...options, onFatal }).catch((error) => Promise.reject(inEmbeddedTerms(error)));
+}
+
+async function start(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
   const { dataDir, warn, flags = {}, log = silentLogger } = options;
   const { clock, random } = world;
   const config = configOf(options);
@@ -137,6 +146,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     metrics,
     place: {
       peers: config.journal === undefined ? peersIn(world) : noPeers,
+      journal: config.journal && journalPlaceOf(config.journal.url, options),
       cancelled,
       connectionClock: world.connectionClock,
       ...(disk === undefined ? memory.place : {}),
@@ -144,8 +154,11 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     runtime: runtimeVersion,
     onFatal: (error) => options.onFatal?.(error),
   });
-  if ("ending" in server) throw new Error(endingTexts[server.ending]);
-  void server.ended.then(() => server.stop(0));
+  if ("ending" in server) {
+    if (config.journal === undefined) throw new Error(endingTexts[server.ending]);
+    return start(world, { ...options, data: memory.copyData() });
+  }
+  if (config.journal === undefined) void server.ended.then(() => server.stop(0));
 
   const urls = server.clientAddresses.map((address, at) => `${config.listenClientUrls[at]!.scheme}://${address}`);
   try {
@@ -163,6 +176,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
   return {
     member: server.member,
     urls,
+    stale: config.journal && server.ended,
     connect: () => {
       const [near, far] = streamPair(world.connectionClock);
       server.accept(far);

@@ -6,6 +6,7 @@ import { openSha256, PostgresJournal } from "../../adapters/index.ts";
 import type { JournalConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 import { type FullMember, startJournalMember } from "../../features/index.ts";
+import type { JournalStart } from "../../features/journal/index.ts";
 import type { MemberOptions } from "../../member/index.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 
@@ -21,15 +22,33 @@ export const noPeers: PeerSide = {
   close: async () => {},
 };
 
-/** Starts a member on the configured journal. */
+/** The database and the settings of a journal server that is embedded or simulated. */
+export type JournalPlace = Pick<JournalStart, "database" | "embedded">;
+
+interface JournalServerParts extends Pick<JournalStart, "onFatal"> {
+  readonly ports: FullMemberPorts;
+  readonly options: MemberOptions;
+  readonly place: JournalPlace | undefined;
+}
+
+/** Starts a member on the configured journal. `ending` reports that the server must be started again. */
 export async function startOnJournal(
   { url, ...settings }: JournalConfig,
-  {
-    ports,
-    options,
-    onFatal,
-  }: { readonly ports: FullMemberPorts; readonly options: MemberOptions; onFatal(error: Error): void },
-): Promise<FullMember> {
-  const database = new PostgresJournal(url, ports);
-  return startJournalMember(ports, options, { ...settings, database, openDigest: openSha256, onFatal });
+  { ports, options, place, onFatal }: JournalServerParts,
+): Promise<{ member: FullMember; ending: { ended: Promise<"restart">; isEnding: boolean } }> {
+  let onStale: (() => void) | undefined;
+  const ended = new Promise<"restart">((resolve) => {
+    // An archive may already have the lost log indexes, and would miss the entries that reuse them.
+    if (ports.backup !== undefined) return;
+
+    onStale = () => {
+      ending.isEnding = true;
+      resolve("restart");
+    };
+  });
+  const ending = { ended, isEnding: false };
+
+  const database = place?.database ?? new PostgresJournal(url, ports);
+  const start = { ...settings, ...place, database, openDigest: openSha256, onFatal, onStale };
+  return { member: await startJournalMember(ports, options, start), ending };
 }

@@ -32,7 +32,7 @@ import { listenWhileWaiting } from "../client/waiting-listeners.ts";
 import { discoveryPorts } from "../peer/discovery-ports.ts";
 import { createPeerPages } from "../peer/peer-pages.ts";
 import { PeerServer, type PeerSide } from "../peer/peer-server.ts";
-import { noPeers, startOnJournal } from "./journal-server.ts";
+import { type JournalPlace, noPeers, startOnJournal } from "./journal-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
 import { localFacts } from "./local-facts.ts";
@@ -69,6 +69,7 @@ export interface ServerPlace {
   readonly connectionClock: Clock;
   /** A promise whose rejection cancels the start while the member waits for a quorum. */
   readonly cancelled?: Promise<never>;
+  readonly journal?: JournalPlace | undefined;
   readonly openArchive?: typeof openArchive;
   /** Returns the ports that the member gets in place of `ports`. */
   adaptPorts?(ports: FullMemberPorts): FullMemberPorts;
@@ -121,7 +122,7 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
     (config.journal === undefined ? await PeerServer.open({ config, tlsStatus, ...ports }) : noPeers);
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), ownVersion: parts.ownVersion, walTuning: parts.place?.walTuning ?? {} };
-  const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options });
+  const { member, joining, ending = joining } = await startMemberBehind(peers, { ...parts, passwords, options });
   audit?.observe(member);
   parts.place?.onMember?.(member);
   joining?.run(member);
@@ -145,11 +146,11 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
   const accept = (stream: ByteStream) => clients.accept(stream);
   parts.place?.onClientPort?.({ accept, isOpen: () => listeners.isOpen });
 
-  const ended = joining?.ended ?? new Promise<never>(() => {});
+  const ended = ending?.ended ?? new Promise<never>(() => {});
   const open = async () => {
     declareVersions(member, parts);
     await Promise.race([publish(member, parts), ended, listeners.openWhenIsolated()]);
-    if (joining?.isEnding) return;
+    if (ending?.isEnding) return;
 
     // An operator may need the client port to end a pause of writes.
     const recording = recordLegacyMachine(member, { config, ...ports });
@@ -162,10 +163,10 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
     keeper?.start();
   };
   const failure = await open().catch((error: Error) => error);
-  if (failure !== undefined || joining?.isEnding) {
+  if (failure !== undefined || ending?.isEnding) {
     await listeners.giveUp();
     await stop(0);
-    if (failure !== undefined && !joining?.isEnding) throw failure;
+    if (failure !== undefined && !ending?.isEnding) throw failure;
     return { ending: await ended, peerUrls: peerUrlsOfOthers(member) };
   }
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
@@ -237,7 +238,11 @@ function memberOptions(config: ServerConfig): JoiningOptions {
 async function startMemberBehind(
   peers: PeerSide,
   parts: ServerParts & { readonly passwords: Passwords; readonly options: JoiningOptions },
-): Promise<{ readonly member: FullMember; readonly joining?: Joining<FullMemberPorts, FullMember> }> {
+): Promise<{
+  readonly member: FullMember;
+  readonly joining?: Joining<FullMemberPorts, FullMember>;
+  readonly ending?: Pick<Running, "ended"> & { readonly isEnding: boolean };
+}> {
   const { config, ports, passwords, options, onFatal } = parts;
   const memberPorts: FullMemberPorts = {
     ...ports,
@@ -261,7 +266,7 @@ async function startMemberBehind(
     const own = { ...memberPorts, initialAuth, backup: await openBackup(config, parts.place?.openArchive) };
     const all = parts.place?.adaptPorts?.(own) ?? own;
     if (config.journal !== undefined)
-      return { member: await startOnJournal(config.journal, { ports: all, options, onFatal }) };
+      return await startOnJournal(config.journal, { ports: all, options, place: parts.place?.journal, onFatal });
     const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
     listenWhileWaiting(joining.waiting, { config, ...ports });
     peers.serveEarly?.(joining);

@@ -44,14 +44,14 @@ export interface CheckpointerParts {
 export class Checkpointer {
   readonly #parts: CheckpointerParts;
   #running: Promise<void> | undefined;
-  #notBeforeMs: number;
+  /** The first checkpoint does not wait for the interval, which may be longer than any process lives. */
+  #notBeforeMs = 0;
   #sweepAtMs = 0;
   /** The index of this server's last checkpoint, which `journal.head` may not show yet. */
   #writtenIndex = 0;
 
   constructor(parts: CheckpointerParts) {
     this.#parts = parts;
-    this.#notBeforeMs = parts.local.ports.clock.nowMs() + parts.intervalMs;
   }
 
   /** Starts a checkpoint or cleanup if one is due. Call it on every tick. */
@@ -74,6 +74,15 @@ export class Checkpointer {
       .finally(() => {
         this.#running = undefined;
       });
+  }
+
+  /** Writes a checkpoint if one is due, and resolves when that has ended. */
+  async finishDue(): Promise<void> {
+    if (!this.#isDue(this.#parts.journal.head)) return;
+
+    await this.#running;
+    this.tick();
+    await this.#running;
   }
 
   /** Resolves when no view of the store is open. Close the database first, to abort a checkpoint in progress. */

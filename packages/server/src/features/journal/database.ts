@@ -67,6 +67,17 @@ export interface JournalOrigin {
   readonly instance: string;
 }
 
+/** Returns a key that changes with each failover or restore of a database, but not with a restart. */
+export function historyOf(origin: JournalOrigin | undefined): string {
+  return `${origin?.tables}/${origin?.timeline}`;
+}
+
+/** Named values, each with the time since it was written, on the database's clock. They are not part of the log. */
+export type Timers = ReadonlyMap<string, { readonly value: string; readonly ageMs: number }>;
+
+/** Maps the name of a timer to the value with which it restarts, or to undefined if it is to be deleted. */
+export type TimerChanges = Map<string, string | undefined>;
+
 /** A batch to append. `writer` and `sequence` identify it: it is stored at most once, however often it is sent. */
 export interface AppendRequest {
   readonly clusterId: bigint;
@@ -182,6 +193,12 @@ export interface JournalDatabase {
   read(afterIndex: number): Promise<JournalReading>;
   /** Stops the journal by setting its stop reason, unless it already has one. */
   stopJournal(clusterId: bigint, reason: string): Promise<void>;
+  /** Clears the journal's stop reason, if it is `reason`. */
+  resumeJournal(reason: string): Promise<void>;
+  /** Returns all timers, and creates their table if necessary. A missing privilege is a `JournalError`. */
+  readTimers(): Promise<Timers>;
+  /** Changes timers, as durably as an append. Returns false, and changes nothing, if `term` is given and is over. */
+  writeTimers(changes: TimerChanges, term?: number): Promise<boolean>;
   /**
    * Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID.
    */

@@ -31,6 +31,7 @@ export function stoppedError(location: string, reason: string): JournalError {
   const advice =
     reason === restoringReason
       ? 'Wait for "etcdutl snapshot restore", or run it again if it was interrupted'
-      : 'No server can use it until you follow "Recover from lost entries" in docs/journal.md';
+      : 'No server can use it until you follow "Recover from lost entries" in docs/journal.md, ' +
+        "or start an embedded server with the option acceptDataLoss";
   return new JournalError(`the journal at ${location} is stopped: ${reason}. ${advice}`);
 }

@@ -17,6 +17,8 @@ export {
   type Pulse,
   type ServerRecord,
   type StoredBatch,
+  type TimerChanges,
+  type Timers,
 } from "./database.ts";
 export { JournalLog } from "./journal-log.ts";
 export { readPosition } from "./position-record.ts";

@@ -23,6 +23,7 @@ import {
 } from "../../member/index.ts";
 import { type PeerRelease, type PeerRequest, type PeerResponse, releaseHeader } from "../../ports/index.ts";
 import type { TokenDigests } from "../../state/auth/index.ts";
+import type { EmbeddedDuties } from "./embedded-duties.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers, ServerInfo } from "./live-servers.ts";
 import type { Mailbox } from "./mailbox.ts";
@@ -37,6 +38,7 @@ export interface JournalClusterParts {
   readonly servers: Pick<LiveServers, "others">;
   readonly mailbox: Pick<Mailbox, "request">;
   readonly tokenDigests: TokenDigests;
+  readonly duties: EmbeddedDuties | undefined;
   readonly timeoutMs: number;
 }
 
@@ -112,12 +114,14 @@ export class JournalCluster implements ClusterOperations {
         core.leader.isSelf &&
         (await new Promise((done) => core.requests.confirmQuorum(done))) === undefined &&
         core.leader.isSelf,
+      recordRenewal: (id) => parts.duties?.timers?.restart(id),
       proposeCheckpoint: (request, done) => core.requests.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.leases = { renew: (id) => this.#leaseCalls.renew(id), timeToLive: (id, what) => this.#timeToLive(id, what) };
     this.leadership = {
       moveTo: (target) => this.#moveLeader(target),
-      transferToSuccessor: () => this.#transferToSuccessor(),
+      // An embedded successor may be about to exit too, and a term that it never notices would restart all TTLs.
+      transferToSuccessor: () => parts.duties?.finishOverdue() ?? this.#transferToSuccessor(),
     };
 
     // Report the connection to the leader as always up: with a journal, no request passes through the leader, so a lost

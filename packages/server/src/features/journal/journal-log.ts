@@ -10,7 +10,7 @@
  * missed. Between ticks, `PollSchedule` chooses between change hints and extra polls.
  */
 
-import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
+import { type Entry, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import { assert, required } from "../../lib/assert.ts";
 import {
   type LocalState,
@@ -23,11 +23,21 @@ import type { OpenDigest } from "../../ports/index.ts";
 import type { WantedEntries } from "../../storage/wal/index.ts";
 import { Appender } from "./appender.ts";
 import { decodeBatch, initialHash, recordKinds } from "./batch.ts";
-import type { JournalDatabase, JournalHead, JournalPosition, JournalUnavailableError, Pulse } from "./database.ts";
+import { anchorsAfter, entriesOf } from "./batch-entries.ts";
+import type {
+  JournalDatabase,
+  JournalHead,
+  JournalOrigin,
+  JournalPosition,
+  JournalUnavailableError,
+  Pulse,
+} from "./database.ts";
 import { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
+import { livenessMs, pulseValidityMs } from "./liveness.ts";
+import type { SurvivedLosses } from "./lost-entries.ts";
 import { PollSchedule } from "./poll-schedule.ts";
-import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
+import { readAnchors, readOrigin, readPosition, writeAnchors, writeOrigin, writePosition } from "./position-record.ts";
 import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
@@ -42,26 +52,11 @@ const entryOverheadBytes = 128;
 
 /** A group of entries that was read from the journal and is not fully applied yet. */
 interface Delivery {
+  readonly batches: readonly VerifiedBatch[];
   readonly entries: readonly Entry[];
   /** The journal position after the last entry. */
   readonly last: JournalPosition;
   readonly committedAfterMs: number;
-}
-
-/**
- * Returns the liveness timeout in milliseconds. A server counts as live for this long after a heartbeat, and keeps its
- * leader for this long without contact with the database.
- */
-export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
-  return 2 * electionMs;
-}
-
-/**
- * Returns how long a pulse stands in for heartbeats and polls. That is a little longer than the time between two
- * pulses, so the separate statements resume as soon as one is late.
- */
-export function pulseValidityMs(options: { readonly electionMs: number }): number {
-  return 0.35 * livenessMs(options);
 }
 
 /** Dependencies and callbacks of `JournalLog`. */
@@ -72,6 +67,7 @@ export interface JournalLogParts {
   readonly metrics: JournalMetrics;
   /** The journal head when this server started. Messages up to that position are not delivered. */
   readonly head: JournalHead;
+  readonly survivedLosses: SurvivedLosses;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
   /** Sends a pulse. Returns undefined, and sends nothing, if this server needs separate heartbeats at the moment. */
@@ -88,6 +84,11 @@ export class JournalLog implements ReplicatedLog {
   readonly leader: JournalLeader;
   /** Resolves once a read has shown that the journal contains this server's history. */
   readonly verified: Promise<void>;
+  /** The last time at which this server was without contact to the database, after it had started. */
+  outageMs = Number.NEGATIVE_INFINITY;
+  /** The last failure of a database operation, and its time. */
+  lastFailure: { readonly message: string; readonly timeMs: number } | undefined;
+  isStopped = false;
   readonly #parts: JournalLogParts;
   readonly #appender: Appender;
   readonly #tail: Tail;
@@ -119,7 +120,6 @@ export class JournalLog implements ReplicatedLog {
   #milestone: { readonly index: number; readonly timeMs: number } | undefined;
   #contactMs = 0;
   #warnedMs: number | undefined;
-  #isStopped = false;
 
   constructor(parts: JournalLogParts) {
     this.#parts = parts;
@@ -147,6 +147,7 @@ export class JournalLog implements ReplicatedLog {
         ...shared,
         serverName: `${options.name} (${memberId.toString(16)})`,
         appliedOrigin: () => readOrigin(state.backend),
+        anchors: () => this.#anchors(),
         isPaused: () => this.#isBusy && this.#busyBytes >= busyBytesMax,
         deliver: (batches) => this.#deliverInParts(batches),
         loadCheckpoint: (head) => this.#loadCheckpoint(head),
@@ -201,6 +202,11 @@ export class JournalLog implements ReplicatedLog {
     return this.#head;
   }
 
+  /** The database in which this server has last verified its history. */
+  get origin(): JournalOrigin | undefined {
+    return this.#tail.origin;
+  }
+
   /** Whether everything that was proposed or sent has been appended or abandoned. */
   get isFlushed(): boolean {
     return this.#appender.isIdle;
@@ -235,6 +241,11 @@ export class JournalLog implements ReplicatedLog {
   get #storedPosition(): JournalPosition {
     const { local, openDigest, head } = this.#parts;
     return readPosition(local.state.backend) ?? { index: 0, hash: initialHash(openDigest, head.clusterId) };
+  }
+
+  async #anchors(): Promise<readonly JournalPosition[]> {
+    await this.#consumer.paused?.();
+    return readAnchors(this.#parts.local.state.backend, this.#tail.position);
   }
 
   #storePosition(position: JournalPosition): void {
@@ -295,7 +306,7 @@ export class JournalLog implements ReplicatedLog {
   }
 
   tick(): void {
-    if (this.#isStopped) return;
+    if (this.isStopped) return;
     this.#checkContact();
     this.#writes.probe();
 
@@ -306,7 +317,7 @@ export class JournalLog implements ReplicatedLog {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.isStopped = true;
     this.#polls.stop();
     this.#appender.stop();
     this.#tail.stop();
@@ -333,8 +344,9 @@ export class JournalLog implements ReplicatedLog {
   reportUnavailable(error: JournalUnavailableError): void {
     const { clock, log } = this.#parts.local.ports;
     const { metrics, database } = this.#parts;
-    if (this.#isStopped) return;
+    if (this.isStopped) return;
     metrics.failures.inc();
+    this.lastFailure = { message: error.message, timeMs: clock.nowMs() };
     if (this.#warnedMs !== undefined && clock.nowMs() - this.#warnedMs < warningPauseMs) return;
     this.#warnedMs = clock.nowMs();
     log.warn("journal operation failed; retrying", { journal: database.location, error: error.message });
@@ -351,6 +363,7 @@ export class JournalLog implements ReplicatedLog {
 
   #checkContact(): void {
     const hasContact = this.#contactAgeMs <= livenessMs(this.#parts.local.options) && this.isWritable;
+    if (!hasContact && this.#contactMs > 0) this.outageMs = this.#parts.local.ports.clock.nowMs();
     if (this.leader.isCurrent && !hasContact) this.#lose();
   }
 
@@ -392,7 +405,7 @@ export class JournalLog implements ReplicatedLog {
     const milestoneIndex = this.#milestone?.index ?? 0;
     const earlier = batches.filter(({ index }) => index <= milestoneIndex);
     if (earlier.length > 0) this.#deliver(earlier);
-    if (earlier.length === batches.length || this.#isStopped) return;
+    if (earlier.length === batches.length || this.isStopped) return;
     this.#passMilestone(milestoneIndex);
     this.#deliver(batches.slice(earlier.length));
   }
@@ -407,21 +420,25 @@ export class JournalLog implements ReplicatedLog {
     if (!this.#isBusy) this.#busyBytes = 0;
     else for (const { data } of entries) this.#busyBytes += data.length + entryOverheadBytes;
 
-    if (this.#deliveries.push({ entries, last, committedAfterMs: this.#completeMs }) === 1) {
+    if (this.#deliveries.push({ batches, entries, last, committedAfterMs: this.#completeMs }) === 1) {
       this.#applyQueued();
       this.#consumer.paused?.()?.catch(this.#parts.local.events.failed.emit);
     }
 
-    if (this.#isStopped) return;
+    if (this.isStopped) return;
     this.leader.observe(last);
     for (const message of messages) onMessage(message);
     this.#polls.onChanged();
   }
 
   #applyQueued(): void {
-    while (this.#deliveries.length > 0 && !this.#isStopped) {
-      const { entries, last } = this.#firstDelivery;
+    const { state, options } = this.#parts.local;
+    while (this.#deliveries.length > 0 && !this.isStopped) {
+      const { batches, entries, last } = this.#firstDelivery;
       this.#positionBefore = this.#storedPosition;
+      const anchors = readAnchors(state.backend, this.#positionBefore);
+      writeAnchors(state.backend, last, anchorsAfter(batches, anchors, options.snapshotCatchupEntries));
+
       // Stage the new position before applying the entries, because a backend commit can begin as soon as the last
       // entry is applied, though not before.
       this.#storePosition(last);
@@ -462,18 +479,4 @@ export class JournalLog implements ReplicatedLog {
     await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
     return this.#storedPosition;
   }
-}
-
-/** Returns one entry per record, and passes each message to `onMessage`. */
-function entriesOf(batches: readonly VerifiedBatch[], onMessage: (index: number, data: Uint8Array) => void): Entry[] {
-  const entries: Entry[] = [];
-  for (const { index: lastIndex, term, records } of batches) {
-    let index = lastIndex - records.length;
-    for (const { kind, term: dutyTerm, data } of records) {
-      const isApplied = kind === recordKinds.entry || (kind === recordKinds.duty && dutyTerm === term);
-      entries.push({ index: ++index, term, type: EntryType.normal, data: isApplied ? data : noBytes });
-      if (kind === recordKinds.message) onMessage(index, data);
-    }
-  }
-  return entries;
 }

@@ -2,7 +2,7 @@
 
 import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
-import { waitMs } from "../../lib/wait.ts";
+import { waitMs, within } from "../../lib/wait.ts";
 import {
   type CreateReplication,
   catchUp,
@@ -19,11 +19,14 @@ import { sha256 } from "./batch.ts";
 import { Checkpointer } from "./checkpointer.ts";
 import { readChunks } from "./checkpoints.ts";
 import { type JournalDatabase, JournalError, type JournalHead } from "./database.ts";
+import { EmbeddedDuties, type EmbeddedSettings } from "./embedded-duties.ts";
 import { JournalCluster, releaseIn } from "./journal-cluster.ts";
-import { JournalLog, livenessMs } from "./journal-log.ts";
+import { JournalLog } from "./journal-log.ts";
 import { declareJournalGauges, declareJournalMetrics, type JournalMetrics } from "./journal-metrics.ts";
 import type { LiveMembership } from "./live-membership.ts";
 import { LiveServers } from "./live-servers.ts";
+import { livenessMs } from "./liveness.ts";
+import type { SurvivedLosses } from "./lost-entries.ts";
 import { Mailbox } from "./mailbox.ts";
 import { readPosition } from "./position-record.ts";
 import { requireRevision } from "./require-revision.ts";
@@ -39,13 +42,17 @@ export interface JournalResources {
   readonly membership: LiveMembership;
   /** The minimum time between two checkpoints. */
   readonly checkpointIntervalMs: number;
+  readonly survivedLosses: SurvivedLosses;
+  readonly embedded?: EmbeddedSettings | undefined;
 }
 
-/** The components that use the journal to talk to other servers. */
+/** The components that use the journal to work with other servers. */
 interface Peers {
   readonly servers: LiveServers;
   readonly mailbox: Mailbox;
   readonly cluster: JournalCluster;
+  readonly checkpointer: Checkpointer;
+  readonly duties: EmbeddedDuties | undefined;
 }
 
 interface JournalParts extends JournalResources {
@@ -105,15 +112,6 @@ function createPeers(parts: JournalParts): Peers {
     ttlMs: livenessMs(options),
     announce: (body) => mailbox.announce(body),
   });
-  const timeoutMs = requestTimeoutMs(options);
-  const tokenDigests = createTokenDigests(parts.openDigest, servers);
-  const cluster = new JournalCluster({ core, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
-  return { mailbox, servers, cluster };
-}
-
-function connect(parts: JournalParts & Peers): Replication {
-  const { core, database, journal, servers, mailbox, cluster } = parts;
-  const { ports, events } = core.local;
   const checkpointer = new Checkpointer({
     local: core.local,
     database,
@@ -122,6 +120,17 @@ function connect(parts: JournalParts & Peers): Replication {
     written: parts.metrics.checkpointsWritten,
     intervalMs: parts.checkpointIntervalMs,
   });
+  const duties = parts.embedded && new EmbeddedDuties({ ...parts, ...parts.embedded, checkpointer });
+
+  const timeoutMs = requestTimeoutMs(options);
+  const tokenDigests = createTokenDigests(parts.openDigest, servers);
+  const cluster = new JournalCluster({ core, ports, journal, servers, mailbox, tokenDigests, duties, timeoutMs });
+  return { mailbox, servers, cluster, checkpointer, duties };
+}
+
+function connect(parts: JournalParts & Peers): Replication {
+  const { core, database, journal, servers, mailbox, cluster, checkpointer } = parts;
+  const { ports, events } = core.local;
   declareJournalGauges(ports.metrics, {
     head: () => journal.head,
     isWritable: () => journal.isWritable,
@@ -184,7 +193,7 @@ async function publish(parts: JournalParts & Peers & { readonly clientUrls: read
     const isReady = core.leader.id !== 0n && core.state.membership.clusterVersion !== undefined;
     if (isReady && (await servers.publish(clientUrls))) {
       await flushed(parts);
-      if ((await catchUp(core.requests)) === undefined) return;
+      if ((await catchUp(core.requests)) === undefined && (await parts.duties?.prepare()) !== false) return;
     }
     await waitMs(ports.clock, isReady || !journal.leader.isCurrent ? options.heartbeatMs / 4 : startPollMs);
   }
@@ -193,19 +202,16 @@ async function publish(parts: JournalParts & Peers & { readonly clientUrls: read
 }
 
 /**
- * Notifies the other servers that this one is shutting down. It waits for the database for at most two election
+ * Notifies the other servers that this one is shutting down. It waits for the database for at most three election
  * timeouts.
  */
 async function leave(parts: JournalParts & Peers): Promise<void> {
   const { ports, options } = parts.core.local;
-  await new Promise<void>((resolve) => {
-    const timer = ports.clock.setTimer(options.electionMs, resolve);
-    void parts.servers.leave().then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
+  await within(ports.clock, options.electionMs, parts.servers.leave());
   await flushed(parts);
+
+  const timers = parts.duties?.timers;
+  if (timers !== undefined) await within(ports.clock, options.electionMs, timers.flush());
 }
 
 /** Resolves when this server's messages have been appended, or after an election timeout. */

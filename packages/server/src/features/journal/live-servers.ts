@@ -21,8 +21,9 @@ import {
   type Pulse,
   type ServerRecord,
 } from "./database.ts";
-import { type JournalLog, pulseValidityMs } from "./journal-log.ts";
+import type { JournalLog } from "./journal-log.ts";
 import type { LiveMembership } from "./live-membership.ts";
+import { pulseValidityMs } from "./liveness.ts";
 
 /** The number of heartbeats per TTL of a server's database row. */
 const heartbeatsPerTtl = 8;

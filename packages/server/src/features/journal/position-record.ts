@@ -5,12 +5,14 @@
  */
 
 import { assert } from "../../lib/assert.ts";
-import { equalBytes } from "../../lib/bytes.ts";
+import { equalBytes, joined } from "../../lib/bytes.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 import type { JournalOrigin, JournalPosition } from "./database.ts";
 
 const key = new TextEncoder().encode("journalPosition");
 const originKey = new TextEncoder().encode("journalOrigin");
+const anchorsKey = new TextEncoder().encode("journalAnchors");
+const positionBytes = 40;
 
 /** Encodes a journal position as a backend key-value pair, in new buffers. */
 export function positionPair({ index, hash }: JournalPosition): BackendPair {
@@ -30,9 +32,12 @@ export function writePosition(backend: Pick<Backend, "put">, position: JournalPo
 /** Returns the stored journal position, or undefined if the store has applied nothing. */
 export function readPosition(backend: Pick<Backend, "get">): JournalPosition | undefined {
   const value = backend.get(buckets.meta, key);
-  if (value === undefined) return undefined;
+  return value && decodePosition(value);
+}
+
+function decodePosition(value: Uint8Array): JournalPosition {
   const index = Number(new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0));
-  return { index, hash: new Uint8Array(value.subarray(8)) };
+  return { index, hash: new Uint8Array(value.subarray(8, positionBytes)) };
 }
 
 /** Stages a write of the database instance that the batches being applied came from, unless it is stored already. */
@@ -46,4 +51,22 @@ export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin: Journ
 export function readOrigin(backend: Pick<Backend, "get">): JournalOrigin | undefined {
   const text = new TextDecoder().decode(backend.get(buckets.meta, originKey));
   return text.startsWith("{") ? (JSON.parse(text) as JournalOrigin) : undefined;
+}
+
+/**
+ * Two positions after which a store has applied no change (see `isChange`). A journal that contains either of them has
+ * lost no change that the store has applied.
+ */
+export type Anchors = readonly [older: JournalPosition, newer: JournalPosition];
+
+/** Stages a write of the anchors that hold at `position`. */
+export function writeAnchors(backend: Pick<Backend, "put">, position: JournalPosition, anchors: Anchors): void {
+  backend.put(buckets.meta, anchorsKey.slice(), joined([position, ...anchors].map((one) => positionPair(one).value)));
+}
+
+/** Returns the anchors of a store at `position`. Releases before 1.4 leave those of an earlier position behind. */
+export function readAnchors(backend: Pick<Backend, "get">, position: JournalPosition): Anchors {
+  const value = backend.get(buckets.meta, anchorsKey);
+  if (value === undefined || !equalBytes(decodePosition(value).hash, position.hash)) return [position, position];
+  return [decodePosition(value.subarray(positionBytes)), decodePosition(value.subarray(2 * positionBytes))];
 }

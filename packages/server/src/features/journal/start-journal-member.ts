@@ -32,9 +32,11 @@ import {
 import { formatId, parseId } from "../../state/membership/index.ts";
 import { initialHash } from "./batch.ts";
 import { type JournalDatabase, JournalError, type JournalHead, JournalUnavailableError } from "./database.ts";
+import type { EmbeddedSettings } from "./embedded-duties.ts";
 import { checkHead } from "./head-check.ts";
 import { journalReplication } from "./journal-replication.ts";
 import { LiveMembership } from "./live-membership.ts";
+import { acceptLoss, StaleStoreError, type SurvivedLosses } from "./lost-entries.ts";
 
 const connectRetryMs = 500;
 
@@ -47,6 +49,12 @@ export interface JournalStart {
   readonly checkpointIntervalMs: number;
   /** The compaction policy to use if this server creates the journal, or if one with a default policy did. */
   readonly defaultCompaction?: MemberOptions["autoCompaction"] | undefined;
+  readonly embedded?: EmbeddedSettings | undefined;
+  /**
+   * Called in place of `onFatal` if the member can go on after lost entries. The caller must stop it, which empties its
+   * store, and start it again. If absent, every loss is fatal.
+   */
+  readonly onStale?: (() => void) | undefined;
   onFatal(error: Error): void;
 }
 
@@ -67,7 +75,8 @@ export async function startJournalServer<Created extends Member>(
   { create, ...start }: JournalStart & { readonly create: CreateMember<Created> },
 ): Promise<Created> {
   const { disk, clock, random, log } = ports;
-  const { database, onFatal } = start;
+  const { database } = start;
+  const onFatal = (error: Error) => (error instanceof StaleStoreError ? start.onStale?.() : start.onFatal(error));
   const starting = { ...start, ports, options };
   await refuseIncomplete(disk, options.dataDir);
   await disk.mkdir(memberPaths(options).member);
@@ -93,9 +102,26 @@ export async function startJournalServer<Created extends Member>(
     // etcd's request IDs have only 16 bits of the member ID, too few for many servers, so start from 56 random bits.
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
     const autoCompaction = (head.compactsByDefault && start.defaultCompaction) ?? options.autoCompaction;
+    const release = async () => {
+      try {
+        if (member?.failure instanceof StaleStoreError) await emptyCache(starting);
+      } finally {
+        await lock.release();
+      }
+    };
+
     member = create(
-      { ports, options: { ...options, autoCompaction }, identity, lock, state, ids, onFatal, onRemoved: () => {} },
-      journalReplication({ ...start, head, membership }),
+      {
+        ports,
+        options: { ...options, autoCompaction },
+        identity,
+        lock: { release },
+        state,
+        ids,
+        onFatal,
+        onRemoved: () => {},
+      },
+      journalReplication({ ...start, head, membership, survivedLosses: survivedLossesOf(start) }),
     );
     member.run();
     return member;
@@ -104,6 +130,11 @@ export async function startJournalServer<Created extends Member>(
     await lock.release();
     throw error;
   }
+}
+
+function survivedLossesOf({ onStale, embedded }: JournalStart): SurvivedLosses {
+  if (onStale === undefined) return "none";
+  return embedded?.acceptsLoss ? "all" : "harmless";
 }
 
 /** Retries a database operation for a few seconds, because the database may be starting together with this server. */
@@ -151,7 +182,9 @@ async function openJournal(starting: Starting, kept: Identity | undefined): Prom
     );
   }
 
-  checkHead(head, { clusterId: kept?.clusterId ?? head.clusterId, location });
+  const { clusterId } = kept ?? head;
+  if (survivedLossesOf(starting) === "all" && clusterId === head.clusterId) head = await acceptLoss(database, head);
+  checkHead(head, { clusterId, location });
   return head;
 }
 
@@ -171,6 +204,14 @@ async function openCache({ ports, options }: Starting, headers: Omit<StateSource
       await ports.disk.remove(path);
     }
   }
+}
+
+/** Deletes the content of a store that is closed. */
+async function emptyCache({ ports, options }: Starting): Promise<void> {
+  async function* nothing() {}
+
+  const backend = ports.openBackend(memberPaths(options).store);
+  await backend.replace(nothing()).finally(() => backend.close());
 }
 
 type Directory = Pick<MemberOptions, "dataDir" | "walDir">;

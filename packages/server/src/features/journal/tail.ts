@@ -3,13 +3,15 @@
  * order, each once. At most one read is in flight, and it serves all requests made before it was sent.
  *
  * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal
- * does not contain that history, this server stops. If the history came from this same journal, the server also sets
- * the journal's stop reason, so that servers that never saw the lost entries stop too.
+ * does not contain that history, this member stops. If a change is missing that came from this same journal, it also
+ * sets the journal's stop reason, so that servers that never saw the lost entries stop too. See `lost-entries.ts`.
  */
+
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Clock, Counter, OpenDigest } from "../../ports/index.ts";
 import { decodeBatch, type JournalRecord, sha256 } from "./batch.ts";
 import {
+  historyOf,
   type JournalDatabase,
   JournalError,
   type JournalHead,
@@ -23,6 +25,7 @@ import {
   type StoredBatch,
 } from "./database.ts";
 import { checkHead, stoppedError } from "./head-check.ts";
+import { isStoppedByLoss, lossReason, StaleStoreError, type SurvivedLosses } from "./lost-entries.ts";
 
 /** A batch that continues the hash chain. Its position is that of its last record. */
 export interface VerifiedBatch extends JournalPosition, JournalTerm {
@@ -39,6 +42,11 @@ export interface TailParts {
   readonly serverName: string;
   /** The metric that counts the bytes of the batches that were read. */
   readonly readBytes: Counter;
+  readonly survivedLosses: SurvivedLosses;
+  /** The journal head when this server started. */
+  readonly head: JournalHead;
+  /** Returns the `Anchors` of the store, once everything that was delivered is applied. */
+  anchors(): Promise<readonly JournalPosition[]>;
   /** Returns whether reading must wait, because the local store has not kept up. */
   isPaused(): boolean;
   /** Returns the database that the last applied batch came from, if that is known. */
@@ -63,6 +71,7 @@ export class HistoryLostError extends Error {}
 /** Delivers the journal's batches after a position. Nothing is read until `poll` or `readHead` is called. */
 export class Tail {
   readonly #parts: TailParts;
+  readonly #hasStartedEmpty: boolean;
   #position: JournalPosition;
   #knownIndex: number;
   #origin: JournalOrigin | undefined;
@@ -71,12 +80,13 @@ export class Tail {
   #waiting: ((index: number) => void)[] = [];
   #isWanted = false;
   #running: Promise<void> | undefined;
-  #isLoading = false;
+  #isSuspended = false;
   #hasReadFailed = false;
   #isStopped = false;
 
   constructor(parts: TailParts, position: JournalPosition) {
     this.#parts = parts;
+    this.#hasStartedEmpty = position.index === 0;
     this.#position = position;
     this.#knownIndex = position.index;
   }
@@ -116,7 +126,7 @@ export class Tail {
    * checkpoint is loading.
    */
   readHead(done: (index: number) => void): void {
-    if (this.#isStopped || this.#isLoading) return;
+    if (this.#isStopped || this.#isSuspended) return;
     this.#waiting.push(done);
     this.poll();
   }
@@ -128,7 +138,7 @@ export class Tail {
   offer(batch: StoredBatch & { readonly digest: Uint8Array }): void {
     if (this.#isStopped) return;
     const hash = sha256(this.#parts.openDigest, this.#position.hash, batch.digest);
-    if (!this.#isLoading && equalBytes(hash, batch.hash)) {
+    if (!this.#isSuspended && equalBytes(hash, batch.hash)) {
       this.#deliver([{ ...batch, records: decodeBatch(batch.data) }]);
     } else if (batch.index !== this.#position.index || !equalBytes(batch.hash, this.#position.hash)) this.poll();
   }
@@ -167,7 +177,7 @@ export class Tail {
       this.#hasReadFailed = false;
     } catch (error) {
       this.#hasReadFailed = true;
-      if (!this.#isStopped) await this.#report(error as Error);
+      await this.#report(error as Error);
     }
     this.#running = undefined;
   }
@@ -184,6 +194,9 @@ export class Tail {
     const { head, origin } = reading;
     this.#readOrigin = origin;
     for (const { data } of reading.batches) readBytes.inc(data.length);
+    const isReplaced = historyOf(origin) !== historyOf(this.#origin ?? origin);
+    if (this.#parts.survivedLosses === "all" && (isReplaced || isStoppedByLoss(head))) throw new StaleStoreError();
+
     checkHead(head, { clusterId, location: database.location });
     this.#knownIndex = head.index;
 
@@ -193,7 +206,9 @@ export class Tail {
       this.#origin = origin;
       this.#deliver(undelivered);
     } else if (head.trimmedIndex > this.#position.index) {
-      await this.#load(head);
+      await this.#withoutDeliveries(async () => {
+        this.#position = await this.#parts.loadCheckpoint(head);
+      });
       this.#origin = origin;
     }
 
@@ -244,36 +259,57 @@ export class Tail {
     this.#parts.deliver(batches);
   }
 
-  async #load(head: JournalHead): Promise<void> {
-    this.#isLoading = true;
+  async #withoutDeliveries<T>(work: () => Promise<T>): Promise<T> {
+    this.#isSuspended = true;
     try {
-      this.#position = await this.#parts.loadCheckpoint(head);
+      return await work();
     } finally {
-      this.#isLoading = false;
+      this.#isSuspended = false;
     }
   }
 
   async #report(error: Error): Promise<void> {
-    const { database, clusterId, serverName, appliedOrigin, onUnavailable, onFatal } = this.#parts;
-    if (error instanceof JournalUnavailableError) return onUnavailable(error);
+    if (this.#isStopped) return;
+    if (error instanceof JournalUnavailableError) return this.#parts.onUnavailable(error);
+    if (error instanceof HistoryLostError)
+      return this.#report(await this.#withoutDeliveries(() => this.#judge(error)).catch((failure: Error) => failure));
 
     this.#isStopped = true;
-    if (!(error instanceof HistoryLostError)) return onFatal(error);
+    this.#parts.onFatal(error);
+  }
 
-    if (!descendsFrom(this.#readOrigin, appliedOrigin())) {
-      const message =
-        `this server ${error.message}. Its data directory may come from another copy of the database than ` +
+  /** Stops the journal if it has lost a change, and returns the error with which this member fails. */
+  async #judge(loss: HistoryLostError): Promise<Error> {
+    const { database, clusterId, serverName, appliedOrigin, head } = this.#parts;
+    // If even an empty store cannot follow the journal, a restart would only repeat the failure.
+    const isCorrupt = this.#hasStartedEmpty && this.#position.index < head.index;
+    const survived = isCorrupt ? "none" : this.#parts.survivedLosses;
+    if (survived !== "none" && (await this.#hasEveryChange())) return new StaleStoreError();
+
+    const isProven = descendsFrom(this.#readOrigin, appliedOrigin());
+    const reason = `${lossReason}, probably by a database failover or restore: server ${serverName} ${loss.message}`;
+    // If this fails, the next read finds the loss again.
+    if (isProven) await database.stopJournal(clusterId, reason);
+
+    if (survived === "all") return new StaleStoreError();
+    if (isProven) return stoppedError(database.location, reason);
+    return new JournalError(
+      `this server ${loss.message}. Its data may come from another copy of the database than ` +
         `${database.location}, so only this server stops. Check --journal-url. If this database was restored, ` +
-        'keep the directory, which has newer data, and follow "Recover from lost entries" in docs/journal.md';
-      return onFatal(new JournalError(message));
-    }
+        'keep any data directory, which has newer data, and follow "Recover from lost entries" in docs/journal.md',
+    );
+  }
 
-    const reason =
-      "entries were lost or replaced, probably by a database failover or restore: " +
-      `server ${serverName} ${error.message}`;
-    // If setting the stop reason fails, this server tries again when it is restarted.
-    await database.stopJournal(clusterId, reason).catch(() => {});
-    onFatal(stoppedError(database.location, reason));
+  /** Returns whether the journal provably contains every change that this server has applied. */
+  async #hasEveryChange(): Promise<boolean> {
+    const { database, openDigest, anchors } = this.#parts;
+    for (const { index, hash } of await anchors()) {
+      const { head, batches } = await database.read(index);
+      const [next] = batches;
+      const expected = next === undefined ? hash : sha256(openDigest, hash, sha256(openDigest, next.data));
+      if (equalBytes(expected, (next ?? head).hash)) return true;
+    }
+    return false;
   }
 }
 

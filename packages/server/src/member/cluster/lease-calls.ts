@@ -39,6 +39,8 @@ export interface LeaseCallsParts {
    * shortcut.
    */
   confirmQuorum?(): Promise<boolean>;
+  /** Stores the time of a renewal for later leaders, if the log does so. Resolves to false if leadership is lost. */
+  recordRenewal?(id: bigint): Promise<boolean> | undefined;
   proposeCheckpoint(request: Uint8Array, done: (error: Error | undefined) => void): void;
 }
 
@@ -70,6 +72,9 @@ export class LeaseCalls {
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
     const { lessor } = this.#parts;
+    const recorded = this.#parts.recordRenewal?.(id);
+    if (recorded !== undefined && !(await lessor.clock.during(recorded))) return "notLeader";
+
     // The faster `confirmQuorum` is only for a known lease with a short TTL. An unknown lease must wait for
     // `confirmLeadership`, because an entry that is not applied yet may grant it.
     const confirmed =

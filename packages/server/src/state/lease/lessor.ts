@@ -276,6 +276,22 @@ export class Lessor {
     for (const lease of this.#leases.values()) this.#queue.add(lease, nowMs);
   }
 
+  /**
+   * On the leader, shortens the countdown of a lease that has not been granted or renewed for `elapsedMs`, but leaves
+   * its holder `graceMs` to renew it. Returns whether its TTL has passed.
+   */
+  backdate(id: bigint, { elapsedMs, graceMs }: { readonly elapsedMs: number; readonly graceMs: number }): boolean {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || !this.#leading) return false;
+
+    const nowMs = this.clock.nowMs();
+    const leftMs = lease.ttl * 1000 - elapsedMs;
+    lease.expiryMs = Math.min(lease.expiryMs, nowMs + Math.max(leftMs, graceMs));
+    this.#queue.remove(lease);
+    this.#queue.add(lease, nowMs);
+    return leftMs <= 0;
+  }
+
   /** Stops tracking expiry, because leadership is lost or in doubt. */
   demote(): void {
     this.#leading = false;

@@ -111,6 +111,25 @@ const checks: Record<string, (fixture: Fixture) => Promise<void>> = {
     await one.stopJournal(clusterId, "second");
     assert.equal(await one.append(batch(1)), "refused");
     assert.equal((await one.read(0)).head.stopReason, "first");
+
+    await one.resumeJournal("second");
+    assert.equal(await one.append(batch(1)), "refused");
+    await one.resumeJournal("first");
+    assert.notEqual(await one.append(batch(1)), "refused");
+  },
+
+  "timers are set and deleted, unless their term is over": async ({ one, other, batch }) => {
+    const changes = (values: Record<string, string | undefined>) => new Map(Object.entries(values));
+    assert.deepEqual(await Promise.all([one.readTimers(), other.readTimers()]), [new Map(), new Map()]);
+    assert.equal(await one.writeTimers(changes({ a: "1", b: "1", c: "" }), 0), true);
+
+    await one.append(batch(1, { claim: { term: 1, holder } }));
+    assert.equal(await one.writeTimers(changes({ c: undefined, d: "1" }), 0), false);
+    assert.equal(await one.writeTimers(changes({ a: undefined, b: "2" })), true);
+
+    const timers = await other.readTimers();
+    assert.deepEqual([...timers].map(([name, { value }]) => name + value).sort(), ["b2", "c"]);
+    assert.ok(timers.get("c")!.ageMs >= timers.get("b")!.ageMs);
   },
 
   "one of two claims to a term wins, and later batches carry that term": async ({ one, other, batch }) => {

@@ -17,6 +17,8 @@ import {
   type Pulse,
   type ServerRecord,
   type StoredBatch,
+  type TimerChanges,
+  type Timers,
 } from "../database.ts";
 
 /** The maximum number of batches per read. It is small, so that catching up takes several reads in tests. */
@@ -42,6 +44,7 @@ export interface JournalTables {
   batches: (StoredBatch & { readonly id: string })[];
   chunks: { readonly checkpointId: number; readonly number: number; readonly data: Uint8Array }[];
   servers: (ServerRecord & { readonly expiresMs: number })[];
+  timers: Map<string, { readonly value: string; readonly startedMs: number }>;
 }
 
 /** The database that all servers of a simulation share. */
@@ -50,7 +53,7 @@ export class MemoryJournal {
    * The database's content. Assign an earlier `structuredClone` to simulate the lost commits of a failover to an
    * asynchronous standby.
    */
-  tables: JournalTables = { head: undefined, draftId: 0, batches: [], chunks: [], servers: [] };
+  tables: JournalTables = { head: undefined, draftId: 0, batches: [], chunks: [], servers: [], timers: new Map() };
   /** The database's identity. Change it together with `tables` to simulate a switch to a copy or a standby. */
   origin: Omit<JournalOrigin, "instance"> = { tables: "original", timeline: 1, startedMs: 0 };
   readonly #clock: { nowMs(): number };
@@ -84,6 +87,9 @@ export class MemoryJournal {
       probeWrite: () => carry(() => {}),
       pulse: (heartbeat) => carry(() => this.#pulse(heartbeat)),
       stopJournal: (clusterId, reason) => carry(() => this.#stop(clusterId, reason)),
+      resumeJournal: (reason) => carry(() => this.#resume(reason)),
+      readTimers: () => carry(() => this.#readTimers()),
+      writeTimers: (changes, term) => carry(() => this.#writeTimers(changes, term)),
       heartbeat: (heartbeat) => carry(() => this.#heartbeat(heartbeat)),
       removeServers: (self) => carry(() => this.#removeServers(self)),
       beginCheckpoint: (leader) => carry(() => this.#begin(leader)),
@@ -146,6 +152,26 @@ export class MemoryJournal {
   #stop(clusterId: bigint, reason: string): void {
     const head = this.#head;
     if (head.clusterId === clusterId) this.tables.head = { ...head, stopReason: head.stopReason ?? reason };
+  }
+
+  #resume(reason: string): void {
+    if (this.#head.stopReason === reason) this.tables.head = { ...this.#head, stopReason: undefined };
+  }
+
+  #readTimers(): Timers {
+    const nowMs = this.#clock.nowMs();
+    const rows = [...this.tables.timers];
+    return new Map(rows.map(([name, { value, startedMs }]) => [name, { value, ageMs: nowMs - startedMs }]));
+  }
+
+  #writeTimers(changes: TimerChanges, term = this.#head.term): boolean {
+    if (term !== this.#head.term) return false;
+
+    for (const [name, value] of changes) {
+      if (value === undefined) this.tables.timers.delete(name);
+      else this.tables.timers.set(name, { value, startedMs: this.#clock.nowMs() });
+    }
+    return true;
   }
 
   #heartbeat({ ttlMs, takesOver, ...own }: Heartbeat): ServerRecord[] | "taken" {

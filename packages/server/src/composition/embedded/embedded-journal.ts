@@ -1,0 +1,30 @@
+/** Connects an embedded member to its journal, and words the journal's errors in terms of the embedded options. */
+import { PostgresJournal, type PostgresOverrides } from "../../adapters/index.ts";
+import { JournalError } from "../../features/journal/index.ts";
+import { type Logger, silentLogger } from "../../ports/index.ts";
+import type { JournalPlace } from "../process/journal-server.ts";
+
+/** The options of an embedded member that concern its journal. */
+export interface EmbeddedJournalOptions {
+  /** Connection settings in addition to those in the flag `journal-url`. */
+  readonly postgres?: PostgresOverrides | undefined;
+  /** Whether the member goes on after the database has lost acknowledged changes. */
+  readonly acceptsLoss?: boolean | undefined;
+  /** Receives warnings, for example that the database is down, or that another server uses the data directory. */
+  readonly warn?: ((message: string) => void) | undefined;
+  readonly log?: Logger | undefined;
+}
+
+/** Returns the journal at `url`, without connecting yet. Throws if the connection settings are invalid. */
+export function journalPlaceOf(url: string, options: EmbeddedJournalOptions): JournalPlace {
+  const { postgres: overrides, acceptsLoss = false, log = silentLogger, warn = (text) => log.warn(text) } = options;
+  return { database: new PostgresJournal(url, { log, overrides, warn }), embedded: { acceptsLoss, warn } };
+}
+
+/** Returns an error that names the option `postgres` in place of the flag that it stands for. */
+export function inEmbeddedTerms(error: Error): Error {
+  if (!(error instanceof JournalError)) return error;
+
+  const message = error.message.replace("invalid --journal-url", "invalid option postgres");
+  return new JournalError(message.replaceAll("--journal-url", "the option postgres"));
+}
