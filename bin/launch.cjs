@@ -31,7 +31,8 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
     process.once("settled", tuneForServing);
   }
 
-  require(bundle);
+  // The server's bundle is also a library, so it exports `main` instead of running it.
+  require(bundle).main?.();
 };
 
 /**

@@ -1,13 +1,21 @@
 // `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which
-// `bin/launch.cjs` loads. Pure JavaScript libraries that any server may load are bundled unchanged, and their licenses
-// are written next to the bundle. Other libraries are loaded from their installed packages.
+// `bin/launch.cjs` loads. Only libraries with native code are loaded from their installed packages. All others are
+// bundled, and their licenses are written next to the bundles. See docs/adr/0010-one-package.md.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const bundledLibraries = ["pino", "prom-client", "ws"];
+/** The libraries of optional features. Each is a file in `vendor/`, which all commands share and load on first use. */
+const vendored = {
+  "aws-sdk": "./packages/server/dist/adapters/archive/aws-sdk.js",
+  jose: "jose",
+  pg: "pg",
+  "reflect-metadata": "reflect-metadata",
+  x509: "@peculiar/x509",
+  yaml: "yaml",
+};
 
 const banner = `"use strict";
 const importMetaUrl = require("node:url").pathToFileURL(__filename).href;`;
@@ -37,30 +45,64 @@ const splitArchiveReader = {
     ),
 };
 
+/** An esbuild plugin that loads the `vendored` libraries from their own files. */
+const useVendored = {
+  name: "use-vendored",
+  setup: ({ onResolve }) => {
+    for (const [name, source] of Object.entries(vendored)) {
+      const filter = new RegExp(source.startsWith(".") ? `/${name}\\.js$` : `^${source}$`);
+      onResolve({ filter }, () => ({ path: `./vendor/${name}.cjs`, external: true, sideEffects: name !== "aws-sdk" }));
+    }
+  },
+};
+
 const [folder, ...entries] = process.argv.slice(2);
 const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-const { metafile } = await build({
-  entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
-  external: Object.keys(dependencies).filter((name) => !bundledLibraries.includes(name)),
-  conditions: ["etcd-ts-workspace"],
+const common = {
   bundle: true,
   platform: "node",
   format: "cjs",
   target: "node20",
+  // Jest cannot run `import()`.
+  supported: { "dynamic-import": false },
   logLevel: "warning",
   // Strip comments, because V8 keeps the source in memory, and one non-Latin-1 character would double its size.
   // Identifiers are not minified, so that stack traces stay readable.
   minifyWhitespace: true,
   lineLimit: 160,
-  outdir: folder,
   outExtension: { ".js": ".cjs" },
   metafile: true,
-  plugins: [followLazyLoads, splitArchiveReader],
   absWorkingDir: root,
+};
+
+const commands = await build({
+  ...common,
+  entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
+  external: Object.keys(dependencies),
+  conditions: ["etcd-ts-workspace"],
+  outdir: folder,
+  plugins: [followLazyLoads, splitArchiveReader, useVendored],
   banner: { js: banner },
   define: { "import.meta.url": "importMetaUrl" },
 });
-writeFileSync(join(folder, "licenses.txt"), licensesOf(Object.keys(metafile.inputs)));
+
+const libraries = await build({
+  ...common,
+  entryPoints: vendored,
+  external: ["pg-native"],
+  // Only ES modules let the bundler drop the unused parts of the AWS SDK.
+  mainFields: ["module", "main"],
+  outdir: join(folder, "vendor"),
+  define: {
+    // The SDK would print a notice about its future Node.js support in the middle of the structured log.
+    "process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED": '"true"',
+    // A program that embeds the server may set this for its own copy of the driver.
+    "process.env.NODE_PG_FORCE_NATIVE": '""',
+  },
+});
+
+const inputs = Object.keys({ ...commands.metafile.inputs, ...libraries.metafile.inputs });
+writeFileSync(join(folder, "licenses.txt"), licensesOf(inputs));
 
 /** Returns the license texts of the npm packages that contain the files in `paths`. */
 function licensesOf(paths) {
@@ -71,5 +113,5 @@ function licensesOf(paths) {
     const { license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8"));
     return `${name}\n\n${file ? readFileSync(join(root, folder, file), "utf8").trim() : `License: ${license}`}\n`;
   });
-  return texts.join(`\n${"-".repeat(80)}\n\n`);
+  return [...new Set(texts)].join(`\n${"-".repeat(80)}\n\n`);
 }

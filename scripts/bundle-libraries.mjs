@@ -1,7 +1,9 @@
 // `node scripts/bundle-libraries.mjs FOLDER NAME=FILE…`: bundles the modules that programs import, one file for each
 // entry plus shared chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same files as
-// CommonJS, for loaders that cannot `require` an ES module, such as Jest's. Third-party libraries are not bundled.
+// CommonJS, for loaders that cannot `require` an ES module, such as Jest's. The server is not among them: its
+// entry only refers to the bundle of the `etcd` command, which must be in FOLDER already.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
@@ -10,17 +12,17 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const forNode = { platform: "node", target: "node20", logLevel: "warning" };
 
 /**
- * Makes `EtcdServer` import the server by a computed name, which the bundlers of users do not follow. The server needs
- * native modules and the dashboard's files, so it is always loaded from the installed package, and a bundle of the
- * client contains none of it.
+ * Makes `EtcdServer` import the server by a computed name, which file tracers follow, but bundlers do not. The server
+ * needs native modules and the dashboard's files, so it is always loaded from the installed package, and a bundle of
+ * the client contains none of it.
  */
 const hideServer = {
   name: "hide-server",
   setup: ({ onLoad }) =>
-    onLoad({ filter: /\/packages\/embedded\/dist\/.*\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, "utf8").replace(
+    onLoad({ filter: /\/packages\/embedded\/dist\/member-group\.js$/ }, ({ path }) => ({
+      contents: `var serverEntry = "etcd-ts/internal/server";\n${readFileSync(path, "utf8")}`.replace(
         'import("@etcd-ts/server")',
-        'import(/* webpackIgnore: true */ /* @vite-ignore */ ["etcd-ts", "internal/server"].join("/"))',
+        'import(/* webpackIgnore: true */ /* @vite-ignore */ serverEntry)',
       ),
       loader: "js",
     })),
@@ -48,6 +50,11 @@ for (const { path, text } of outputFiles) {
   write(twin, await toCommonJs(text, relative(dirname(twin), path)));
 }
 write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
+
+// The variable keeps Node from scanning the large bundle for the names of its exports.
+const serverNames = Object.keys(createRequire(import.meta.url)(join(folder, "etcd.cjs"))).join(", ");
+write(join(folder, "cjs/server.js"), 'const server = require("../etcd.cjs");\nmodule.exports = server;\n');
+write(join(folder, "server.js"), `import server from "./cjs/server.js";\nexport const { ${serverNames} } = server;\n`);
 
 /**
  * Converts an ES module to CommonJS. `import.meta.url` still points to `originalPath`, because the module locates other

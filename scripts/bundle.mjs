@@ -65,7 +65,7 @@ export function bundle() {
   });
   replaceFolder(made, (folder) => {
     runBundler("bundle-commands.mjs", folder, commands);
-    runBundler("bundle-libraries.mjs", folder, { ...libraries, server: "server/dist/index" });
+    runBundler("bundle-libraries.mjs", folder, libraries);
     writeFileSync(join(folder, "index.js"), whole);
     writeFileSync(join(folder, "cjs/index.js"), wholeAsCommonJs);
     copyPage(join(folder, "dashboard"));

@@ -15,9 +15,12 @@ export const dashboardPackages = ["node_modules/preact", "node_modules/uplot"];
 export const libatomic = process.report.getReport().sharedObjects.find((path) => basename(path) === "libatomic.so.1");
 const libatomicLicense = "GPL-3.0-or-later WITH GCC-exception-3.1";
 
-/** Returns the sorted folders of the packages that the product needs at run time on this platform. */
-export function runtimePackages() {
-  const found = new Set([""]);
+/**
+ * Returns the sorted folders of the third-party packages that a workspace needs on this platform. The root needs only
+ * those that are not bundled.
+ */
+export function runtimePackages(workspace = "") {
+  const found = new Set([workspace]);
   for (const folder of found) {
     const { dependencies, optionalDependencies } = locked[folder];
     for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
@@ -26,7 +29,7 @@ export function runtimePackages() {
       else if (optionalDependencies?.[name] === undefined) throw new Error(`${name} is not installed; run \`npm ci\``);
     }
   }
-  return [...found].slice(1).sort();
+  return [...found].slice(1).filter((folder) => !locked[folder].link).sort();
 }
 
 /** Finds a dependency as Node does: in the nearest `node_modules` above `folder`. */

@@ -63,8 +63,7 @@ function writeArchive(packageFolder) {
   const folder = join(work, name);
   renameSync(packageFolder, folder);
 
-  const packages = runtimePackages();
-  for (const path of packages)
+  for (const path of runtimePackages())
     cpSync(join(root, path), join(folder, path), {
       recursive: true,
       filter: (source) => basename(source) !== "node_modules",
@@ -86,7 +85,7 @@ function writeArchive(packageFolder) {
   for (const command of ["etcd", "etcdctl", "etcdutl"])
     writeFileSync(join(folder, command), launcherOf(command, installation), { mode: 0o755 });
 
-  const shipped = [...packages, ...dashboardPackages];
+  const shipped = [...runtimePackages("packages/server"), ...dashboardPackages];
   for (const [file, text] of [
     ["third-party-licenses.txt", licensesOf(shipped)],
     ["sbom.cdx.json", sbomOf(shipped, { version, commit })],

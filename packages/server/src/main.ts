@@ -50,6 +50,9 @@ import {
 } from "./config/index.ts";
 import type { LogLevel } from "./ports/index.ts";
 
+// The bundle of this file is also the embedded server, so that the package holds the server's code only once.
+export * from "./index.ts";
+
 /** How long in-flight calls may take during a graceful shutdown. */
 const stopGraceMs = 5_000;
 /**
@@ -71,7 +74,8 @@ function readBuild(): { readonly version: string; readonly commit: string } {
 
 const build = readBuild();
 
-async function main(): Promise<void> {
+/** Runs the `etcd` command with the arguments of this process. */
+export async function main(): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
   if (process.argv[2] !== "statefulset") return runCommandLine(process.argv.slice(2));
   const pod = readPodConfig(process.env);
@@ -326,5 +330,3 @@ function reasonOf(error: unknown): string {
   const cause = error.cause === undefined ? "" : reasonOf(error.cause);
   return cause === "" || error.message.includes(cause) ? error.message : `${error.message}: ${cause}`;
 }
-
-void main();

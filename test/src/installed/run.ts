@@ -6,9 +6,11 @@
  * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further
  * releases of Node. Commit your changes first, because some cases install from git.
  */
+
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { statSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -21,6 +23,7 @@ const sources = ["tarball", "client tarball", "git"] as const;
 /** The cases that run without `--all`. */
 const sample = ["npm, tarball", "npm, client tarball", "pnpm, tarball", "yarn 4, client tarball"];
 const clientBytesMax = 1_000_000;
+const installedBytesMax = 50_000_000;
 const commandTimeoutMs = 60_000;
 
 const root = dirname(binFolder);
@@ -56,6 +59,7 @@ export const main = defineSuite({
           await add(project, { manager, name, source: places[source], tools });
 
           await checkContent(project, name);
+          if (title === "npm, tarball") await checkSize(project);
           await checkAll(project, { name, usesFrameworks: all && manager === "npm" && source !== "git" });
           for (const node of title === "npm, tarball" ? nodes : [])
             await checkAll(await withNode(project, node), { name, usesFrameworks: false });
@@ -97,6 +101,16 @@ async function checkContent({ folder }: Project, name: string): Promise<void> {
   if (name !== "etcd-ts") assert.deepEqual(installed, ["@etcd-ts"]);
   for (const tool of ["esbuild", "typescript", "fast-check"])
     assert.ok(!installed.includes(tool), `${tool} is installed`);
+}
+
+/** Checks the total size of the files of the package and its dependencies. */
+async function checkSize({ folder }: Project): Promise<void> {
+  const entries = await readdir(join(folder, "node_modules"), { recursive: true, withFileTypes: true });
+  const files = entries.filter((entry) => entry.isFile());
+  const sizeBytes = files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
+
+  console.log(`the installation has ${sizeBytes} bytes`);
+  assert.ok(sizeBytes <= installedBytesMax, "the installation has at most 50 MB");
 }
 
 /** Installs another release of Node, and returns the project with an environment that uses it. */

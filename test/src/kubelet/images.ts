@@ -3,9 +3,11 @@
  * one archive, and their base is a few programs of this machine, which takes seconds and no registry. Other suites
  * build the Dockerfile itself.
  */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { output } from "../deploy/index.ts";
+import { binFolder } from "../harness/index.ts";
 
 /** The folders from which the images are made. */
 export interface ImageSources {
@@ -16,8 +18,8 @@ export interface ImageSources {
 }
 
 /**
- * The script that writes the layers. Its arguments are the unpacked archive, the earlier build or nothing, and Go
- * etcd's folder.
+ * The script that writes the layers. Its arguments are the unpacked archive, the earlier build or nothing, Go
+ * etcd's folder, and the working tree.
  */
 const writeLayers = `set -eu
 mkdir -p base/bin base/etc base/tmp server/opt server/usr/local/bin go/usr/local/bin previous/opt/etcd-ts
@@ -35,6 +37,12 @@ ln -s /opt/etcd-ts/etcd /opt/etcd-ts/etcdctl /opt/etcd-ts/etcdutl server/usr/loc
 if [ -n "$2" ]; then
   cp -r "$2/bin" "$2/dist" previous/opt/etcd-ts/
   rm -f previous/opt/etcd-ts/dist/build.json
+
+  # Releases before 1.4 also load the libraries that are now bundled.
+  list='import("./scripts/release-dependencies.mjs").then((m) => console.log(...m.runtimePackages("packages/server")))'
+  for package in $(cd "$4" && node -e "$list"); do
+    [ -e "$1/$package" ] || tar -c -C "$4" "$package" | tar -x -C previous/opt/etcd-ts
+  done
 fi
 
 for layer in base server go previous; do
@@ -60,7 +68,7 @@ export async function assembleImages(dir: string, { unpacked, previous }: ImageS
   const cwd = join(dir, "images");
   mkdirSync(cwd);
   const go = dirname(process.env["ETCD_TS_PEER"] ?? "/usr/bin/etcd");
-  await output(["sh", "-c", writeLayers, "sh", unpacked, previous ?? "", go], { cwd });
+  await output(["sh", "-c", writeLayers, "sh", unpacked, previous ?? "", go, dirname(binFolder)], { cwd });
 
   const digests = new Map<string, string>();
   for (const layer of new Set(images.flatMap(({ layers }) => layers)))

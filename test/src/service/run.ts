@@ -2,6 +2,7 @@
  * `npm run suite -- service [--ticks N]`: installs the example applications with the tarball of `npm pack`, runs their
  * tests, and runs them as three processes through deploys and faults. A tick is one second.
  */
+
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -18,6 +19,7 @@ import {
 import { createProject, type Project, run } from "../installed/index.ts";
 import { missedIn, repeated, ticksOf } from "./history.ts";
 import { Instance } from "./instance.ts";
+import { checkNextJs } from "./next-js.ts";
 import { Ordeal, startThree } from "./ordeal.ts";
 
 const ordealTimeoutMs = 30 * 60_000;
@@ -42,6 +44,12 @@ export const main = defineSuite({
       { name: "ticks on PostgreSQL", ...ordeal, run: async (t) => onPostgres(t, await service(), options.ticks) },
       { name: "ticks on Raft", ...ordeal, run: async (t) => onRaft(t, await service(), options.ticks) },
       { name: "NestJS", needs: ["faketime"], isExclusive: true, run: async (t) => checkNest(t, await tarball()) },
+      {
+        name: "Next.js",
+        isOnDemand: true,
+        timeoutMs: ordealTimeoutMs,
+        run: async (t) => checkNextJs(t, await tarball()),
+      },
     ];
   },
 });

@@ -1,9 +1,9 @@
 /** Configures the AWS SDK from an archive's URL, the AWS environment variables and the AWS profile, in this order. */
+
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { Agent } from "node:http";
-import { type PutObjectCommandInput, type S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
-import { loadConfig } from "@smithy/core/config";
+import type { PutObjectCommandInput, S3ClientConfig } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import {
   type AgentHooks,
@@ -13,6 +13,7 @@ import {
   tunnellingAgent,
 } from "../http/proxy-agents.ts";
 import { parseProxy } from "../http/proxy-tunnel.ts";
+import { loadConfig, S3ServiceException } from "./aws-sdk.ts";
 
 /** Timeouts in milliseconds for establishing a connection, and for a connection without traffic. */
 const timeouts = { connectionTimeout: 5_000, socketTimeout: 15_000 };
@@ -23,9 +24,6 @@ export async function s3ConfigOf(
   location: S3Location,
   credentials: S3ClientConfig["credentials"],
 ): Promise<S3ClientConfig> {
-  // Disable the SDK's notice about its future Node.js support, which it would print in the middle of the structured
-  // log.
-  process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const endpoint =
     location.endpoint ?? (process.env["AWS_ENDPOINT_URL_S3"] || process.env["AWS_ENDPOINT_URL"] || undefined);
   const isAws = endpoint === undefined;

@@ -3,9 +3,10 @@
  * process, and keeps credentials that have no expiry for the life of a client. The SDK's client is therefore replaced
  * when the files change or the server denies access.
  */
-import { S3Client, type S3ClientConfig, type S3ServiceException } from "@aws-sdk/client-s3";
-import { loadSharedConfigFiles } from "@smithy/core/config";
+
+import type { S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../features/backup/archive/index.ts";
+import { loadSharedConfigFiles, S3Client } from "./aws-sdk.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
 /**

@@ -3,19 +3,17 @@
  * checksum headers and conditional requests that S3-compatible servers often lack. This module is loaded only for an
  * `s3://` URL.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  DeleteObjectCommand,
-  GetObjectCommand,
-  ListObjectsV2Command,
-  type ListObjectsV2CommandInput,
-  type ListObjectsV2CommandOutput,
-  PutObjectCommand,
-  type S3ClientConfig,
-  type S3ServiceException,
+import type {
+  ListObjectsV2CommandInput,
+  ListObjectsV2CommandOutput,
+  S3ClientConfig,
+  S3ServiceException,
 } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
+import { DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from "./aws-sdk.ts";
 import { describeS3Failure, putRequest } from "./s3-client.ts";
 import { S3Connection } from "./s3-connection.ts";
 import { TimedOperations } from "./timed-operations.ts";

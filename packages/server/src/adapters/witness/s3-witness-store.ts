@@ -6,9 +6,10 @@
  * Cloudflare R2 allows one write per second to an object, and responds with HTTP 429 above that. So a swap waits for a
  * second after this client's last write of the object, and is repeated if another writer has used up the limit.
  */
+
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { GetObjectCommand, PutObjectCommand, type S3ServiceException } from "@aws-sdk/client-s3";
+import type { S3ServiceException } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import {
   ObjectStoreError,
@@ -17,6 +18,7 @@ import {
   type WitnessStore,
   witnessObjectBytesMax,
 } from "../../ports/index.ts";
+import { GetObjectCommand, PutObjectCommand } from "../archive/aws-sdk.ts";
 import { describeS3Failure, putRequest } from "../archive/s3-client.ts";
 import { S3Connection } from "../archive/s3-connection.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
