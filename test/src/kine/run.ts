@@ -1,5 +1,5 @@
 /**
- * Moves a real kube-apiserver from real kine on SQLite to a Raft member and to a journal server, as docs/kine.md
+ * Moves a real kube-apiserver from real kine on SQLite to a Raft member and to a journal server, as docs/journal.md
  * describes. Every object must keep its content and its resourceVersion. `--kine BINARY` names the program.
  */
 import assert from "node:assert/strict";
