@@ -175,7 +175,8 @@ export function readConnectionSettings(
   const hosts = hostsOf(given);
   checkSupported(given, hosts);
 
-  const location = `postgres://${user}@${hosts.map(formatHost).join(",")}/${database}${schema ? `?schema=${schema}` : ""}`;
+  const query = schema === undefined ? "" : `?schema=${schema}`;
+  const location = `postgres://${user}@${hosts.map(formatHost).join(",")}/${database}${query}`;
   const connectTimeoutMs = 1000 * (timeoutSeconds > 0 ? timeoutSeconds : 3);
   const password = inUrl.get("password") ? undefined : overrides.password;
   const tls = inUrl.has("sslrootcert") || inUrl.has("sslcert") ? undefined : overrides.tls;
