@@ -34,6 +34,8 @@ const { outputFiles } = await build({
   ...forNode,
   entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
   external: Object.keys(dependencies),
+  // Only the flag table may be imported statically. The server's index would add a chunk for each of its lazy loads.
+  alias: { "@etcd-ts/server": "./packages/server/dist/config/flag-table.js" },
   conditions: ["etcd-ts-workspace"],
   bundle: true,
   format: "esm",
