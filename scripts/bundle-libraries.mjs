@@ -22,7 +22,7 @@ const hideServer = {
     onLoad({ filter: /\/packages\/embedded\/dist\/member-group\.js$/ }, ({ path }) => ({
       contents: `var serverEntry = "etcd-ts/internal/server";\n${readFileSync(path, "utf8")}`.replace(
         'import("@etcd-ts/server")',
-        'import(/* webpackIgnore: true */ /* @vite-ignore */ serverEntry)',
+        "import(/* webpackIgnore: true */ /* @vite-ignore */ serverEntry)",
       ),
       loader: "js",
     })),

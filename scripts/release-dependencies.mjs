@@ -29,7 +29,10 @@ export function runtimePackages(workspace = "") {
       else if (optionalDependencies?.[name] === undefined) throw new Error(`${name} is not installed; run \`npm ci\``);
     }
   }
-  return [...found].slice(1).filter((folder) => !locked[folder].link).sort();
+  return [...found]
+    .slice(1)
+    .filter((folder) => !locked[folder].link)
+    .sort();
 }
 
 /** Finds a dependency as Node does: in the nearest `node_modules` above `folder`. */

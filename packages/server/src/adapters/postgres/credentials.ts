@@ -46,7 +46,7 @@ export function tlsOptionsFor({ host }: PostgresHost, settings: ConnectionSettin
   if (tls !== undefined) {
     const isWaived = sslMode === "no-verify" || (tls.rejectUnauthorized === false && !sslMode.startsWith("verify"));
     // `pg` makes `key` non-enumerable in an object that the program has also given to it.
-    return { host, servername, ca: systemAndNodeAuthorities(), ...tls, key: tls.key, rejectUnauthorized: !isWaived };
+    return { host, servername, ...tls, key: tls.key, rejectUnauthorized: !isWaived };
   }
 
   const fileOf = (keyword: "sslcert" | "sslkey" | "sslrootcert" | "sslcrl", name: string, isNeeded = false) => {
