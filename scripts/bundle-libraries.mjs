@@ -53,6 +53,16 @@ for (const { path, text } of outputFiles) {
 }
 write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
 
+// Turbopack's tracer skips every import that its bundler skips. So Node and tracers get entries that show the server,
+// while bundlers get the plain ones through the export condition `module`.
+const tracerHint = `var serverEntry = "etcd-ts/internal/server";
+function neverCalled() {
+  return import(/* webpackIgnore: true */ /* turbopackIgnore: false */ /* @vite-ignore */ serverEntry);
+}
+`;
+for (const name of ["index", "embedded"])
+  write(join(folder, `${name}-traced.js`), `export * from "./${name}.js";\n${tracerHint}`);
+
 // The variable keeps Node from scanning the large bundle for the names of its exports.
 const serverNames = Object.keys(createRequire(import.meta.url)(join(folder, "etcd.cjs"))).join(", ");
 write(join(folder, "cjs/server.js"), 'const server = require("../etcd.cjs");\nmodule.exports = server;\n');
