@@ -163,3 +163,20 @@ test("the watches of a deleted v2 user deliver nothing, in any dialect", async (
   await eventually("bob's watches end", async () => revoked.every(({ hasEnded }) => hasEnded) || undefined);
   for (const { text } of revoked) assert.doesNotMatch(text, /secret/);
 });
+
+test("a v2 user who is deleted while waiting for a lock does not get it", async () => {
+  const member = await SecuredMember.start(dir, []);
+  await member.enableV2Auth();
+  const root = basic("root", "root-v2");
+  await member.v2("PUT /v2/auth/users/bob", root, { user: "bob", grant: ["guest"] });
+  const queue = async () => (await httpCall(member.address, "GET /v2/keys/_etcd/mod/lock/l", root)).text;
+
+  await member.v2("POST /mod/v2/lock/l?ttl=600&value=holder", root);
+  const waiter = httpCall(member.address, "POST /mod/v2/lock/l?ttl=600&value=bob", basic("bob", "bob-v2"));
+  await eventually("bob waits", async () => (await queue()).includes("bob") || undefined);
+
+  await member.v2("DELETE /v2/auth/users/bob", root);
+  await member.v2("DELETE /mod/v2/lock/l?value=holder", root);
+  assert.equal((await waiter).status, 401);
+  assert.doesNotMatch(await queue(), /bob/);
+});

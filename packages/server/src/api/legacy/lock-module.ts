@@ -16,7 +16,7 @@ import {
   v2Methods,
 } from "../../state/v2/index.ts";
 import { closeOnAbort, expirationAfter, failureBody, plainError } from "../http/index.ts";
-import { propose, type V2Member } from "../v2/index.ts";
+import { propose, type V2AuthGuard, type V2Member } from "../v2/index.ts";
 import { guessedType } from "./legacy-dialect.ts";
 import { textResponse } from "./legacy-responses.ts";
 import { anyFormValues } from "./multipart-form.ts";
@@ -33,8 +33,8 @@ export interface AcquireFields {
   readonly ttl: string;
   /** Number of seconds to wait for the lock. "0" means not to wait, and an empty string means to wait indefinitely. */
   readonly timeout: string;
-  /** Aborted when the client has gone. */
-  readonly signal: ClientSignal;
+  /** The request, with the client's credentials and the signal that it has gone. */
+  readonly request: HttpRequest;
 }
 
 /** The key with which a client holds or waits for a lock. */
@@ -48,12 +48,14 @@ interface Place {
 export class LockModule {
   readonly #member: V2Member;
   readonly #clock: Clock;
+  readonly #guard: V2AuthGuard;
   /** One `AbortController` for each client that is waiting for a lock. `dismissWaiters` aborts them. */
   readonly #waiters = new Set<AbortController>();
 
-  constructor({ member, clock }: { member: V2Member; clock: Clock }) {
+  constructor({ member, clock, guard }: { member: V2Member; clock: Clock; guard: V2AuthGuard }) {
     this.#member = member;
     this.#clock = clock;
+    this.#guard = guard;
   }
 
   /** Handles a request to the lock module. `key` is the decoded path after `/mod/v2/lock`. */
@@ -68,7 +70,7 @@ export class LockModule {
           value: field("value"),
           ttl: field("ttl"),
           timeout: field("timeout"),
-          signal: request.signal,
+          request,
         });
       case "PUT":
         return this.renew(key, { index: field("index"), value: field("value"), ttl: field("ttl") });
@@ -117,7 +119,12 @@ export class LockModule {
     if (typeof path !== "string") return failureText(path);
 
     const place = { path, value, ttl };
-    const failure = await this.#wait(directory, { place, timeout, signal: fields.signal });
+    const { request } = fields;
+    let failure = await this.#wait(directory, { place, timeout, signal: request.signal });
+
+    // The user may have lost the permission while the request waited.
+    const isAllowed = this.#guard.allows(request, { path: `${lockKeys}${key}`, recursive: false, writes: true });
+    if (isAllowed !== true && !(await isAllowed)) failure ??= moduleError(110, "Insufficient credentials");
     if (failure !== undefined) {
       if (known === undefined) await this.#leave(path);
       return failure;

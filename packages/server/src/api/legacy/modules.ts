@@ -34,7 +34,7 @@ export function createModules({ member, clock, guard, generation, onLoginRequire
   const dashboard = createDashboard(member, generation);
   if (generation === "0.2") return [entry, dashboard];
 
-  const lock = new LockModule({ member, clock });
+  const lock = new LockModule({ member, clock, guard });
   onLoginRequired?.(() => lock.dismissWaiters());
   const serveLock: ModuleHandler = (request, key) => lock.serve(request, key);
   return [
@@ -102,7 +102,7 @@ function createLeaderModule(
       case "PUT": {
         if (name === "") return moduleError(206, "Set");
         const times = { ttl: values.get("ttl") ?? "", timeout: values.get("timeout") ?? "" };
-        return passedOn(lock.acquire(key, { ...times, value: name, signal: request.signal }));
+        return passedOn(lock.acquire(key, { ...times, value: name, request }));
       }
       case "DELETE":
         return name === "" ? moduleError(206, "Delete") : passedOn(lock.release(key, { index: "", value: name }));

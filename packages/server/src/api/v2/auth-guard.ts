@@ -52,8 +52,13 @@ export class V2AuthGuard {
    */
   protect(request: HttpRequest, access: KeyAccess, outcomes: Outcomes): Answer {
     const writes = access.writes ?? (request.method !== "GET" && request.method !== "HEAD");
-    const mayAccess = () => !this.#store.isEnabled || this.#mayAccess(request, { ...access, writes });
+    const mayAccess = () => this.allows(request, { ...access, writes });
     return writes ? whenAllowed(mayAccess(), outcomes) : whileAllowed(mayAccess, outcomes);
+  }
+
+  /** Returns whether a request may access a key now. */
+  allows(request: HttpRequest, access: Required<KeyAccess>): true | Promise<boolean> {
+    return !this.#store.isEnabled || this.#mayAccess(request, access);
   }
 
   /**

@@ -53,6 +53,19 @@ test("a token is invalidated by a new password or by deleting its user, but not 
   assert.equal(await refusal({ token: second }), undefined);
 });
 
+test("a write that races with a change of users or roles is judged by the new permissions", async () => {
+  const { logIn, api, asRoot } = await fixture();
+  const token = await logIn("u");
+  const put = () => api.ask(KV.Put, { key: text("a") }, { token });
+
+  const [, { header }] = await Promise.all([asRoot(Auth.RoleAdd, { name: "unrelated" }), put()]);
+  assert.equal(header?.revision, 2);
+
+  const revocation = asRoot(Auth.UserRevokeRole, { name: "u", role: "r" });
+  await assert.rejects(put(), { code: "permissionDenied" });
+  await revocation;
+});
+
 test("a token that is not used expires", async () => {
   const { api, logIn, refusal } = await fixture();
   const token = await logIn("u");

@@ -9,6 +9,7 @@ import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } f
 import { clientWaitOf } from "./client-wait.ts";
 import { respondToDelete } from "./delete-response.ts";
 import type { LongReads } from "./long-reads.ts";
+import { proposeAsCaller } from "./propose-as-caller.ts";
 import { rangeHandler } from "./range.ts";
 import { rangeStreamHandler } from "./range-stream.ts";
 import { type ReadTxnParts, readTxn } from "./read-txn.ts";
@@ -59,8 +60,7 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
     call.reply(raw.PutResponseRaw.encode(response));
   };
 
-  // Propose the request's original bytes, so that it does not have to be encoded again.
-  member.propose("put", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call), name });
+  proposeAsCaller("put", { router, member, call, name, done });
 }
 
 function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
@@ -73,11 +73,7 @@ function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
     response.header = member.header(response.header?.revision ?? 0);
     respondToDelete({ router, reads, call }, response);
   };
-  member.propose("deleteRange", call.message, done, {
-    by: router.callers.of(call),
-    isAwaited: clientWaitOf(call),
-    name,
-  });
+  proposeAsCaller("deleteRange", { router, member, call, name, done });
 }
 
 function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions): void {
@@ -95,5 +91,5 @@ function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions
     if (response === undefined) return failWrite(router, call, error);
     respondToWriteTxn({ router, member, reads, call }, response);
   };
-  member.propose("txn", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call), name });
+  proposeAsCaller("txn", { router, member, call, name, done });
 }

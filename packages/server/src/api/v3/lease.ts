@@ -17,6 +17,7 @@ import type { UnaryCall } from "@etcd-ts/wire";
 import { type LeaseTimeToLive, leaseGrantCostBytes } from "../../member/index.ts";
 import { refusalIn } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";
+import { proposeAsCaller } from "./propose-as-caller.ts";
 import { RenewalStream } from "./renewal-stream.ts";
 import { failWrite, mustFit, nameOf } from "./requests.ts";
 import { streaming } from "./stream.ts";
@@ -30,11 +31,8 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
   return {
     LeaseGrant: unary((request, reply, call) => grant({ router, member, call }, request, reply)),
     LeaseRevoke: unary((_request, reply, call) => {
-      member.propose("leaseRevoke", call.message, writeDone({ router, member, call }, reply), {
-        by: callers.of(call),
-        isAwaited: clientWaitOf(call),
-        name: nameOf(member, call, "leaseRevoke"),
-      });
+      const name = nameOf(member, call, "leaseRevoke");
+      proposeAsCaller("leaseRevoke", { router, member, call, name, done: writeDone({ router, member, call }, reply) });
     }),
     LeaseTimeToLive: unary((request, reply, call) => {
       const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {
