@@ -59,3 +59,9 @@ for (const [words, name, value] of [
     assert.deepEqual(parsed.flags[name], value);
   });
 }
+
+test("a revocation list without client certificates causes a warning", () => {
+  const warnings: string[] = [];
+  parseProxyFlags(["start", "--auto-tls", "--client-crl-file=f"], (line) => warnings.push(line));
+  assert.match(warnings.join(), /no effect without --trusted-ca-file/);
+});

@@ -125,6 +125,9 @@ export function parseProxyFlags(words: readonly string[], warn?: (line: string) 
   if (asked.value !== "start") return { help: proxyUsage() };
 
   const flags: ProxyFlags = { ...defaults, ...given };
+  if (flags["client-crl-file"] !== "" && flags["trusted-ca-file"] === "")
+    warn?.("--client-crl-file has no effect without --trusted-ca-file: clients need no certificate");
+
   const problem = problemOf(flags);
   return problem === undefined ? { flags } : { error: problem };
 }

@@ -6,7 +6,7 @@
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
 import type { Parsed } from "../state/membership/index.ts";
-import { isIp, isSecure, quote } from "../state/membership/index.ts";
+import { isIp, quote } from "../state/membership/index.ts";
 import { readAudit } from "./audit-config.ts";
 import { parseAuthToken } from "./auth-token.ts";
 import { readAutopilot } from "./autopilot-config.ts";
@@ -26,6 +26,7 @@ import { readReplica } from "./replica-config.ts";
 import type { AutoCompaction, ClientListenUrl, LogConfig, ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 import { readTracing } from "./tracing-config.ts";
+import { unmetProtections } from "./unmet-protections.ts";
 import { readWitnessUrl } from "./witness-config.ts";
 
 /** Minimum interval of watch progress notifications. As in etcd, a shorter interval is raised to this value. */
@@ -414,14 +415,5 @@ function noteDoubts(settings: Settings, { warn, greets }: BuildOptions): void {
     if (openSslCipherName(name) === "")
       warn(`ignoring cipher suite ${name}: it is insecure, and OpenSSL no longer supports it`);
   if (settings.switch("unsafe-no-fsync")) warn("--unsafe-no-fsync is set: a crash loses acknowledged writes");
-  const hasCertificate = settings.text("cert-file") !== "" || settings.switch("auto-tls");
-  // TLS flags do not apply to http URLs, so warn about each such URL.
-  for (const { text } of settings.urls("listen-client-urls").filter((url) => !isSecure(url))) {
-    if (hasCertificate)
-      warn(`scheme is http or unix while key and cert files are present; ignoring key and cert files: ${text}`);
-    if (settings.switch("client-cert-auth"))
-      warn(
-        `scheme is http or unix while --client-cert-auth is enabled; ignoring client cert auth for this URL: ${text}`,
-      );
-  }
+  for (const warning of unmetProtections(settings)) warn(warning);
 }
