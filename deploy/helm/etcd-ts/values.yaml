@@ -23,23 +23,22 @@ image:
 tls:
   enabled: true
   # Existing secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them. If both names are empty, the chart generates
-  # a CA and certificates that are valid for ten years. `helm uninstall` keeps the secret with that CA.
-  # Name your own with tools that only run `helm template`, such as Argo CD.
+  # a CA and certificates in the cluster, once. They are valid for ten years, and outlive `helm uninstall`.
   # The members' certificate, for server and client authentication. It needs the names localhost,
   # RELEASE.NAMESPACE.svc and *.RELEASE-members.NAMESPACE.svc.CLUSTER_DOMAIN.
   memberSecret: ""
   # The client certificate of `kubectl exec POD -- etcdctl`. Its common name must be a user with the role root.
   adminSecret: ""
+  # A secret whose ca.crt the members trust in place of the one in their own secret. A change of the CA needs it.
+  caSecret: ""
   # More names for the generated members' certificate.
   extraHosts: []
   extraIPs: []
 
 # Without TLS, a token authenticates joining and leaving: a secret with the key "token". If the name is empty, the chart generates one.
-# Name your own with tools that only run `helm template`.
 joinTokenSecret: ""
 
-# A secret with root's password, and the password's key in it. A new cluster gets that password, and `kubectl exec POD -- etcdctl`
-# logs in with it. Changing the secret does not change the password: also run `etcdctl user passwd root`.
+# A secret with root's password, and the password's key in it. To change the password, see docs/deploy.md.
 rootPasswordSecret: ""
 rootPasswordKey: password
 
@@ -47,6 +46,28 @@ rootPasswordKey: password
 # auto: yes, if the chart generates the certificates or rootPasswordSecret is set.
 # true: also with your own tls.adminSecret, whose common name must then be root.
 initialAuth: auto
+
+# Users and roles, as in the file of `etcdctl auth apply`. Each user except root gets the secret RELEASE-user-NAME.
+auth:
+  # Required with users or roles. true deletes all that are not listed here, except root. false deletes none.
+  # prune: true
+  # For example { shop: [{ access: readwrite, prefix: /shop/ }] }.
+  roles: {}
+  # For example { shop: { roles: [shop] } }. For a password, add generatePassword: true, or passwordSecret with the name of a
+  # secret that has the key "password".
+  users: {}
+
+# The Service for clients. Put the names by which they reach it in tls.extraHosts or tls.extraIPs.
+service:
+  # ClusterIP (the default), NodePort or LoadBalancer.
+  type: ""
+  annotations: {}
+  # 0 lets Kubernetes choose.
+  nodePort: 0
+  loadBalancerSourceRanges: []
+
+# Lets `helm upgrade` restart the pods although one is down, and the cluster then loses its quorum during each restart.
+upgradeWhileDegraded: false
 
 # Lets two replicas survive the failure of either.
 witness:
@@ -68,11 +89,12 @@ backup:
 # Bootstraps a new cluster from a backup. Ignored when any member has data.
 # The revision is bumped by 1,000,000,000 and marked compacted, unless extraArgs has --bump-revision.
 restore:
+  # The URL of a continuous backup, or the path of a snapshot file in one of the extraVolumeMounts.
   url: ""
   # For example [--to-time=2026-01-31T12:00:00Z].
   extraArgs: []
 
-# Set these only at installation: Kubernetes refuses to change them in a StatefulSet.
+# To change these after the installation, see "Grow the volumes" in docs/deploy.md.
 persistence:
   size: 10Gi
   storageClass: ""
@@ -94,14 +116,18 @@ resources:
 clusterDomain: cluster.local
 serviceAccountAnnotations: {}
 podAnnotations: {}
+podLabels: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 # Replaces the default, which prefers one member per node and per zone.
 affinity: {}
+# A constraint without a labelSelector selects the members.
+topologySpreadConstraints: []
 
 # Creates a PodMonitor for the Prometheus operator.
 podMonitor: false
+podMonitorLabels: {}
 
 # Restricts incoming connections: only members reach the peer port. It needs a network plugin that enforces policies.
 networkPolicy:

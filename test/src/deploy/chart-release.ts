@@ -1,6 +1,8 @@
 /** One Helm release in a real kube-apiserver, with its pods, and the assertions that the chart's scenarios share. */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import type { Message } from "../harness/index.ts";
 import type { ApiServer } from "../kubernetes/index.ts";
 import { addressOf, LocalPods, until } from "./local-pods.ts";
 import { deployDir, output } from "./programs.ts";
@@ -40,24 +42,31 @@ export class ChartRelease {
     }
   }
 
-  /** Installs the release, or upgrades it with `--reuse-values`. Does not start or delete pods. */
+  /** Installs the release, or upgrades it with `--reuse-values`, and generates its Secrets. Starts no pods. */
   async helm(values: string, chart = chartDir): Promise<void> {
     const upgrade = ["helm", "upgrade", "--install", "--reuse-values", "etcd", chart, "-n", this.#namespace];
     await output([...upgrade, "--set", addresses, "--set", values], {
       env: { KUBECONFIG: this.#api.writeKubeconfig() },
     });
+    await this.pods.generateSecrets();
+  }
+
+  /** Sends a request for an object of the namespace, such as `secrets/etcd-ca`, and returns the response's body. */
+  async request(method: string, object: string, body?: object): Promise<Message> {
+    const group = object.startsWith("statefulsets") ? "apis/apps" : "api";
+    const path = `/${group}/v1/namespaces/${this.#namespace}/${object}`;
+    return (await this.#api.request({ method, path, ...(body && { body }) })).body;
   }
 
   /** Creates or replaces a secret. */
   async setSecret(name: string, stringData: Readonly<Record<string, string>>): Promise<void> {
-    const path = `/api/v1/namespaces/${this.#namespace}/secrets`;
-    await this.#api.request({ method: "DELETE", path: `${path}/${name}` });
-    await this.#api.request({ method: "POST", path, body: { metadata: { name }, stringData } });
+    await this.request("DELETE", `secrets/${name}`);
+    await this.request("POST", "secrets", { metadata: { name }, stringData });
   }
 
   /** Returns the data of an object such as `secrets/etcd-ca`; undefined if it does not exist. */
   async dataOf(object: string): Promise<Record<string, string> | undefined> {
-    return (await this.#api.request({ path: `/api/v1/namespaces/${this.#namespace}/${object}` })).body.data;
+    return (await this.request("GET", object)).data;
   }
 
   /** Starts pods, and resolves when the cluster has `size` voters. */

@@ -10,9 +10,10 @@ import { ServerProcess } from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 import { buildRelease, workingTree } from "../upgrade/index.ts";
-import { ChartRelease, chartDir } from "./chart-release.ts";
+import { ChartRelease } from "./chart-release.ts";
+import { checkRefusedChanges, checkRefusedMoves, checkRendering, checkSecrets } from "./chart-values.ts";
 import { until } from "./local-pods.ts";
-import { imagePath, output } from "./programs.ts";
+import { imagePath } from "./programs.ts";
 
 /**
  * Release 1.0.0, from which the chart is upgraded. The upgrade suite uses the same hash, and so the same cached build
@@ -31,7 +32,7 @@ interface Stage {
 
 /** The scenarios by title; each takes a scratch directory. */
 export const chartChecks = {
-  "chart: scaling, a stale and a lost volume, backup and restore": staged(scaleAndRestore),
+  "chart: values, scaling, a stale and a lost volume, backup and restore": staged(scaleAndRestore),
   "chart: a failed join, a new password, kubectl scale, TLS turned on, quorum loss": staged(({ release }) =>
     release("plain", async (plain) => {
       await joinAfterFailures(plain);
@@ -66,7 +67,10 @@ function staged(scenario: (stage: Stage) => Promise<void>): (dir: string) => Pro
 }
 
 async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
-  await output(["helm", "lint", "--strict", chartDir]);
+  await checkRendering();
+  await release("secrets", checkSecrets);
+  await release("changes", checkRefusedChanges);
+  await release("bitnami", checkRefusedMoves);
   const others = "tls.memberSecret=a,tls.adminSecret=b,persistence.storageClass=fast,extraArgs={--log-level=warn}";
   await release("variant", (variant) =>
     variant.helm(`${others},restore.url=s3://b/p,restore.extraArgs={--to-revision=5}`),

@@ -95,6 +95,7 @@ export async function chartContainer(resources: Resources): Promise<ContainerSpe
   const env: Environment = {
     ...Object.fromEntries(variables.map(({ name, value = "" }: { name: string; value?: string }) => [name, value])),
     POD_NAME: "etcd-0",
+    POD_NAMESPACE: "default",
     KUBERNETES_SERVICE_HOST: "127.0.0.1",
     KUBERNETES_SERVICE_PORT: String(await serveScale(resources, join(secrets, "ca.crt"))),
   };

@@ -76,6 +76,23 @@ export class LocalPods {
     }
   }
 
+  /** Generates the release's Secrets as its setup pod does, with that pod's service account. */
+  async generateSecrets(): Promise<void> {
+    const path = `/apis/apps/v1/namespaces/${this.#namespace}/deployments/etcd-setup`;
+    const spec = (await this.#api.request({ path })).body.spec?.template.spec;
+    if (spec === undefined) return;
+
+    const dir = join(this.#dir, "setup");
+    mkdirSync(dir, { recursive: true });
+    copyFileSync(join(this.#dir, "ca.crt"), join(dir, "ca.crt"));
+    await this.#saveToken(spec.serviceAccountName, dir);
+
+    const { value } = spec.containers[0].env.find(({ name }: Message) => name === "SECRETS");
+    const plan = value.replaceAll("$(POD_NAMESPACE)", this.#namespace).replaceAll('"/tmp/', `"${dir}/tmp-`);
+    const env = { ...(await this.#environmentOf({ env: [] }, 0)), PATH: imagePath, SERVICE_ACCOUNT_DIR: dir };
+    await output(["etcdutl", "chart-secrets", plan], { env });
+  }
+
   /** Terminates a pod: runs its preStop hook, if it has one, then sends SIGTERM. Resolves with the exit code. */
   async delete(ordinal: number): Promise<number | null> {
     const pod = this.pods.get(ordinal)!;
@@ -163,9 +180,13 @@ export class LocalPods {
       mkdirSync(join(this.#dir, name), { recursive: true });
       for (const [file, content] of files) replaceFile(join(this.#dir, name, file), content);
     }
+    await this.#saveToken(serviceAccountName, this.#dir);
+  }
+
+  async #saveToken(serviceAccountName: string, dir: string): Promise<void> {
     const path = `/api/v1/namespaces/${this.#namespace}/serviceaccounts/${serviceAccountName}/token`;
     const { body } = await this.#api.request({ method: "POST", path, body: { spec: {} } });
-    replaceFile(join(this.#dir, "token"), body.status.token);
+    replaceFile(join(dir, "token"), body.status.token);
   }
 
   async #environmentOf({ env, envFrom = [] }: Message, ordinal: number): Promise<Environment> {
@@ -179,6 +200,7 @@ export class LocalPods {
       ...Object.fromEntries(variables),
       PATH: this.image,
       POD_NAME: `etcd-${ordinal}`,
+      POD_NAMESPACE: this.#namespace,
       SERVICE_ACCOUNT_DIR: this.#dir,
       KUBERNETES_SERVICE_HOST: "127.0.0.1",
       KUBERNETES_SERVICE_PORT: String(this.#api.port),
@@ -187,6 +209,7 @@ export class LocalPods {
 
   #localize(text: string, ordinal: number): string {
     return text
+      .replaceAll("$(POD_NAMESPACE)", this.#namespace)
       .replace(/:(2379|2380|2381)$/, (_, port) => `:${this.#ports[Number(port) - 2379]}`)
       .replace(/etcd-\{ordinal\}[\w.-]+/, addressOf("{ordinal}"))
       .replace(/0\.0\.0\.0|localhost/, addressOf(ordinal))

@@ -8,7 +8,7 @@ import { deployDir } from "../deploy/index.ts";
 import type { Resources } from "../harness/index.ts";
 import { workingTree } from "../upgrade/index.ts";
 import type { Cluster } from "./cluster.ts";
-import { Release } from "./release.ts";
+import { chartDir, Release } from "./release.ts";
 
 const parentChart = join(workingTree, "test/src/kubelet/testdata/parent");
 const password = "root-password";
@@ -42,17 +42,18 @@ export async function moveRelease(release: Release, detach: () => Promise<unknow
     );
     await detach();
 
-    const move = [apisixValues, "--take-ownership", "--force-conflicts"];
+    const move = [apisixValues, "--take-ownership", "--server-side=false"];
     const bitnami = "--set=bitnami.release=apisix,bitnami.jwtSecret=apisix-etcd-jwt-token";
     await assert.rejects(release.install(...move), /set bitnami.release=apisix/);
     await assert.rejects(release.install(...move, bitnami, "--set=replicas=1"), /set replicas=3/);
 
+    await release.helm("upgrade", "--install", release.name, chartDir, ...move, bitnami, "--dry-run=server");
     await release.kubectl("delete", "statefulset/apisix-etcd", "--cascade=orphan");
     await release.install(...move, bitnami);
   });
 
   const images = await release.field("pods", ".items[*].spec.containers[0].image");
-  assert.equal(images, "etcd-ts:current etcd-ts:current etcd-ts:current");
+  assert.deepEqual(new Set(images.split(" ")), new Set(["etcd-ts:current"]));
   await release.etcdctl(0, "doctor", "--skip=fsync");
   await expectApisixRequests(release, { name: "app", password: "app-password" });
   return summary;

@@ -10,8 +10,8 @@ import { chartDir, Release, testValues } from "./release.ts";
 
 const minioUrl = `http://${nodeAddress}:9000`;
 
-/** Release 1.2.0, from whose chart and image a release is upgraded. */
-export const previousRelease = { commit: "c80cd9f1", hasAuth: true, isStoreMigrated: false };
+/** Release 1.3.0, from whose chart and image a release is upgraded. */
+export const previousRelease = { commit: "e91f2b55", hasAuth: true, isStoreMigrated: false };
 
 /** The checks by name. Each may return a summary. */
 export const chartFeatures: Record<string, (cluster: Cluster, resources: Resources) => Promise<unknown>> = {
@@ -64,22 +64,41 @@ export const chartFeatures: Record<string, (cluster: Cluster, resources: Resourc
     assert.equal(await restored.etcdctl(1, "get", "key"), "key\nvalue\n");
   },
 
-  "an upgrade from 1.2.0 after kubectl scale": async (cluster, resources) => {
+  "an upgrade from 1.3.0 after kubectl scale": async (cluster, resources) => {
     const release = await Release.open(cluster, resources);
-    const oldChart = join(resources.dir, "chart.tgz");
-    await output(["git", "archive", `--output=${oldChart}`, `${previousRelease.commit}:deploy/helm`], {
-      cwd: workingTree,
-    });
+    const oldChart = await previousChart(resources);
     await release.helm("install", "etcd", oldChart, `--set=${testValues},image.tag=previous,replicas=1`);
     await release.settle();
     await release.kubectl("scale", "statefulset/etcd", "--replicas=3");
     await release.expectVoters(3);
+    await release.settle();
 
     return release.whileWriting(await release.target({ hasTls: true }), async () => {
       await release.helm("upgrade", "etcd", chartDir, "--reuse-values", "--set=image.tag=current");
       await release.settle();
       await release.expectVoters(3);
+      // By now, the setup pod has written to the Secrets that Helm owns.
+      await release.helm("upgrade", "etcd", chartDir, "--reuse-values");
     });
+  },
+
+  "an upgrade from 1.3.0 with kubectl apply keeps the CA": async (cluster, resources) => {
+    const release = await Release.open(cluster, resources);
+    const flags = `--set=image.tag=previous --namespace=${release.namespace}`;
+    await release.sync({}, { chart: await previousChart(resources), flags });
+    const target = await release.target({ hasTls: true });
+
+    const upgrade = async () => {
+      await release.sync({});
+      // A member of 1.3.0 would reject a write that races with a new user.
+      await release.sync({ auth: { prune: true, users: { app: { roles: ["root"] } } } });
+    };
+    const summary = await release.whileWriting(target, upgrade, { isPlanned: true });
+
+    const app = await release.target({ hasTls: true, user: "app" });
+    assert.equal(app.tls!.ca, target.tls!.ca);
+    await release.whileWriting(app, async () => {});
+    return summary;
   },
 
   "the values for Milvus": async (cluster, resources) => {
@@ -92,6 +111,13 @@ export const chartFeatures: Record<string, (cluster: Cluster, resources: Resourc
     return release.whileWriting(target, async () => assert.match(await status(), /"dbSizeQuota":4294967296/));
   },
 };
+
+/** Returns the path of an archive with the previous release's chart. */
+async function previousChart({ dir }: Resources): Promise<string> {
+  const path = join(dir, "chart.tgz");
+  await output(["git", "archive", `--output=${path}`, `${previousRelease.commit}:deploy/helm`], { cwd: workingTree });
+  return path;
+}
 
 /** Starts MinIO with an empty bucket on the node. */
 async function startMinio(cluster: Cluster, { dir }: Resources): Promise<void> {

@@ -104,7 +104,8 @@ async function withoutFailedWrite(release: Release, change: () => Promise<void>)
 }
 
 async function podsOf(release: Release): Promise<Message[]> {
-  return JSON.parse(await release.kubectl("get", "pods", "--output=json")).items;
+  return JSON.parse(await release.kubectl("get", "pods", "--selector=app.kubernetes.io/name=etcd-ts", "--output=json"))
+    .items;
 }
 
 async function expectServing(release: Release, ordinal: number): Promise<void> {

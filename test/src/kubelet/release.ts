@@ -54,7 +54,7 @@ export class Release {
 
   /** Deletes the pods at once. The other objects cost nothing, and end with the cluster. */
   async close(): Promise<void> {
-    await this.kubectl("delete", "statefulsets,pods", "--all", "--force", "--grace-period=0");
+    await this.kubectl("delete", "statefulsets,deployments,pods", "--all", "--force", "--grace-period=0");
   }
 
   /** Returns the folder of a pod's volume, which only the cluster's commands see. */
@@ -101,9 +101,21 @@ export class Release {
     await this.settle();
   }
 
+  /** Applies a chart with `helm template | kubectl apply`, waits for the rollout, and returns kubectl's output. */
+  async sync(values: object, { chart = chartDir, flags = "" } = {}): Promise<string> {
+    const file = join(this.cluster.dir, `${this.namespace}-values.json`);
+    writeFileSync(file, JSON.stringify(values));
+
+    const render = `helm template ${this.name} ${chart} --values=${file} --set=${testValues} ${flags}`;
+    const applied = await this.cluster.shell(`${render} | kubectl apply --namespace=${this.namespace} --filename=-`);
+    await this.settle();
+    return applied;
+  }
+
   /** Resolves when all pods are up to date and ready. */
   async settle(): Promise<void> {
     await this.kubectl("rollout", "status", `statefulset/${this.name}`, "--timeout=5m");
+    await this.kubectl("rollout", "status", "deployments", "--timeout=5m");
   }
 
   /** Runs etcdctl in a pod, and resolves with its output. */
@@ -125,12 +137,12 @@ export class Release {
     });
   }
 
-  /** Returns the Service's address, with root's current certificate if `hasTls` is set. */
-  async target({ hasTls }: { readonly hasTls: boolean }): Promise<WriterTarget> {
+  /** Returns the Service's address, with the certificate of root or of a declared `user` if `hasTls` is set. */
+  async target({ hasTls, user }: { readonly hasTls: boolean; readonly user?: string }): Promise<WriterTarget> {
     const endpoint = `${this.name}.${this.namespace}.svc.cluster.local:2379`;
     if (!hasTls) return { endpoint };
 
-    const data = JSON.parse(await this.field(`secret/${this.name}-admin`, ".data"));
+    const data = JSON.parse(await this.field(`secret/${this.name}-${user ? `user-${user}` : "admin"}`, ".data"));
     return { endpoint, tls: { ca: atob(data["ca.crt"]), cert: atob(data["tls.crt"]), key: atob(data["tls.key"]) } };
   }
 

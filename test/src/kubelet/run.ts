@@ -6,6 +6,7 @@ import { type Check, defineSuite, type SuiteContext } from "../harness/index.ts"
 import { unpackRelease } from "../platforms/index.ts";
 import { buildRelease } from "../upgrade/index.ts";
 import { checkApisixValues, checkBitnamiMove } from "./bitnami-move.ts";
+import { chartChanges } from "./chart-changes.ts";
 import { chartFeatures, previousRelease } from "./chart-features.ts";
 import { chartTasks, memoryLimit } from "./chart-tasks.ts";
 import { Cluster, clusterTools } from "./cluster.ts";
@@ -14,7 +15,7 @@ import { Release } from "./release.ts";
 
 const timeoutMs = 15 * 60_000;
 /** The checks that `--sample` runs. None of them depends on the speed of the machine. */
-const sample = /^defaults: .*(rolling restart|kubectl scale|uninstall)/;
+const sample = /^defaults: .*(kubectl scale|uninstall)|two applications/;
 
 /** Runs the kubelet suite, and returns the exit code. */
 export const main = defineSuite({
@@ -38,7 +39,7 @@ export function checksOn(cluster: () => Promise<Cluster>, fixture: SuiteContext[
     await release.install(`--set=${memoryLimit}`);
     return release;
   });
-  const withOwnRelease = { ...chartFeatures, "the values for APISIX": checkApisixValues };
+  const withOwnRelease = { ...chartFeatures, ...chartChanges, "the values for APISIX": checkApisixValues };
 
   const checks: Check[] = [
     ...Object.entries(withOwnRelease).map(

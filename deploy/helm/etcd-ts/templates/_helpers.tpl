@@ -18,14 +18,19 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
+{{- define "etcd-ts.setupSelector" -}}
+app.kubernetes.io/name: etcd-ts-setup
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
 {{/* The headless Service. Its name is part of the members' URLs. */}}
 {{- define "etcd-ts.headless" -}}
 {{ include "etcd-ts.name" . }}-{{ if (.Values.bitnami).release }}headless{{ else }}members{{ end }}
 {{- end }}
 
-{{/* The DNS domain below which each pod has its name. */}}
+{{/* The DNS domain below which each pod has its name. Kubernetes expands the variable in arguments and variables. */}}
 {{- define "etcd-ts.domain" -}}
-{{ include "etcd-ts.headless" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "etcd-ts.headless" . }}.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{/*
@@ -65,4 +70,66 @@ Whether a new cluster starts with authentication: "true" or empty. The common na
 {{- end }}
 {{- $hasLogin := or .Values.rootPasswordSecret (and .Values.tls.enabled (not .Values.tls.adminSecret)) }}
 {{- if or (eq $wanted "true") (and (eq $wanted "auto") $hasLogin) }}true{{ end }}
+{{- end }}
+
+{{- define "etcd-ts.persistence" -}}
+{{ include "etcd-ts.text" .Values.persistence.size }},{{ .Values.persistence.storageClass | default "" }}
+{{- end }}
+
+{{/* A scalar as text. Helm would print the number 1000000 as 1e+06. */}}
+{{- define "etcd-ts.text" -}}
+{{ if kindIs "string" . }}{{ . }}{{ else if not (kindIs "invalid" .) }}{{ toJson . }}{{ end }}
+{{- end }}
+
+{{/* A map as JSON with text values, which Kubernetes requires of labels, annotations and variables. */}}
+{{- define "etcd-ts.texts" -}}
+{{- $texts := dict }}
+{{- range $key, $value := . }}
+{{- if not (kindIs "invalid" $value) }}
+{{- $_ := set $texts $key (include "etcd-ts.text" $value) }}
+{{- end }}
+{{- end }}
+{{- toJson $texts }}
+{{- end }}
+
+{{/* The secretKeyRef of root's password. */}}
+{{- define "etcd-ts.rootPassword" -}}
+{{ dict "name" .Values.rootPasswordSecret "key" (.Values.rootPasswordKey | default "password") | toJson }}
+{{- end }}
+
+{{/*
+The settings that the members and the setup pod share. The defaults are here, because `helm upgrade --reuse-values` does not read new
+ones from values.yaml.
+*/}}
+{{- define "etcd-ts.podSettings" -}}
+automountServiceAccountToken: true
+# Service links would set variables such as ETCD_PORT.
+enableServiceLinks: false
+imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+priorityClassName: {{ .Values.priorityClassName | quote }}
+nodeSelector: {{ include "etcd-ts.texts" .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+{{- $id := ternary 1000 1001 (empty (.Values.bitnami).release) }}
+{{- $default := dict "runAsNonRoot" true "runAsUser" $id "runAsGroup" $id "fsGroup" $id "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+securityContext: {{- .Values.podSecurityContext | default $default | toYaml | nindent 2 }}
+{{- end }}
+
+{{- define "etcd-ts.containerSettings" -}}
+image: "{{ .Values.image.repository }}:{{ include "etcd-ts.text" (.Values.image.tag | default .Chart.AppVersion) }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- $default := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+securityContext: {{- .Values.securityContext | default $default | toYaml | nindent 2 }}
+{{- end }}
+
+{{/* etcdctl logs in with a password only if its certificate may not be root's, because root may not have that password yet. */}}
+{{- define "etcd-ts.variables" -}}
+- name: POD_NAMESPACE
+  valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+- { name: SERVICE_ACCOUNT_DIR, value: /var/run/secrets/kubernetes.io/serviceaccount }
+{{- $isCertified := and .Values.tls.enabled (or (not .Values.tls.adminSecret) (eq (toString .Values.initialAuth) "true")) }}
+{{- if and .Values.rootPasswordSecret (not $isCertified) }}
+- { name: ETCDCTL_USER, value: root }
+- name: ETCDCTL_PASSWORD
+  valueFrom: { secretKeyRef: {{ include "etcd-ts.rootPassword" . }} }
+{{- end }}
 {{- end }}

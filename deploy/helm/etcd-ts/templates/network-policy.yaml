@@ -15,6 +15,10 @@ spec:
         - podSelector:
             matchLabels: {{- include "etcd-ts.selector" . | nindent 14 }}
     - ports: [{ port: 2379 }]
+      from:
+        - podSelector:
+            matchLabels: {{- include "etcd-ts.setupSelector" . | nindent 14 }}
+    - ports: [{ port: 2379 }]
       from: {{- $policy.clients | default (list (dict "podSelector" dict)) | toYaml | nindent 8 }}
     - ports: [{ port: 2381 }]
       {{- with $policy.metrics }}

@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "etcd-ts.name" . }}
-  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  labels: {{- merge (include "etcd-ts.texts" .Values.podMonitorLabels | fromJson) (include "etcd-ts.labels" . | fromYaml) | toYaml | nindent 4 }}
 spec:
   selector:
     matchLabels: {{- include "etcd-ts.selector" . | nindent 6 }}
@@ -11,5 +11,5 @@ spec:
     - port: metrics
       # The alert rules select jobs whose name contains "etcd".
       relabelings:
-        - { targetLabel: job, replacement: "etcd/{{ .Release.Namespace }}/{{ .Release.Name }}" }
+        - { sourceLabels: [__meta_kubernetes_namespace], targetLabel: job, replacement: "etcd/${1}/{{ .Release.Name }}" }
 {{- end }}

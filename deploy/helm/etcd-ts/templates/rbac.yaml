@@ -4,7 +4,7 @@ kind: ServiceAccount
 metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
-  annotations: {{- toYaml .Values.serviceAccountAnnotations | nindent 4 }}
+  annotations: {{ include "etcd-ts.texts" .Values.serviceAccountAnnotations }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -33,4 +33,4 @@ metadata:
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }
+  - { kind: ServiceAccount, name: {{ $name }} }

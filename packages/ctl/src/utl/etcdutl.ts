@@ -15,6 +15,7 @@ import {
 import type { Archives, DataFiles, Provisioning, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
 import { certCommand } from "./provision/cert-command.ts";
+import { chartSecretsCommand } from "./provision/chart-secrets-command.ts";
 import { initCommand } from "./provision/init-command.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
 import { recoverCommand } from "./recover-command.ts";
@@ -36,6 +37,7 @@ const ownCommands = [
   exportCommand,
   initCommand,
   certCommand,
+  chartSecretsCommand,
   rebuildCommand,
   recoverCommand,
   recoverQuorumCommand,

@@ -17,6 +17,8 @@ import { pemBlocks } from "@etcd-ts/wire/node";
 import type { Period, Pki } from "../../ports/index.ts";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+/** For the keys that the Helm chart generated up to release 1.3. */
+const rsaAlgorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
 
 /** Creates keys, certificates and revocation lists with Node's cryptography. */
 export const nodePki: Pki = {
@@ -50,6 +52,9 @@ export const nodePki: Pki = {
     const x509 = await loadLibrary();
     const { publicKey } = await importKeys(request.key);
     const caKeys = await importKeys(ca.key);
+    const issuer = new x509.X509Certificate(ca.cert);
+    // A CA from another tool may derive its key ID in another way.
+    const caKeyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
     const usages = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
     const names = request.hosts.map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }) as const);
     // Pass the name as an object, so that it is taken literally. In a string, the library would interpret quotes,
@@ -60,16 +65,16 @@ export const nodePki: Pki = {
       ...datesOf(request),
       serialNumber: request.serial,
       subject: new x509.Name([{ O: [request.organization] }, request.hasCommonName ? { CN: name } : { OU: name }]),
-      issuer: new x509.X509Certificate(ca.cert).subjectName,
+      issuer: issuer.subjectName,
       publicKey,
       signingKey: caKeys.privateKey,
-      signingAlgorithm: algorithm,
+      signingAlgorithm: algorithmOf(ca.key),
       extensions: [
         new x509.BasicConstraintsExtension(false, undefined, true),
         new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
         new x509.ExtendedKeyUsageExtension(request.usages.map((usage) => usages[usage])),
         await x509.SubjectKeyIdentifierExtension.create(publicKey),
-        await x509.AuthorityKeyIdentifierExtension.create(caKeys.publicKey),
+        ...(caKeyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(caKeyId)]),
         ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
       ],
     });
@@ -130,9 +135,13 @@ async function importKeys(key: string): Promise<webcrypto.CryptoKeyPair> {
   const pkcs8 = createPrivateKey(key).export({ type: "pkcs8", format: "der" });
   const spki = createPublicKey(key).export({ type: "spki", format: "der" });
   return {
-    privateKey: await webcrypto.subtle.importKey("pkcs8", pkcs8, algorithm, false, ["sign"]),
-    publicKey: await webcrypto.subtle.importKey("spki", spki, algorithm, true, ["verify"]),
+    privateKey: await webcrypto.subtle.importKey("pkcs8", pkcs8, algorithmOf(key), false, ["sign"]),
+    publicKey: await webcrypto.subtle.importKey("spki", spki, algorithmOf(key), true, ["verify"]),
   };
+}
+
+function algorithmOf(key: string): typeof rsaAlgorithm {
+  return createPrivateKey(key).asymmetricKeyType === "rsa" ? rsaAlgorithm : algorithm;
 }
 
 function datesOf({ notBeforeMs, notAfterMs }: Period): { notBefore: Date; notAfter: Date } {

@@ -13,7 +13,7 @@ import { surveyPeers } from "../../features/joining/index.ts";
 import { RecoveryTrigger } from "../../features/recovery/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type Member, memberPaths } from "../../member/index.ts";
-import type { Clock, Disk, Logger, Metrics } from "../../ports/index.ts";
+import type { Clock, Disk, Logger, Metrics, Random } from "../../ports/index.ts";
 import { PeerServer } from "../peer/peer-server.ts";
 import { leaveCluster } from "./leave-cluster.ts";
 import { obeyTrigger } from "./obey-trigger.ts";
@@ -24,6 +24,7 @@ export interface PodPorts {
   readonly disk: Disk;
   readonly log: Logger;
   readonly metrics: Metrics;
+  readonly random: Random;
 }
 
 const retryMs = 1_000;
@@ -189,12 +190,25 @@ export class StatefulSetPod {
   }
 
   #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {
-    const password = this.#pod.rootPassword;
     return {
       ...this.#config,
-      initialRoot: password === undefined ? this.#config.initialRoot : { passwordFile: undefined, password },
+      initialRoot: this.#initialRoot(),
       join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0, replicas: size },
     };
+  }
+
+  /**
+   * Returns the root user of a new cluster. Without a password, root gets one that nobody knows, because a user who is
+   * created without one could not get the chart's `rootPasswordSecret` later.
+   */
+  #initialRoot(): ServerConfig["initialRoot"] {
+    const { initialRoot } = this.#config;
+    const { rootPassword } = this.#pod;
+    if (rootPassword !== undefined) return { passwordFile: undefined, password: rootPassword };
+    if (initialRoot === undefined || initialRoot.passwordFile !== undefined) return initialRoot;
+
+    const { random } = this.#ports;
+    return { password: () => `${random.uint64()}-${random.uint64()}-${random.uint64()}`, ...initialRoot };
   }
 
   #peerUrls(size: number): string[] {
