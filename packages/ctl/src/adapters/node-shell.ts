@@ -10,6 +10,7 @@ import type { Inflate } from "@etcd-ts/data";
 import { SocketTransport } from "@etcd-ts/wire/node";
 import type {
   ArchiveSource,
+  CertificateSummary,
   Ending,
   ExitError,
   FileWriter,
@@ -23,12 +24,12 @@ import type {
   UseArchive,
 } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
-import { certificateExpiries } from "./certificate-expiries.ts";
 import { fetchPage, timerMaxMs } from "./fetch-page.ts";
 import { Input } from "./input.ts";
 import { createFileWriter } from "./node-file-writer.ts";
 import { openDialer } from "./open-dialer.ts";
 import { Output } from "./output.ts";
+import { summarizeCertificates } from "./summarize-certificates.ts";
 
 /** Implements `Shell` with the arguments, streams and files of this process. */
 export class NodeShell implements Shell {
@@ -225,8 +226,8 @@ export class NodeShell implements Shell {
     return new SocketTransport(openDialer(tls));
   }
 
-  certificateExpiries(file: string): number[] {
-    return certificateExpiries(file);
+  readCertificates(file: string): CertificateSummary[] {
+    return summarizeCertificates(file);
   }
 
   fetchPage(request: PageRequest): Promise<PageResponse> {

@@ -15,6 +15,7 @@ export type {
   Revocation,
 } from "./provisioning.ts";
 export {
+  type CertificateSummary,
   commandError,
   type Ending,
   ExitError,

@@ -109,10 +109,18 @@ export interface Shell {
    * unusable. Without this method, a client reads the files once, through `readFile`.
    */
   openTransport?(tls: PageTls): Transport;
-  /** Returns when each certificate in a regular file expires, in Unix milliseconds; none if the file is unusable. */
-  certificateExpiries?(file: string): number[];
+  /** Describes each certificate in a regular file; none if the file is unusable. */
+  readCertificates?(file: string): CertificateSummary[];
   /** Replacements for the clock and the random source of clients, which a deterministic simulation needs. */
   readonly clientPorts?: Pick<ClientPorts, "clock" | "random">;
+}
+
+/** The facts that commands need about a certificate. */
+export interface CertificateSummary {
+  /** The names as which it can log in: its common name and SPIFFE ID. */
+  readonly names: string[];
+  /** When it expires, in Unix milliseconds. */
+  readonly expiresMs: number;
 }
 
 /** An HTTP request for `Shell.fetchPage`. */

@@ -1,10 +1,12 @@
 /** `etcdctl auth` and `role`: authentication and role-based access control. */
+
 import { EtcdError, services } from "@etcd-ts/client";
 import { authpb } from "@etcd-ts/proto";
 import { type Command, onlyArgument, refuseArguments, switchFlag } from "../cli/index.ts";
 import { usageError } from "../ports/index.ts";
 import { authStatusView, doneView, roleListView, roleView } from "../print/index.ts";
 import { bytesOf, prefixEnd, textOf } from "../text/index.ts";
+import { accessCommands } from "./data/access.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -59,6 +61,7 @@ export const authCommand: Command<Session> = {
         session.show(authStatusView(await session.call(Auth.AuthStatus, {})));
       },
     },
+    ...accessCommands,
   ],
 };
 

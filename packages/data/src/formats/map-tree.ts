@@ -15,6 +15,8 @@ export interface MapMember {
   readonly name: Uint8Array;
   readonly node: MapNode;
   readonly line: number;
+  /** Whether it is an item of a list. */
+  readonly isItem?: boolean;
 }
 
 /** The choices that affect how a map is read. */
@@ -49,7 +51,7 @@ export function quotedName(name: Uint8Array): string {
 
 /** Returns the members of a list, which are named 0, 1 and so on. */
 export function listMembers(items: readonly Omit<MapMember, "name">[]): MapMember[] {
-  return items.map((item, index) => ({ ...item, name: encodeText(String(index)) }));
+  return items.map((item, index) => ({ ...item, name: encodeText(String(index)), isItem: true }));
 }
 
 /** Returns a key for each value in the tree. Throws `KeyFileError`. */

@@ -69,6 +69,13 @@ export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   yield [rest];
 }
 
+/** Decodes a whole file like `readLines`, and returns its text with line feeds as line endings. */
+export async function readText(bytes: Uint8Array): Promise<string> {
+  const batches: string[][] = [];
+  for await (const lines of readLines([bytes])) batches.push(lines);
+  return batches.flat().join("\n");
+}
+
 function refuseMisread(detector: MisreadDetector | undefined): void {
   const finding = detector?.finding();
   if (finding === undefined) return;

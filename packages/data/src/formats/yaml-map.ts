@@ -21,6 +21,11 @@ const noBreakAdvice = "the line has a no-break space (U+00A0), which YAML takes 
 
 /** Loads the YAML parser and reads the text. Rejects with `KeyFileError`. */
 export async function readYamlMap(text: string, options: MapOptions): Promise<FileContent> {
+  return flattenMap(await readYamlTree(text, 'an export, JSON, or YAML lines such as "key: value"'), options);
+}
+
+/** Returns the members of the text's top-level map. `expected` describes that map for an error message. */
+export async function readYamlTree(text: string, expected: string): Promise<MapMember[]> {
   const yaml = await import("yaml");
   const { isMap, isScalar, LineCounter, parseAllDocuments } = yaml;
   const lineCounter = new LineCounter();
@@ -45,11 +50,9 @@ export async function readYamlMap(text: string, options: MapOptions): Promise<Fi
   const roots = documents.flatMap(({ contents }) => contents ?? []);
   const [root, second] = roots.filter((node) => !isScalar(node) || node.source !== "");
   if (second) throw new KeyFileError(lineAt(second.range[0]), "a second YAML document begins; use one for each file");
-  if (!isMap(root)) {
-    throw new KeyFileError(lineAt(root?.range[0] ?? 0), 'expected an export, JSON, or YAML lines such as "key: value"');
-  }
+  if (!isMap(root)) throw new KeyFileError(lineAt(root?.range[0] ?? 0), `expected ${expected}`);
 
-  return flattenMap(new TreeBuilder(yaml, lineAt).membersOf(root.items), options);
+  return new TreeBuilder(yaml, lineAt).membersOf(root.items);
 }
 
 /** Converts the nodes of a document in their order, so that an alias can refer only to a node that is complete. */

@@ -27,7 +27,7 @@ export async function withOwnCertificates(session: Session, diagnosis: Diagnosis
 
   const own: Finding[] = [];
   for (const { flag, file, pick } of files) {
-    const expiries = shell.certificateExpiries?.(file) ?? [];
+    const expiries = shell.readCertificates?.(file).map(({ expiresMs }) => expiresMs) ?? [];
     if (expiries.length === 0) continue;
 
     const expiresMs = pick(...expiries);

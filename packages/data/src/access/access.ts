@@ -1,0 +1,58 @@
+/** The users and roles of a cluster or of an access file, and the notation of a permission. */
+import { compareBytes, encodeBase64, readableText } from "../keys/index.ts";
+
+/** The name of the user that authentication requires, and of the role that has all permissions. */
+export const rootName = "root";
+
+/** The kinds of access, indexed by etcd's `permType`. */
+export const accessNames = ["read", "write", "readwrite"];
+
+/** The smallest key. As the end of a range, it means that the range has no end. */
+export const zeroKey: Uint8Array = Uint8Array.of(0);
+
+/** Access to a key or a range, as in etcd's API. */
+export interface Permission {
+  readonly permType: 0 | 1 | 2;
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/** A user's roles and, in a file, the source of the password. */
+export interface AccessUser {
+  readonly roles: readonly string[];
+  readonly passwordFile?: string | undefined;
+  readonly passwordEnv?: string | undefined;
+}
+
+/** Users and roles by name. It never contains the role `root`, whose permissions are fixed. */
+export interface Access {
+  readonly roles: ReadonlyMap<string, readonly Permission[]>;
+  readonly users: ReadonlyMap<string, AccessUser>;
+}
+
+/** Returns the end of the range of all keys with a prefix. */
+export function endOfPrefix(prefix: Uint8Array): Uint8Array {
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  return last < 0 ? zeroKey : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => byte + Number(at === last));
+}
+
+/** Returns a permission as one line of YAML. */
+export function permissionText(permission: Permission): string {
+  return `{ access: ${accessNames[permission.permType]}, ${rangeText(permission)} }`;
+}
+
+function rangeText({ key, rangeEnd }: Permission): string {
+  // etcd 3.4 can store an empty start, which covers the same keys as the smallest key.
+  const start = key.length === 0 ? zeroKey : key;
+
+  if (rangeEnd.length === 0) return `key: ${keyText(start)}`;
+  if (compareBytes(rangeEnd, zeroKey) === 0)
+    return compareBytes(start, zeroKey) === 0 ? "allKeys: true" : `fromKey: ${keyText(start)}`;
+  if (compareBytes(rangeEnd, endOfPrefix(start)) === 0) return `prefix: ${keyText(start)}`;
+  return `key: ${keyText(start)}, rangeEnd: ${keyText(rangeEnd)}`;
+}
+
+function keyText(key: Uint8Array): string {
+  const text = readableText(key);
+  return text === undefined ? `!!binary ${encodeBase64(key)}` : JSON.stringify(text);
+}

@@ -1,0 +1,63 @@
+/** Tests `etcdctl auth export` and `auth apply`, against this server and Go's. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { bin, skipWithout } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
+import { startDataServer } from "./data-server.ts";
+
+const declared = `roles:
+  app:
+    - { access: readwrite, prefix: /app/ }
+    - { access: readwrite, key: /app/ }
+users:
+  root: { roles: [root], passwordFile: root.txt }
+  alice: { roles: [app], passwordFile: alice.txt }
+  bob: { roles: [app] }
+`;
+
+async function checkAccessFile(context: TestContext, binary: string): Promise<void> {
+  const etcd = await startDataServer({ binary, flags: ["--bcrypt-cost=4"] });
+  context.after(() => etcd.stop());
+  const dir = freshDirectory(context);
+  const save = (name: string, text: string) => writeFileSync(join(dir, name), text);
+  const apply = async (text: string, ...flags: string[]) => {
+    save("access.yaml", text);
+    const { code, stdout, stderr } = await etcd.run(
+      [`--user root:r auth apply ${dir}/access.yaml`, ...flags].join(" "),
+    );
+    return `${code} ${stdout}${stderr}`;
+  };
+
+  save("root.txt", "r\n");
+  assert.match(await apply(declared), /^3 .*alice.txt/);
+  save("alice.txt", "\ufeffa\r\n");
+  assert.match(await apply(declared.replace("[app] }", "[ap] }")), /^1 .*the role ap,/);
+  assert.match(await apply(declared, "--dry-run"), /^0 role app: add\n.*would make 9 changes/s);
+  assert.equal(await etcd.ctl("auth export"), "roles: {}\nusers: {}\n");
+
+  assert.match(await apply(declared), /^0 .*Made 9 changes.*restrict nobody/s);
+  await etcd.ctl("auth enable");
+  await etcd.ctl("--user alice:a put /app/a 1");
+  assert.equal(await apply(declared, "--prune"), "0 Made 0 changes.\n");
+  assert.equal(await apply(await etcd.ctl("--user root:r auth export"), "--prune"), "0 Made 0 changes.\n");
+
+  assert.match(await apply("users: { bob: { passwordFile: alice.txt } }"), /^1 .*created without a password/s);
+  assert.match(await apply("roles: {}", "--prune"), /^128 .*--allow-empty/);
+
+  save("root.txt", "r2");
+  save("alice.txt", "a2");
+  const narrowed = declared.replaceAll("readwrite", "read").replace(/.*bob.*/, "");
+  assert.match(await apply(narrowed, "--prune"), /^0 user bob: delete\n.*user root: set password\nMade/s);
+  assert.equal(await etcd.ctl("--user alice:a2 get /app/a"), "/app/a\n1\n");
+  assert.match((await etcd.run("--user alice:a2 put /app/ 2")).stderr, /permission denied/);
+  assert.equal(await etcd.ctl("--user root:r2 user list"), "alice\nroot\n");
+}
+
+test("an access file is validated first, applied once, exported and pruned", (context) =>
+  checkAccessFile(context, bin("etcd")));
+
+test("an access file works on Go's etcd", { skip: skipWithout("etcd") }, (context) =>
+  checkAccessFile(context, process.env["ETCD_TS_PEER"] ?? "etcd"),
+);
