@@ -61,7 +61,7 @@ async function clientsOf(member: SecuredMember): Promise<Record<string, Client>>
   };
 }
 
-/** Returns whether the policy in docs/security-reference.md lets the client use a route with this audience. */
+/** Returns whether the policy in docs/security.md lets the client use a route with this audience. */
 function isAllowed(audience: Audience, { state, client }: { state: State; client: Client }): boolean {
   const isOpen = !state.v3 || state.v3Only === true;
   const byV3 = isOpen || client.v3Root === true;

@@ -49,7 +49,7 @@ async function start(t: TestContext, flags: readonly string[]): Promise<ServerPr
 test("gRPC, JSON and v2 writes and denied requests are written to the audit log, with the user and without values or passwords", async (t) => {
   const cwd = freshDirectory(t);
   const { endpoint } = await start(t, ["--audit-log", join(cwd, "audit.log"), "--modules"]);
-  await runPage("audit-log.md", { cwd, env: { ETCDCTL_ENDPOINTS: endpoint } });
+  await runPage("security.md", { cwd, env: { ETCDCTL_ENDPOINTS: endpoint } });
   let seen = 2;
   const newLines = () => {
     const lines = linesOf(textIn(cwd)).slice(seen);
