@@ -175,8 +175,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 1800
           resources:
-            requests: { cpu: 10m, memory: 32Mi }
-            limits: {{ merge (dict "memory" "256Mi") (pick ((.Values.resources).limits | default dict) "cpu") | toJson }}
+            requests: { cpu: 100m, memory: 32Mi }
+            limits: { cpu: "1", memory: 256Mi }
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             {{- if $trustSecret }}

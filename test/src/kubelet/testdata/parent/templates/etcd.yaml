@@ -63,10 +63,12 @@ spec:
       containers:
         - name: etcd
           image: etcd:go
+          resources: { requests: { cpu: 50m } }
           env:
             - name: ETCD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: ETCD_DATA_DIR, value: /bitnami/etcd/data }
+            - { name: ETCD_BCRYPT_COST, value: "4" }
             - { name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method=RS256,ttl=10m" }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }
             - { name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380" }
