@@ -65,9 +65,10 @@ export class KubernetesSecrets {
     if (account === undefined) throw new Error("this command runs only in the Helm chart's setup pod");
 
     const host = env["KUBERNETES_SERVICE_HOST"]?.replace(/^.*:.*$/, "[$&]");
+    const api = `https://${host}:${env["KUBERNETES_SERVICE_PORT"]}/api/v1`;
     const token = textOf(await this.#shell.readFile(`${account}/token`)).trim();
     const { status, text } = await this.#shell.fetchPage({
-      url: `https://${host}:${env["KUBERNETES_SERVICE_PORT"]}/api/v1/namespaces/${env["POD_NAMESPACE"]}/secrets/${path}`,
+      url: `${api}/namespaces/${env["POD_NAMESPACE"]}/secrets/${path}`,
       headers: { authorization: `Bearer ${token}`, "content-type": `application/${patch?.type ?? "json"}` },
       tls: { cert: "", key: "", cacert: `${account}/ca.crt`, insecureSkipVerify: false },
       timeoutMs,
