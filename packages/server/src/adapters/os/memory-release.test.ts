@@ -45,12 +45,15 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
 });
 
-test("the young generation is limited every second in which the process is not busy", async () => {
+test("the young generation is limited every second in which the process has not been busy for 30 s", async () => {
   const limits: number[] = [];
   const collectionsAfter = watchedProcess({ limitYoung: (bytesMax) => limits.push(bytesMax) });
 
   for (const load of [0, 0.15, 0.3]) await collectionsAfter({ mebibytes: 60, load });
   assert.deepEqual(limits, [2 * mebibyte, 2 * mebibyte]);
+
+  for (let second = 1; second <= 30; second++) await collectionsAfter({ mebibytes: 60, load: 0.15 });
+  assert.equal(limits.length, 3);
 });
 
 test("the C heap is trimmed once each time memory use has grown by 1/64, but not while the process is busy", async (t) => {

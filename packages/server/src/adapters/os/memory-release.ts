@@ -23,6 +23,11 @@ const trimGrowthShareMin = 1 / 64;
 /** The content of the young generation, in bytes, from which it is collected early. */
 const youngBytesMax = 2 * mebibyte;
 /**
+ * The time after a busy interval during which the young generation is left alone. V8 enlarges it again only slowly, so
+ * shrinking it in every lull of a heavy load costs a seventh of the throughput.
+ */
+const lullMs = 30_000;
+/**
  * Maximum event loop utilization at which the process counts as idle. An idle process may collect garbage again without
  * waiting for `pauseMsPerMebibyte`.
  */
@@ -62,6 +67,7 @@ export function releaseMemoryByLoad({
   let lowBytes = memory.measure().anonymousBytes;
   let trimmedBytes = lowBytes;
   let pauseEndMs = 0;
+  let lullEndMs = 0;
 
   const trim = (): void => {
     memory.trim?.();
@@ -83,9 +89,12 @@ export function releaseMemoryByLoad({
     clock.setTimer(intervalMs, () => {
       const isIdle = activeMs() - activeBeforeMs <= idleShareMax * intervalMs;
       const isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
-      if (isBusy) return checkLater();
+      if (isBusy) {
+        lullEndMs = clock.nowMs() + lullMs;
+        return checkLater();
+      }
 
-      memory.limitYoung?.(youngBytesMax);
+      if (clock.nowMs() >= lullEndMs) memory.limitYoung?.(youngBytesMax);
       if (!isIdle && clock.nowMs() < pauseEndMs) return checkLater();
 
       const { anonymousBytes } = memory.measure();
