@@ -83,8 +83,12 @@ async function measure(endpoints: readonly string[], seconds: number): Promise<n
 
   try {
     await throughputOf(async (client) => (await put(client)) && get(client), seconds / 2);
+    const throughput = await throughputOf(put, seconds);
+
+    // After saturation, a member first works off its backlog and collects its garbage.
+    await Promise.all([p99MsOf(put, seconds / 3), p99MsOf(get, seconds / 3)]);
     const latencies = await Promise.all([p99MsOf(put, seconds), p99MsOf(get, seconds)]);
-    return [...latencies, await throughputOf(put, seconds), errors];
+    return [...latencies, throughput, errors];
   } finally {
     for (const client of clients) client.close();
   }

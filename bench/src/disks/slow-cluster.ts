@@ -56,7 +56,10 @@ export async function withSlowCluster<T>(
 
 /** Returns the command prefix that delays fsyncs. With `-D`, the member stays the child of this process. */
 function delayingSyncs(delayMs: number): string[] {
-  const faults = ["-e", "trace=fsync,fdatasync", "-e", `inject=fsync,fdatasync:delay_exit=${delayMs}ms`];
+  // `strace` stops a thread at every system call until its first traced one. So it also traces the calls with which
+  // glibc and Go start a thread.
+  const traced = "fsync,fdatasync,set_robust_list,sigaltstack";
+  const faults = ["-e", `trace=${traced}`, "-e", `inject=fsync,fdatasync:delay_exit=${delayMs}ms`];
   return ["strace", "-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null", ...faults];
 }
 
