@@ -47,7 +47,7 @@ export const operationsScenario: Scenario = {
       await rm(folder, { recursive: true });
       await writeFile(folder, "a file in place of the archive");
       await client.call("KV.Put", { key: podKey(0), value: encodePod(0) });
-      await page.getByRole("heading", { name: /Continuous backup fails on/ }).waitFor();
+      await page.getByRole("heading", { name: /n1 is up, with \d+ problem/ }).waitFor({ timeout: 60_000 });
       await goTo(page, "operations/doctor");
       await page.getByText("The backup fails on n1").waitFor();
       await page.getByText("etcdutl snapshot verify").waitFor();

@@ -50,16 +50,9 @@ const cases: readonly (readonly [cluster: ClusterReport, state: string, title: s
     "This member has no leader, and the witness's vote is taken",
     /may still accept writes/,
   ],
-  [
-    clusterOf([a, memberNamed("b", { witness: { isDegraded: false, isFailing: true } })]),
-    "warn",
-    "b cannot use the witness",
-    /witness status/,
-  ],
   [clusterOf([a]), "good", "a is healthy", /not replicated/],
   [clusterOf([a, b, c]), "good", "All 3 members are healthy", /^a is the leader/],
-  [clusterOf([a, b, away("c")]), "warn", "c is unreachable", /for 12 s\. .* One more failure causes quorum loss/],
-  [clusterOf([a, b, c, away("d"), memberNamed("e")]), "warn", "d is unreachable", /tolerates 1 more failure\./],
+  [clusterOf([a, b, away("c")]), "warn", "c is unreachable", /for 12 s\. .* reconnect c/],
   [
     clusterOf([a, away("b"), away("c")], { leader: null }),
     "bad",
@@ -81,32 +74,35 @@ const cases: readonly (readonly [cluster: ClusterReport, state: string, title: s
     "Data corruption detected on b",
     /rejected/,
   ],
-  [
-    clusterOf([{ ...a, role: "leader", lag: 12_000 }, b, memberNamed("c")]),
-    "good",
-    "All 3 members are healthy",
-    /leader/,
-  ],
-  [clusterOf([a, b, memberNamed("c", { lag: 12_000 })]), "warn", "c is lagging", /12,000 Raft log entries/],
   [clusterOf([a, b, memberNamed("c", { errors: ["slow disk"] })]), "warn", "c is unhealthy", /slow disk/],
-  [
-    clusterOf([a, b, memberNamed("c", { isBackupFailing: true })]),
-    "warn",
-    "Continuous backup fails on c",
-    /restorable/,
-  ],
-  [clusterOf([a, b, memberNamed("c", { dbBytes: 850 })]), "warn", "The database uses 85 % of its quota", /Compact/],
-  [
-    clusterOf([a, b, memberNamed("c", { dbBytes: 850 })], { quotaBytes: null }),
-    "good",
-    "All 3 members are healthy",
-    /is the leader/,
-  ],
 ];
 
 for (const [cluster, state, title, detail] of cases)
   test(`assessCluster() reports "${title}" with the state ${state}`, () => {
-    const assessment = assessCluster(cluster);
+    const assessment = assessCluster(cluster, { status: "ok", findings: [] });
     assert.deepEqual([assessment.state, assessment.title], [state, title]);
     assert.match(assessment.detail, detail);
   });
+
+test("a cluster without an outage is as healthy as doctor says, and never healthy without it", () => {
+  const cluster = clusterOf([a, b, c]);
+  const finding = {
+    check: "certificates",
+    severity: "critical",
+    message: "Expired.",
+    advice: [],
+    commands: [],
+  } as const;
+
+  assert.deepEqual(assessCluster(cluster, { status: "critical", findings: [finding] }), {
+    state: "bad",
+    title: "All 3 members are up, with 1 problem",
+    detail: "Expired.",
+    hasFindings: true,
+  });
+  assert.deepEqual(assessCluster(cluster), {
+    state: "none",
+    title: "All 3 members are up",
+    detail: "a is the leader.",
+  });
+});

@@ -1,44 +1,61 @@
 /**
- * Summarizes cluster health in one sentence: the most severe current problem, and its effect on clients. The rules are
- * ordered by severity; the first match wins.
+ * Summarizes the cluster in one sentence. An outage is shown as the member observes it, at once and to every user.
+ * Whether a cluster without an outage is healthy is decided by `doctor` alone.
  */
-import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
+import type { ClusterReport, Diagnosis, MemberSummary } from "@etcd-ts/server";
 import { counted, formatBytes, formatCount, formatShare, formatSpan, listed } from "../lib/format.ts";
 import { shownText } from "../lib/shown-text.ts";
 
 /** A health summary: a headline and a line of detail. */
 export interface Assessment {
-  readonly state: "good" | "warn" | "bad";
+  readonly state: "good" | "warn" | "bad" | "none";
   readonly title: string;
   readonly detail: string;
+  /** Whether the detail is the first of `doctor`'s findings. */
+  readonly hasFindings?: true;
 }
 
-/** Fraction of a quota at which the page warns. */
+/** Fraction of a prefix quota at which the page warns. */
 const fullShare = 0.8;
-/** Maximum number of Raft entries by which a member may lag before the page warns. */
-const lagMax = 5_000;
 
-/**
- * Returns the first problem found in a member's report of the cluster, or else an assessment that the cluster is
- * healthy.
- */
-export function assessCluster(cluster: ClusterReport): Assessment {
+/** The state that shows each status of a diagnosis, or severity of a finding. */
+export const stateOf = { ok: "good", warning: "warn", critical: "bad", unknown: "none" } as const;
+
+/** Returns the most severe outage in a member's report of the cluster, if there is one. */
+export function outageOf(cluster: ClusterReport): Assessment | undefined {
   for (const rule of rules) for (const assessment of rule(cluster)) return assessment;
-  const leader = cluster.members.find(({ id }) => id === cluster.leader);
-  const [only] = cluster.members;
-  if (cluster.members.length === 1)
+  return undefined;
+}
+
+/** Returns the headline. Without a diagnosis, which only `root` gets, it never calls the cluster healthy. */
+export function assessCluster(cluster: ClusterReport, diagnosis?: Pick<Diagnosis, "status" | "findings">): Assessment {
+  const outage = outageOf(cluster);
+  if (outage !== undefined) return outage;
+
+  const { members } = cluster;
+  const { status = "unknown", findings = [] } = diagnosis ?? {};
+  const state = stateOf[status];
+  const subject = members.length === 1 ? `${nameOf(members[0])} is` : `All ${members.length} members are`;
+  if (findings[0] !== undefined)
     return {
-      state: "good",
-      title: `${nameOf(only)} is healthy`,
-      detail: usesJournal(cluster)
-        ? "It is the only live server of its PostgreSQL journal."
-        : "Single-member cluster: the data is not replicated.",
+      state,
+      title: `${subject} up, with ${counted(findings.length, "problem")}`,
+      detail: findings[0].message,
+      hasFindings: true,
     };
-  return {
-    state: "good",
-    title: `All ${cluster.members.length} members are healthy`,
-    detail: `${nameOf(leader)} is the leader.`,
-  };
+
+  // A prefix may stay at its quota permanently, so it must not hide a finding.
+  const [quota] = ofPrefixQuota(cluster);
+  return quota ?? { state, title: `${subject} ${status === "ok" ? "healthy" : "up"}`, detail: describeRoles(cluster) };
+}
+
+function describeRoles(cluster: ClusterReport): string {
+  const { members, leader } = cluster;
+  if (members.length > 1) return `${nameOf(members.find(({ id }) => id === leader))} is the leader.`;
+
+  return usesJournal(cluster)
+    ? "It is the only live server of its PostgreSQL journal."
+    : "Single-member cluster: the data is not replicated.";
 }
 
 /** Returns a member's display name: its name, else its peer URL, else its ID. */
@@ -61,9 +78,7 @@ function restartAdvice(members: readonly MemberSummary[]): string {
   return `Restart or reconnect ${listed(described)}.`;
 }
 
-/**
- * A check for one kind of problem. It yields an assessment for each problem found, and nothing for a healthy cluster.
- */
+/** A check for one kind of outage. It yields an assessment for each that it finds. */
 type Rule = (cluster: ClusterReport) => Iterable<Assessment>;
 
 const rules: readonly Rule[] = [
@@ -76,11 +91,6 @@ const rules: readonly Rule[] = [
   ofDegraded,
   ofAbsence,
   ofMembers,
-  ofWitness,
-  ofQuota,
-  ofBackup,
-  // This rule is last, because a prefix may stay at its quota permanently, and would then hide every later warning.
-  ofPrefixQuota,
 ];
 
 function* ofCorruption({ alarms, members }: ClusterReport): Iterable<Assessment> {
@@ -153,31 +163,15 @@ function* ofDegraded({ members }: ClusterReport): Iterable<Assessment> {
   };
 }
 
-function* ofWitness({ members }: ClusterReport): Iterable<Assessment> {
-  const failing = members.filter(({ witness }) => witness?.isFailing === true);
-  if (failing.length === 0) return;
-  yield {
-    state: "warn",
-    title: `${listed(failing.map(nameOf))} cannot use the witness`,
-    detail:
-      "Clients are not affected, but the failure of a member may stop the cluster. " +
-      "Run etcdctl witness status for the reason.",
-  };
-}
-
 function* ofAbsence({ members, now }: ClusterReport): Iterable<Assessment> {
   const away = members.filter(({ isReachable }) => !isReachable);
   if (away.length === 0) return;
-  const voters = members.filter(({ role }) => role !== "learner");
-  const there = voters.filter(({ isReachable }) => isReachable).length;
-  const spare = there - (Math.floor(voters.length / 2) + 1);
   const since = formatSpan(Math.max(0, now - Math.min(...away.map((member) => member.since))));
-  const next = spare === 0 ? "One more failure causes quorum loss." : `It tolerates ${counted(spare, "more failure")}.`;
   const verb = away.length === 1 ? "is" : "are";
   yield {
     state: "warn",
     title: `${listed(away.map(nameOf))} ${verb} unreachable`,
-    detail: `No response for ${since}. The cluster still has a quorum. ${next} ${restartAdvice(away)}`,
+    detail: `No response for ${since}. The cluster still has a quorum. ${restartAdvice(away)}`,
   };
 }
 
@@ -185,23 +179,7 @@ function* ofMembers({ members }: ClusterReport): Iterable<Assessment> {
   for (const member of members) {
     const [error] = member.errors;
     if (error !== undefined) yield { state: "warn", title: `${nameOf(member)} is unhealthy`, detail: error };
-    if (member.role !== "leader" && (member.lag ?? 0) > lagMax)
-      yield {
-        state: "warn",
-        title: `${nameOf(member)} is lagging`,
-        detail: `It is ${formatCount(member.lag)} Raft log entries behind.`,
-      };
   }
-}
-
-function* ofQuota({ members, quotaBytes }: ClusterReport): Iterable<Assessment> {
-  const share = quotaBytes === null ? 0 : Math.max(...members.map(({ dbBytes }) => (dbBytes ?? 0) / quotaBytes));
-  if (share < fullShare) return;
-  yield {
-    state: "warn",
-    title: `The database uses ${formatShare(share)} of its quota`,
-    detail: "Writes are rejected at 100 %. Compact and defragment before then.",
-  };
 }
 
 function* ofPrefixQuota({ fullestQuota }: ClusterReport): Iterable<Assessment> {
@@ -220,15 +198,5 @@ function* ofPrefixQuota({ fullestQuota }: ClusterReport): Iterable<Assessment> {
     detail:
       `It holds ${amount}. Writes beyond the quota are rejected: delete keys, or raise it. ` +
       "Operations > Limits lists the quotas.",
-  };
-}
-
-function* ofBackup({ members }: ClusterReport): Iterable<Assessment> {
-  const failing = members.filter(({ isBackupFailing }) => isBackupFailing);
-  if (failing.length === 0) return;
-  yield {
-    state: "warn",
-    title: `Continuous backup fails on ${listed(failing.map(nameOf))}`,
-    detail: "Clients are not affected, but new changes may not be restorable. Operations > Backup has the error.",
   };
 }

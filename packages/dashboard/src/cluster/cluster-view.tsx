@@ -3,8 +3,7 @@ import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatTime } from "../lib/format.ts";
 import { Command, Notice, StateMark } from "../ui/index.ts";
 import { alarmAdvice } from "./alarm-advice.ts";
-import { assessCluster } from "./assess-cluster.ts";
-import { DoctorNotice } from "./doctor-view.tsx";
+import type { Assessment } from "./assess-cluster.ts";
 import { LatencyTable } from "./latency-table.tsx";
 import { MemberTable } from "./member-table.tsx";
 import { Pulse } from "./pulse.tsx";
@@ -15,8 +14,14 @@ const eventsShown = 12;
 const newsMs = 5 * 60_000;
 
 /** Shows the cluster as the member that serves the page sees it. */
-export function ClusterView({ cluster }: { readonly cluster: ClusterReport }) {
-  const { state, title, detail } = assessCluster(cluster);
+export function ClusterView({
+  cluster,
+  assessment,
+}: {
+  readonly cluster: ClusterReport;
+  readonly assessment: Assessment;
+}) {
+  const { state, title, detail, hasFindings } = assessment;
   const kinds = [...new Set(cluster.alarms.map(({ kind }) => kind))];
   const news = cluster.events.find(({ at }) => cluster.now - at < newsMs);
   const revision = Math.max(...cluster.members.map((member) => member.revision ?? 0));
@@ -26,7 +31,11 @@ export function ClusterView({ cluster }: { readonly cluster: ClusterReport }) {
         <StateMark state={state} />
         <div>
           <h1 aria-live="polite">{title}</h1>
-          {(news === undefined || state !== "good") && <p>{detail}</p>}
+          {(news === undefined || state !== "good") && (
+            <p>
+              {detail} {hasFindings && <a href="#operations/doctor">Show the findings</a>}
+            </p>
+          )}
           {news !== undefined && (
             <p class="news" aria-live="polite">
               {formatTime(news.at)}: {news.text}.
@@ -42,7 +51,6 @@ export function ClusterView({ cluster }: { readonly cluster: ClusterReport }) {
       {kinds.map((kind) => (
         <AlarmHelp key={kind} kind={kind} cluster={cluster} />
       ))}
-      {state === "good" && <DoctorNotice />}
       <ReplicaNotice cluster={cluster} />
       <MemberTable cluster={cluster} />
       <Pulse cluster={cluster} />

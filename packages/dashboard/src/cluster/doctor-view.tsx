@@ -1,19 +1,25 @@
 /** Shows the findings of `etcdctl doctor`, as computed by the member that serves the page. */
+
 import type { Diagnosis } from "@etcd-ts/server";
-import { useRef } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { explain, RequestError } from "../api/index.ts";
 import { counted, listed } from "../lib/format.ts";
-import { Command, Notice, useApp, useRequest } from "../ui/index.ts";
+import { Command, Notice, type RequestState, useApp, useRequest } from "../ui/index.ts";
+import { stateOf } from "./assess-cluster.ts";
 
 const everyMs = 10_000;
 /** The timeout of the request. It is long, because the member waits several seconds for an unresponsive peer. */
 const timeoutMs = 10_000;
-const stateOf = { ok: "good", warning: "warn", critical: "bad", unknown: "none" } as const;
 
-function useDiagnosis() {
-  const { connection } = useApp();
-  const refusal = useRef<RequestError>(undefined);
+/** Polls the diagnosis while `isWanted` holds. It is discarded when that, or the user, changes. */
+export function useDiagnosis(
+  { connection, userName }: Pick<ReturnType<typeof useApp>, "connection" | "userName">,
+  { isWanted = true } = {},
+): RequestState<Diagnosis | undefined> {
+  const refusal = useMemo((): { current?: RequestError } => ({}), [userName]);
   const ask = async (signal: AbortSignal) => {
+    if (!isWanted) return undefined;
+
     // Do not repeat a refused request, because each refusal adds a line to the audit log.
     if (refusal.current !== undefined) throw refusal.current;
     try {
@@ -23,12 +29,12 @@ function useDiagnosis() {
       throw error;
     }
   };
-  return useRequest(ask, { everyMs });
+  return useRequest(ask, { everyMs, about: [isWanted, userName] });
 }
 
 /** Shows each finding with its commands, and what could not be checked. */
 export function DoctorView() {
-  const { value, error } = useDiagnosis();
+  const { value, error } = useDiagnosis(useApp());
   if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
   if (value === undefined) return <p class="empty">Checking the members…</p>;
   const { status, summary, findings, unchecked, notes } = value;
@@ -53,20 +59,5 @@ export function DoctorView() {
         </Notice>
       ))}
     </>
-  );
-}
-
-/**
- * Shows the first finding with a link to all of them. Renders nothing if there are no findings, or if the request
- * fails.
- */
-export function DoctorNotice() {
-  const { value, error } = useDiagnosis();
-  const [first] = value?.findings ?? [];
-  if (error !== undefined || value === undefined || first === undefined) return null;
-  return (
-    <Notice state={stateOf[first.severity]}>
-      {first.message} <a href="#operations/doctor">Show {counted(value.findings.length, "finding")}</a>
-    </Notice>
   );
 }

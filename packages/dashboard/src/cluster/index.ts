@@ -1,3 +1,3 @@
-export { type Assessment, assessCluster, nameOf } from "./assess-cluster.ts";
+export { type Assessment, assessCluster, nameOf, outageOf } from "./assess-cluster.ts";
 export { ClusterView } from "./cluster-view.tsx";
-export { DoctorView } from "./doctor-view.tsx";
+export { DoctorView, useDiagnosis } from "./doctor-view.tsx";

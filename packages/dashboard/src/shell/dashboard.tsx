@@ -6,7 +6,7 @@ import type { ClusterReport } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";
 import { type Connection, MemberPages, RequestError } from "../api/index.ts";
-import { type Assessment, assessCluster, ClusterView } from "../cluster/index.ts";
+import { type Assessment, assessCluster, ClusterView, outageOf, useDiagnosis } from "../cluster/index.ts";
 import { GraphsView } from "../graphs/index.ts";
 import { KeysView } from "../keys/index.ts";
 import { LiveView } from "../live/index.ts";
@@ -19,7 +19,7 @@ import { TopBar } from "./top-bar.tsx";
 import { useSession } from "./use-session.ts";
 
 const everyMs = 1_000;
-const signs = { good: "", warn: "▲ ", bad: "■ " };
+const signs = { good: "", none: "", warn: "▲ ", bad: "■ " };
 
 /** Shows the dashboard for the member at the other end of this connection. */
 export function Dashboard({ connection }: { readonly connection: Connection }) {
@@ -36,7 +36,8 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
     () => ({ connection, clusterName, isConnected, isReadOnly, permissions, userName }),
     [connection, clusterName, isConnected, isReadOnly, permissions, userName],
   );
-  const assessment = cluster && assessCluster(cluster);
+  const diagnosis = useDiagnosis(app, { isWanted: isConnected && cluster !== undefined && !outageOf(cluster) });
+  const assessment = cluster && assessCluster(cluster, diagnosis.error === undefined ? diagnosis.value : undefined);
   const title = tabTitle(clusterName, isConnected ? assessment : { state: "bad", title: "unreachable" });
   useEffect(() => setTitle(title), [title]);
   const needsLogin = trouble instanceof RequestError && trouble.failure === "login";
@@ -60,9 +61,9 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
                 <b>Security warning:</b> {text}.
               </Notice>
             ))}
-            {cluster !== undefined && (
+            {cluster !== undefined && assessment !== undefined && (
               <div class={trouble === undefined ? "view" : "view stale"}>
-                <View key={userName} view={view} place={place} cluster={cluster} />
+                <View key={userName} view={view} place={place} cluster={cluster} assessment={assessment} />
               </div>
             )}
           </>
@@ -84,10 +85,12 @@ function View({
   view,
   place,
   cluster,
+  assessment,
 }: {
   readonly view: string;
   readonly place: Place;
   readonly cluster: ClusterReport;
+  readonly assessment: Assessment;
 }) {
   switch (view) {
     case "graphs":
@@ -101,6 +104,6 @@ function View({
     case "users":
       return <UsersView />;
     default:
-      return <ClusterView cluster={cluster} />;
+      return <ClusterView cluster={cluster} assessment={assessment} />;
   }
 }
