@@ -33,7 +33,7 @@ import type { DataCopy } from "./copies/data-copy.ts";
 import { copyOfSurvivor } from "./copies/describe-copy.ts";
 import type { RestartDecision } from "./decide/data-rules.ts";
 import { decide } from "./decide/decide.ts";
-import { mismatchQuarantine, type Quarantine, revertedQuarantine } from "./decide/wait-causes.ts";
+import { mismatchQuarantine, peerWaits, type Quarantine, revertedQuarantine } from "./decide/wait-causes.ts";
 import { supersedeIncarnations } from "./files/incarnation.ts";
 import { type JoinConfig, planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./files/join-intent.ts";
 import { finishSettingAside, setAside } from "./files/old-data.ts";
@@ -263,7 +263,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       if (decision.kind === "unlisted")
         await this.waiting.set({ code: "unlisted-cluster", reason: decision.reason, command: "", loses: "" });
       else if (decision.kind !== "peerRecovers") return this.waiting.clear().then(() => decision);
-      else if (round === 0) ports.log.warn("waiting for a peer that recovers from quorum loss");
+      else if (round === 0) ports.log.warn(peerWaits.peerRecovers);
     }
   }
 

@@ -18,6 +18,7 @@ import {
   type StatusResponse,
 } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf } from "../peers/survey.ts";
+import { peerWaits } from "./wait-causes.ts";
 
 /** The next step of a member without data. */
 export type StartDecision =
@@ -53,7 +54,7 @@ export function checkCluster({ self, responses }: StartView): StartDecision | un
   if (first === undefined) return undefined;
 
   const clusterIds = [...new Set(members.map(({ clusterId }) => clusterId))].sort(compareText);
-  if (clusterIds.length > 1) return wait(`the listed peers belong to different clusters: ${clusterIds.join(", ")}`);
+  if (clusterIds.length > 1) return wait(peerWaits.severalClusters(clusterIds));
   if (members.some((status) => status.hasRequesterServed || status.isRequesterRemoved)) return { kind: "newId" };
   const initial = members.find(({ initialMembers }) => initialMembers.some(({ id }) => id === self.id));
   if (initial !== undefined) {
@@ -69,7 +70,7 @@ export function checkCluster({ self, responses }: StartView): StartDecision | un
   const leader = responses.find(isLeader);
   if (leader !== undefined) return { kind: "join", leaderUrl: directUrlOf(leader) };
   const failures = responses.flatMap(({ url, error }) => (error === undefined ? [] : `${url}: ${error}`));
-  return wait([`cluster ${first.clusterId} has no reachable leader`, ...failures].join("; "));
+  return wait([peerWaits.noLeader(first.clusterId), ...failures].join("; "));
 }
 
 /** Returns a URL of the responder itself: a load balancer or a shared name may lead to another member next time. */
@@ -83,11 +84,11 @@ export function bootstrap(view: StartView): StartDecision {
   const { self, bootstrapExpect, hasOldData, responses, callers } = view;
   const obstacles = responses.flatMap(({ url, status, error }) => {
     if (status?.state === "empty" && status.self !== undefined) return [];
-    return status === undefined ? `${url} cannot be asked: ${error}` : `${url} has data`;
+    return status === undefined ? peerWaits.unreachable(url, error) : peerWaits.hasData(url);
   });
   if (obstacles.length > 0) return wait(obstacles.join("; "));
-  if (bootstrapExpect === 0) return wait("no listed peer is a member of a cluster, and --bootstrap-expect is not set");
-  if (hasOldData) return wait("no listed peer is a member of a cluster, and this member has the data of a removed one");
+  if (bootstrapExpect === 0) return wait(peerWaits.onlyJoins);
+  if (hasOldData) return wait(peerWaits.wasRemoved);
 
   const peers = responses.map(({ status }) => status!).filter((status) => status.self!.id !== self.id);
   const byId = new Map([self, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
@@ -95,20 +96,20 @@ export function bootstrap(view: StartView): StartDecision {
 
   // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap
   // with it. Callers that have since lost their own data are ignored.
-  if (callers === undefined) return wait("listening for calls from an existing cluster");
+  if (callers === undefined) return wait(peerWaits.listening);
   const emptyUrls = peerUrlsOf(members);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));
   if (caller !== undefined) return { kind: "called", caller };
 
   const names = new Set([view.clusterName, ...peers.map((peer) => peer.clusterName)].filter((name) => name !== ""));
-  if (names.size > 1) return wait(`the listed peers differ in --initial-cluster-token: ${[...names].join(", ")}`);
+  if (names.size > 1) return wait(peerWaits.otherToken([...names]));
   const [clusterName] = names;
 
   const emptyIds = members.map(({ id }) => id);
   const reason = disagreement({ members, peers, bootstrapExpect });
   if (reason !== undefined) return { kind: "wait", reason, emptyIds };
   const [lowest] = members.map(({ name }) => name).sort(compareText);
-  if (lowest !== self.name) return { kind: "wait", reason: `${lowest} will bootstrap the cluster`, emptyIds };
+  if (lowest !== self.name) return { kind: "wait", reason: peerWaits.notFirst(lowest!), emptyIds };
 
   assert(members.length >= bootstrapExpect, "a cluster is bootstrapped with all expected members");
   assert(
@@ -128,18 +129,16 @@ interface EmptyMembers {
 
 /** Returns why these empty members cannot form a cluster yet, or undefined if they can. */
 function disagreement({ members, peers, bootstrapExpect }: EmptyMembers): string | undefined {
-  if (members.length < bootstrapExpect)
-    return `--bootstrap-expect is ${bootstrapExpect}, but --join leads to only ${members.length}, counting this member`;
+  if (members.length < bootstrapExpect) return peerWaits.tooFew(bootstrapExpect, members.length);
   const name = repeated(members.map((member) => member.name));
-  if (name !== undefined) return `two members are named ${name}: give each its own --name`;
+  if (name !== undefined) return peerWaits.sameName(name);
   const url = repeated(peerUrlsOf(members));
-  if (url !== undefined) return `two members advertise ${url}: give each its own --initial-advertise-peer-urls`;
+  if (url !== undefined) return peerWaits.sameUrl(url);
   const other = peers.find((peer) => peer.bootstrapExpect !== bootstrapExpect);
-  if (other !== undefined)
-    return `--bootstrap-expect is ${bootstrapExpect} here, but ${other.bootstrapExpect} on ${other.self!.name}`;
+  if (other !== undefined) return peerWaits.otherCount(bootstrapExpect, other.bootstrapExpect, other.self!.name);
   const ids = members.map(({ id }) => id);
   const behind = peers.find(({ emptyIds }) => !hasSameItems(emptyIds, ids));
-  return behind && `${behind.self!.name} has not found the same members yet; its --join must list the same peers`;
+  return behind && peerWaits.otherMembers(behind.self!.name);
 }
 
 function repeated(items: readonly string[]): string | undefined {

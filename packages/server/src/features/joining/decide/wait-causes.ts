@@ -110,6 +110,40 @@ export const waitCauses = {
   },
 } as const satisfies Record<string, WaitCause>;
 
+/**
+ * The remaining waits, which are for peers and not for an operator. Each is logged with this text, is never stored, and
+ * ends as soon as the text no longer holds. All but the first are those of a member without data.
+ */
+export const peerWaits = {
+  peerRecovers: "waiting for a peer that recovers from quorum loss",
+
+  // A listed peer is a member of a cluster. Its leader may also put the join off, with a reason of its own.
+  severalClusters: (ids: readonly string[]): string =>
+    `the listed peers belong to different clusters: ${ids.join(", ")}`,
+  noLeader: (clusterId: string): string => `cluster ${clusterId} has no reachable leader`,
+  joinFailed: (url: string, error: string): string => `the request to ${url} failed: ${error}`,
+
+  // A cluster may exist, so no new one is bootstrapped.
+  unreachable: (url: string, error: string | undefined): string => `${url} cannot be asked: ${error}`,
+  hasData: (url: string): string => `${url} has data`,
+  onlyJoins: "no listed peer is a member of a cluster, and --bootstrap-expect is not set",
+  wasRemoved: "no listed peer is a member of a cluster, and this member has the data of a removed one",
+  listening: "listening for calls from an existing cluster",
+
+  // The empty members do not agree yet.
+  otherToken: (names: readonly string[]): string =>
+    `the listed peers differ in --initial-cluster-token: ${names.join(", ")}`,
+  tooFew: (expected: number, found: number): string =>
+    `--bootstrap-expect is ${expected}, but --join leads to only ${found}, counting this member`,
+  sameName: (name: string): string => `two members are named ${name}: give each its own --name`,
+  sameUrl: (url: string): string => `two members advertise ${url}: give each its own --initial-advertise-peer-urls`,
+  otherCount: (own: number, other: number, name: string): string =>
+    `--bootstrap-expect is ${own} here, but ${other} on ${name}`,
+  otherMembers: (name: string): string =>
+    `${name} has not found the same members yet; its --join must list the same peers`,
+  notFirst: (name: string): string => `${name} will bootstrap the cluster`,
+} as const;
+
 /** The stable name of a cause of a wait. */
 export type WaitCode = keyof typeof waitCauses;
 

@@ -9,7 +9,7 @@ import { waitMs } from "../../../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
 import { formatId } from "../../../state/membership/index.ts";
 import { decide } from "../decide/decide.ts";
-import type { WaitCode } from "../decide/wait-causes.ts";
+import { peerWaits, type WaitCode } from "../decide/wait-causes.ts";
 import { type JoinConfig, type JoinIntent, readIntent, writeIntent } from "../files/join-intent.ts";
 import { hasOldData } from "../files/old-data.ts";
 import { pauseMsAfter } from "../joining-timing.ts";
@@ -154,7 +154,7 @@ export class FirstStart {
     const response = await peerClient
       .ask(leaderUrl, { method: "POST", path: joinPaths.join, body })
       .catch((error: Error) => error);
-    if (response instanceof Error) return this.#waits(`the request to ${leaderUrl} failed: ${response.message}`);
+    if (response instanceof Error) return this.#waits(peerWaits.joinFailed(leaderUrl, response.message));
     const { status } = response;
     const fields = fieldsOf(response.body);
     const placement = status === joinStatuses.ok ? validated(placementSchema, fields) : undefined;
