@@ -2,7 +2,7 @@
  * The network between simulated members. Messages and requests may be lost or delayed, and messages may also be
  * duplicated. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to
  * one process run never reach the next, except for replayed forwards and read indexes. Messages are encoded and
- * decoded, as on real streams.
+ * decoded, and pass the receiver's peer guards, as on real streams.
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -15,7 +15,15 @@ import type {
   PeerRequest,
   PeerResponse,
 } from "@etcd-ts/server";
-import { extensionKinds, forwardTypes, isForward, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
+import {
+  extensionKinds,
+  forwardTypes,
+  guardRefusal,
+  isForward,
+  requestHeaders,
+  SeededRandom,
+  WireLinks,
+} from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
 import type { World } from "./world.ts";
 
@@ -63,6 +71,17 @@ interface Station {
   readonly links: WireLinks;
   /** Whether the process stands in for a release that does not know request IDs. */
   readonly isOld: boolean;
+  /** When this process's guards last admitted each other process. A repair of the links repeats the handshakes. */
+  readonly admittedMs: Map<Station, number>;
+  /** The process that the guards are examining, which does not count as connected yet. */
+  examined?: Station | undefined;
+}
+
+/** The peer port of a process, which is open before its member runs. */
+interface Listener {
+  readonly life: NetworkedProcess;
+  /** Returns undefined for a request that is meant for the member. */
+  respond(request: PeerRequest): Promise<PeerResponse> | undefined;
 }
 
 /** The links between all simulated hosts. */
@@ -73,6 +92,7 @@ export class Network {
   readonly #releaseRandom: SeededRandom;
   readonly #responseTimeoutMs: number;
   readonly #stations = new Map<number, Station>();
+  readonly #listeners = new Map<number, Listener>();
   readonly #cut = new Set<string>();
   /** When links were last repaired. */
   #repairedMs = 0;
@@ -142,13 +162,19 @@ export class Network {
     return { ask: (url, request) => this.#ask({ index, life }, Network.indexOf(url), request) };
   }
 
+  /** Opens the peer port of a host's process. */
+  listen(index: number, listener: Listener): void {
+    this.#listeners.set(index, listener);
+  }
+
   /** Connects one run of a host's process to the network, and returns its peer transport. */
   open(index: number, life: NetworkedProcess, identity: PeerIdentity): PeerNetwork {
     const sinceMs = this.#world.clock.nowMs();
     const indexes = new Map<bigint, number>();
     const links = new WireLinks(identity.memberId);
     const isOld = this.releases !== "current" && this.#releaseRandom.below(3) === 0;
-    const station: Station = { index, life, identity, sinceMs, receiver: undefined, indexes, links, isOld };
+    const admittedMs = new Map<Station, number>();
+    const station: Station = { index, life, identity, sinceMs, receiver: undefined, indexes, links, isOld, admittedMs };
     const likeGo = { version: identity.version, isOurs: true, extensions: extensionKinds };
     const earlier = { ...likeGo, acceptsForwards: true } as const;
     const current = { ...earlier, checksRequestIds: true } as const;
@@ -231,12 +257,27 @@ export class Network {
         // A stream is refused for the member that opens it. `message.from` differs if a follower relays a request.
         const isRefused = target.receiver?.isRemoved(from.identity.memberId) === true;
         if (isRefused) this.#later(from.life, () => from.receiver?.onRemoved());
-        else {
+        else if (this.#admits(target, from)) {
           meet(target, from);
           target.receiver?.onMessages([carried]);
         }
       });
     });
+  }
+
+  /** Returns whether a stream from `from` is open, or the guards of `target` let it open now. */
+  #admits(target: Station, from: Station): boolean {
+    const admittedMs = target.admittedMs.get(from);
+    if (from.life.clock.dead) return admittedMs !== undefined;
+    if (admittedMs !== undefined && admittedMs >= this.#repairedMs) return true;
+
+    const headers = Object.entries(requestHeaders(from.identity)).map(([name, value]) => [name.toLowerCase(), value]);
+    target.examined = from;
+    const refusal = guardRefusal(Object.fromEntries(headers), target.identity);
+    target.examined = undefined;
+
+    if (refusal === undefined) target.admittedMs.set(from, this.#world.clock.nowMs());
+    return refusal === undefined;
   }
 
   /** Returns whether a connection to the host is refused. */
@@ -249,10 +290,13 @@ export class Network {
    * down.
    */
   #reach(from: { index: number }, to: number | undefined): Station | undefined {
-    if (to === undefined || this.#cut.has(`${from.index}>${to}`) || this.#happens(this.#weather.lossShare))
-      return undefined;
+    if (to === undefined || !this.#passes(from.index, to)) return undefined;
     const station = this.#stations.get(to);
     return station === undefined || station.life.clock.dead ? undefined : station;
+  }
+
+  #passes(from: number, to: number): boolean {
+    return !this.#cut.has(`${from}>${to}`) && !this.#happens(this.#weather.lossShare);
   }
 
   async #sendSnapshot(
@@ -303,27 +347,32 @@ export class Network {
     return new Promise((resolve, reject) => {
       const { clock } = from.life;
       clock.setTimer(this.#responseTimeoutMs, () => reject(new Error("no answer in time")));
-      const target = this.#reach(from, to);
-      if (target === undefined) {
-        clock.setTimer(chunkMs, () => reject(new Error("connection refused")));
-        return;
-      }
-      const answered = (response: PeerResponse) => {
-        if (this.#reach(target, from.index) !== undefined || !this.#cut.has(`${target.index}>${from.index}`)) {
-          clock.setTimer(this.#delayMs(), () => resolve(withClusterId(response, target.identity.clusterId)));
-        }
+      const refuse = () => void clock.setTimer(chunkMs, () => reject(new Error("connection refused")));
+      const listener = this.#listeners.get(to ?? -1);
+      if (to === undefined || listener?.life.clock.dead !== false || !this.#passes(from.index, to)) return refuse();
+
+      const serve = () => {
+        const station = this.#stations.get(to);
+        const member = station?.life === listener.life ? station : undefined;
+        const responding =
+          listener.respond(request) ??
+          member?.receiver?.onRequest(request).then((response) => withClusterId(response, member.identity.clusterId));
+        if (responding === undefined) return refuse();
+
+        responding.then(
+          (response) => {
+            if (!this.#cut.has(`${to}>${from.index}`)) clock.setTimer(this.#delayMs(), () => resolve(response));
+          },
+          (error) => listener.life.log.warn("a peer request failed", { error }),
+        );
       };
-      this.#world.clock.setTimer(this.#delayMs(), () => {
-        if (this.#stations.get(target.index) !== target) return;
-        const failed = (error: unknown) => target.life.log.warn("a peer request failed", { error });
-        target.life.clock.enter(() => void target.receiver?.onRequest(request).then(answered, failed));
-      });
+      this.#world.clock.setTimer(this.#delayMs(), () => listener.life.clock.enter(serve));
     });
   }
 
   #activeSinceMs(from: Station, to: number | undefined): number | undefined {
     const station = to === undefined ? undefined : this.#stations.get(to);
-    if (station === undefined || station.life.clock.dead) return undefined;
+    if (station === undefined || station.life.clock.dead || station === from.examined) return undefined;
     if (this.#cut.has(`${from.index}>${to}`) || this.#cut.has(`${to}>${from.index}`)) return undefined;
     return Math.max(from.sinceMs, station.sinceMs, this.#repairedMs);
   }

@@ -18,10 +18,10 @@ import {
   DiskError,
   type DiskOperation,
   type FakeDisk,
+  Joining,
   type MemoryDisk,
   RecordedMetrics,
   SeededRandom,
-  ShortWalError,
   WalCorruptionError,
 } from "@etcd-ts/server/testing";
 import { checkAtMostOnce } from "./at-most-once.ts";
@@ -112,6 +112,7 @@ export interface Life {
 
 /** A stub for password hashing. Simulated users authenticate with certificates, so passwords are not needed. */
 const noPasswords = { hash: async () => "", matches: async () => false };
+const peerAuth = { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth: false };
 const restartMs = 250;
 /** Time for which the host stays down while its disk is corrupted. */
 const damageMs = 10;
@@ -119,8 +120,6 @@ const damageMs = 10;
 const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
 const ioError: Excuse = { name: "exit on an I/O error", errorClass: DiskError, message: /EIO/ };
 const flippedBit: Excuse = { name: "no start after a flipped bit", errorClass: WalCorruptionError };
-/** A flipped bit in the last record can look like a WAL that ends early. */
-const flippedLastBit: Excuse = { ...flippedBit, errorClass: ShortWalError };
 const failedJoins: readonly Excuse[] = [
   { name: "join without a reachable peer", errorClass: Error, message: /^cannot fetch cluster info from peer urls/ },
   {
@@ -185,10 +184,8 @@ export class SimulatedHost {
     this.#life = life;
     const ports = this.#ports(life);
     const onFatal = (error: Error) => this.#failed(life, error);
-    const onRemoved = () => this.#removed(life);
     const starting =
-      journal?.start({ index, life, onFatal }, { ports, options }) ??
-      startMember(ports, { ...options, forceNewCluster: this.#forced }, { onFatal, onRemoved });
+      journal?.start({ index, life, onFatal }, { ports, options }) ?? this.#startOnRaft(life, ports, options);
     starting.then(
       (member) => this.#started(life, member),
       (error) => this.#failed(life, error),
@@ -280,6 +277,29 @@ export class SimulatedHost {
     this.#parts.world.clock.setTimer(forMs, () => life.clock.resume());
   }
 
+  /** Runs the production start. No fault but a flipped bit may make it doubt the data, not even a power cut. */
+  async #startOnRaft(life: Life, ports: MemberPorts, settings: MemberOptions): Promise<Member> {
+    const { network, index } = this.#parts;
+    const options = { ...settings, forceNewCluster: this.#forced, join: undefined, peerAuth };
+    const joining = new Joining(startMember, { ports, options });
+    const doubted = (reason: string | undefined) => {
+      if (!this.#isDamaged && !life.clock.dead) this.#parts.onComplaint(`the member doubts intact data: ${reason}`);
+    };
+
+    network.listen(index, { life, respond: (request) => joining.respond(request) });
+    joining.waiting.onChanged = async (isWaiting) => void (isWaiting && doubted(joining.waiting.report?.reason));
+    void joining.ended.then((ending) => {
+      if (ending === "removed") return this.#removed(life);
+      doubted("a guard has stopped it");
+      this.#end(life, "kill");
+    });
+
+    const member = await joining.start({ onFatal: (error) => this.#failed(life, error) });
+    if (member.options.terms?.resumption !== undefined) doubted("it has resumed as if its disk was reverted");
+    joining.run(member);
+    return member;
+  }
+
   #newLife(): Life {
     this.#lives++;
     const clock = new ProcessClock(this.#parts.world.clock, () => this.#end(life, "power"));
@@ -369,7 +389,7 @@ export class SimulatedHost {
     if (life.diskErrors.has("ENOSPC")) excuses.push(fullDisk);
     if (life.diskErrors.has("EIO")) excuses.push(ioError);
     if (this.#isJoining) excuses.push(...failedJoins);
-    if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit, flippedLastBit);
+    if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit);
     return excuses;
   }
 

@@ -71,7 +71,7 @@ export {
 export { AssertionError } from "../lib/assert.ts";
 export { MemberCluster, memberPaths, restoreMember } from "../member/index.ts";
 export { baseOptions } from "../member/testing/index.ts";
-export { PeerTransport } from "../peer/index.ts";
+export { guardRefusal, PeerTransport, requestHeaders } from "../peer/index.ts";
 export { WireLinks } from "../peer/testing/index.ts";
 export type {
   ArrivedRequest,

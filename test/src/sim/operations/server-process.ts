@@ -52,8 +52,7 @@ export interface Launch {
 }
 
 const lockTimeoutMs = 5_000;
-/** The WAL options. The sync mode is `pool`, because a simulated disk can make only an asynchronous fsync hang. */
-const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
+const walTuning = { segmentSizeBytes: 16_384 };
 
 /** A simulated server process. The constructor starts it, and `end` terminates it. */
 export class ServerProcess {
