@@ -197,7 +197,7 @@ export const mutations: readonly PinnedMutation[] = [
     name: "votes are forgotten",
     hosts: 3,
     seed: 6,
-    complaint: /LogMismatchError: .* but the committed entry/,
+    complaint: /leads without the durable votes of a quorum/,
     ports: (ports) => withNetwork(ports, votingForAll),
   },
   {
@@ -256,7 +256,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is repeated without proof",
     hosts: 3,
-    seed: 1,
+    seed: 4,
     complaint: /a proposal was applied twice/,
     member: repeatWithoutProof,
   },
@@ -270,7 +270,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is appended in a later term than it was forwarded for",
     hosts: 3,
-    seed: 13,
+    seed: 10,
     complaint: /a proposal was applied twice/,
     ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
   },

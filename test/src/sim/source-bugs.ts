@@ -47,7 +47,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "!config.asyncStorageWrites || tracker.hasGranted(id)",
     replace: "true",
     hosts: 3,
-    seed: 4,
+    seed: 10,
     complaint: /leads before its term is durable/,
   },
   {
@@ -119,7 +119,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "if (!withdrawCheckpoint)",
     replace: "if (true)",
     hosts: 3,
-    seed: 5,
+    seed: 8,
     complaint: /but a renewal promised/,
   },
   {
