@@ -32,7 +32,7 @@ export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluste
   const flags = { ...otherFlags, ...journalFlagOf(given) };
   const onWarning = given.onWarning ?? emitWarning;
   const onFailure = given.onFailure ?? ((error: Error) => onWarning(`EtcdServer has failed: ${error.message}`));
-  const options = { ...given, flags, onWarning, onFailure, ...(dataDir ? { dataDir: String(dataDir) } : {}) };
+  const options = { ...given, flags, onFailure, ...(dataDir ? { dataDir: String(dataDir) } : {}) };
 
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || optionNames.includes(name)) continue;
