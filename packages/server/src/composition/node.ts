@@ -19,6 +19,7 @@ export {
   tryLockDescriptor,
 } from "../adapters/index.ts";
 export { type ArchivePoint, isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
+export { parseGoDuration as parseWithDays } from "../lib/go-duration.ts";
 export type { RestoreOptions } from "../member/index.ts";
 export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
