@@ -37,6 +37,8 @@ async function checkAccessFile(context: TestContext, binary: string): Promise<vo
   assert.match(await apply(declared, "--dry-run"), /^0 role app: add\n.*would make 9 changes/s);
   assert.equal(await etcd.ctl("auth export"), "roles: {}\nusers: {}\n");
 
+  assert.match(await apply("users: { root: { roles: [root] } }"), /^1 .*nobody could log in/s);
+  assert.match(await apply("users: { alice: { roles: [] } }"), /^0 user alice: add, without a password/);
   assert.match(await apply(declared), /^0 .*Made 9 changes.*restrict nobody/s);
   await etcd.ctl("auth enable");
   await etcd.ctl("--user alice:a put /app/a 1");

@@ -75,6 +75,12 @@ async function apply(session: Session): Promise<void> {
     throw usageError(`${path} has no users: to delete all users except root, add --allow-empty`);
 
   const current = await fetchAccess(session);
+  const addsRoot = wanted.users.has(rootName) && !current.users.has(rootName);
+  if (addsRoot && !passwords.has(rootName) && (await session.cluster()).cert === "")
+    throw commandError(
+      "nobody could log in as the new user root: give it a passwordFile or passwordEnv, or use --cert",
+    );
+
   const tryLogin = await openLogins(session);
   const newPasswords: string[] = [];
   for (const [user, password] of passwords)
@@ -89,8 +95,11 @@ async function apply(session: Session): Promise<void> {
 
   const isDryRun = flags.isOn("dry-run");
   for (const change of changes) {
-    if (!isDryRun) await send(session, change, passwords);
-    shell.out(`${changeText(change)}\n`);
+    const steps = change.action === "set password" && !isEnabled ? await recreation(session, change.user) : [change];
+    for (const step of isDryRun ? [] : steps) await send(session, step, passwords);
+
+    const lacksPassword = change.action === "add user" && !passwords.has(change.user);
+    shell.out(`${changeText(change)}${lacksPassword ? ", without a password" : ""}\n`);
   }
 
   // etcd 3.4 reports neither in advance nor on a change that a user cannot have a password.
@@ -100,6 +109,16 @@ async function apply(session: Session): Promise<void> {
   const count = `${changes.length} change${changes.length === 1 ? "" : "s"}`;
   shell.out(isDryRun ? `Dry run, nothing was changed. It would make ${count}.\n` : `Made ${count}.\n`);
   if (!isEnabled) shell.err('Warning: users and roles restrict nobody until you run "etcdctl auth enable"\n');
+}
+
+/**
+ * Returns the changes that create a user anew. etcd silently ignores a new password for a user who was created without
+ * one, and no login can reveal that while authentication is off.
+ */
+async function recreation(session: Session, user: string): Promise<AccessChange[]> {
+  const { roles } = await session.call(Auth.UserGet, { name: user });
+  const grants = roles.map((role) => ({ action: "grant role", user, role }) as const);
+  return [{ action: "delete user", user }, { action: "add user", user }, ...grants];
 }
 
 /** Reads the file, and the passwords to which it refers. */
