@@ -461,9 +461,12 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   #noPrivilege(cause: string, names: readonly string[] = tables): JournalError {
+    const schema = this.#schema && quoted(this.#schema);
+    const objects = inSchema(names.join(", "), this.#schema);
     return new JournalError(
       `cannot use the journal at ${this.location}: ${cause}. ` +
-        `Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${inSchema(names.join(", "), this.#schema)} TO the user`,
+        `Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${objects} TO the user` +
+        (schema ? `, and GRANT USAGE ON SCHEMA ${schema}` : ""),
     );
   }
 }
