@@ -5,4 +5,5 @@ export { type ListenOptions, listen, type WireListener } from "./listen.ts";
 export { certificateOf, NodeByteStream, remoteAddressOf } from "./node-byte-stream.ts";
 export { NodeClock } from "./node-clock.ts";
 export { type PortMuxTargets, routeSocket } from "./port-mux.ts";
+export { realTimers } from "./real-timers.ts";
 export * from "./tls/index.ts";

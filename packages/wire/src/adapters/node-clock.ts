@@ -1,10 +1,9 @@
 /** A `WireClock` on Node's event loop, for programs that use this package standalone. */
 import { performance } from "node:perf_hooks";
-import * as timers from "node:timers";
 import type { WireClock } from "../http2/index.ts";
+import { realTimers } from "./real-timers.ts";
 
-// Capture the real timer functions, because with a test framework's fake timers, no request would ever be flushed.
-const { clearTimeout, setImmediate, setTimeout } = timers;
+const { clearTimeout, setImmediate, setTimeout } = realTimers;
 
 const roundCountMax = 8;
 /** Maximum delay of one Node timer. Node would fire a longer timer immediately, so longer delays are split. */

@@ -5,10 +5,11 @@
  * transactions, and marked as uncommitted in the manifest. Views skip uncommitted records, and they are removed after a
  * crash.
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
+
 import { compareBytes, successor } from "../../lib/bytes.ts";
 import { type Bucket, buckets } from "../../ports/index.ts";
 import type { Layer, Staged } from "../../storage/backend/index.ts";
+import { nextTurn } from "../os/real-timers.ts";
 import { type Commit, type CommitTimes, committed } from "./commit.ts";
 import { type Environment, lastKeyOf, manifestOf, pagesOf, statsOf } from "./environment.ts";
 import { type ChecksumSums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";

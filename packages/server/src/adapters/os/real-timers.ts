@@ -2,10 +2,10 @@
  * References to Node's real timers. An embedded member may run inside a test framework that replaces the global timers,
  * and those of `node:timers/promises`, with fake ones that fire only on request.
  */
-import * as timers from "node:timers";
+import { realTimers } from "@etcd-ts/wire/node";
 
-/** Node's timer functions as of the first import of `node:timers`. */
-export const { clearTimeout, setImmediate, setTimeout } = timers;
+/** Node's timer functions from before any fake ones. */
+export const { clearTimeout, setImmediate, setTimeout } = realTimers;
 
 /** Resolves in the next turn of the event loop. */
 export function nextTurn(): Promise<void> {
