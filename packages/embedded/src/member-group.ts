@@ -42,7 +42,8 @@ export class MemberGroup {
     // Imported lazily, so that programs which only use the client do not load the server.
     const { EmbeddedWorld, startEmbedded } = await import("@etcd-ts/server").catch(explainMissingServer);
     const world = new EmbeddedWorld();
-    const members = all.map((options) => new RestartableMember(options, (each) => startEmbedded(world, each)));
+    const start = (options: EmbeddedOptions) => startEmbedded(world, { ...options, warn: options.warn ?? emitWarning });
+    const members = all.map((options) => new RestartableMember(options, start));
 
     try {
       await Promise.all(members.map((member) => member.start()));

@@ -1,13 +1,12 @@
 /** Converts the public server options to the options of an embedded member. */
 
 import type { EmbeddedOptions } from "@etcd-ts/server";
-import { emitWarning } from "./adapters/index.ts";
 import { overridesOf } from "./postgres-options.ts";
 import type { EtcdServerOptions, LogEntry } from "./server-options.ts";
 
 /** Returns the member options for the given server options. */
 export function memberOptionsOf(options: EtcdServerOptions): EmbeddedOptions {
-  const { dataDir, listen, flags, log, acceptDataLoss, onFailure, onWarning = emitWarning } = options;
+  const { dataDir, listen, flags, log, acceptDataLoss, onFailure, onWarning } = options;
   return {
     dataDir,
     flags,
