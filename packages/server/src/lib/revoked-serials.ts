@@ -5,6 +5,9 @@
  * a number in a revocation list also revokes the holder's other certificates of the same or an earlier enrollment. A
  * revocation therefore covers certificates that the folder has no record of, or that it issues later, because it was
  * restored from a backup. Any other serial number revokes only itself.
+ *
+ * Only the lists of a CA from `etcdutl init` may be read this way. OpenSSL counts up from a random number of the same
+ * length, so all serial numbers of one CA in 128 look like those of a single holder.
  */
 
 /** The parts of a serial number that `etcdutl` issues. */

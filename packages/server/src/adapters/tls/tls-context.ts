@@ -14,8 +14,10 @@ export interface TlsSnapshot extends AllowedNames {
   readonly options: SecureContextOptions;
   readonly requiresClientCertificate: boolean;
   readonly authorities: readonly X509Certificate[];
-  /** The revocations in force, as `RevokedSerials.toList` returns them. */
+  /** The revocations by CAs of `etcdutl init`, as `RevokedSerials.toList` returns them. */
   readonly revoked: readonly string[];
+  /** The serial numbers that other CAs have revoked. Each revokes only itself. */
+  readonly revokedByOthers: ReadonlySet<string>;
   /** Whether a SPIFFE ID logs in. */
   readonly usesSpiffe?: boolean | undefined;
 }
@@ -56,7 +58,7 @@ export class TlsContext {
   }
 
   #judge(socket: TLSSocket, verdict: Verdict): string | undefined {
-    const { authorities, revoked, allowedUris = [], usesSpiffe = false } = this.snapshot;
+    const { authorities, revoked, revokedByOthers, allowedUris = [], usesSpiffe = false } = this.snapshot;
     const trust = { authorities: () => authorities, wallMs: this.#clock.wallMs() };
     // A certificate that names no host cannot match the one that was dialed. Its URI, which is checked below,
     // identifies it instead.
@@ -64,7 +66,7 @@ export class TlsContext {
     const isKnownByUri = allowedUris.length > 0 && namesNoHost(socket.getPeerCertificate());
     const wanted = isKnownByUri ? { error, purpose } : verdict;
 
-    const remote = verifyRemote(socket, { ...wanted, ...trust, needsChain: revoked.length > 0 });
+    const remote = verifyRemote(socket, { ...wanted, ...trust, needsChain: revoked.length + revokedByOthers.size > 0 });
     if (!("names" in remote)) return remote.message;
 
     if (!bearsAllowedName(remote.names, this.snapshot)) return "client certificate authentication failed";
@@ -76,7 +78,8 @@ export class TlsContext {
     // Issuers in the chain may be revoked too.
     for (const one of remote.chain) {
       const serial = serialOf(one.serialNumber);
-      if (this.#revoked.covers(serial)) return `transport: certificate serial ${serial} revoked`;
+      if (revokedByOthers.has(serial) || this.#revoked.covers(serial))
+        return `transport: certificate serial ${serial} revoked`;
     }
     return undefined;
   }

@@ -169,6 +169,21 @@ test("a revocation list rejects the serial numbers that it lists, even if it is 
   }
 });
 
+test("only a CA of etcdutl init revokes the certificates with neighbouring serial numbers", async () => {
+  // OpenSSL's `-CAcreateserial` counts up from a random number, which may begin as those of etcdutl do.
+  const serial = (count: number) => `7e${"5a".repeat(18)}0${count}`;
+
+  for (const [name, greeting] of Object.entries({ openssl: "hello", "etcd client CA 1": "" })) {
+    const ca = await Authority.create(`CN=${name}`);
+    const kept = await ca.issue("CN=kept", { serial: serial(1) });
+    const stolen = await ca.issue("CN=stolen", { serial: serial(2) });
+    const crlFile = save("crl", await ca.revoke([serial(2)]));
+
+    const { port } = await start(configOf({ crlFile, fixturesDir: join(dir, name) }, ca.cert));
+    assert.deepEqual([await said(port, kept), await said(port, stolen)], [greeting, ""]);
+  }
+});
+
 test("a revoked intermediate CA causes the rejection of clients that present it", async () => {
   const { port } = await start(configOf({ crlFile: save("crl", await root.revoke(["02"])) }, root.cert));
   assert.equal(await said(port, withChain(alice, issuing)), "");

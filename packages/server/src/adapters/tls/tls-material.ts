@@ -130,7 +130,7 @@ export class TlsMaterial {
 
   #describe(): Omit<PortTls, "errors"> {
     const { allowedHostnames, allowedCommonNames, allowedUris = [], crlFile } = this.#options.config;
-    const { authorities, revoked } = this.#context.snapshot;
+    const { authorities, revoked, revokedByOthers } = this.#context.snapshot;
     const listed = new RevokedSerials(this.#lists.value.flatMap(({ serials }) => serials));
 
     return {
@@ -138,7 +138,7 @@ export class TlsMaterial {
       cas: this.hasCaFile ? authorities.map(describeCertificate) : [],
       hasAllowlist: [...allowedHostnames, ...allowedCommonNames, ...allowedUris].length > 0,
       crlFile: absolutePath(crlFile),
-      revoked,
+      revoked: [...new Set([...revoked, ...revokedByOthers])].sort(),
       missingFromCrl: revoked.filter((serial) => !listed.covers(serial)).length,
     };
   }
@@ -245,14 +245,15 @@ export class TlsMaterial {
 
   #createContext(options: SecureContextOptions): TlsContext {
     const { config, clock } = this.#options;
-    const listed = this.#lists.value.flatMap(({ serials }) => serials);
+    const otherLists = this.#lists.value.filter(({ isPermanent }) => !isPermanent);
     const snapshot = {
       // All threads share a context's ticket keys. Each new context gets new keys, so that no session outlives a change
       // of the CRL.
       options: { ...options, ticketKeys: randomBytes(48) },
       requiresClientCertificate: this.requiresClientCertificate,
       authorities: this.#authorities?.value ?? [],
-      revoked: new RevokedSerials([...listed, ...this.#memory.serials]).toList(),
+      revoked: this.#memory.serials,
+      revokedByOthers: new Set(otherLists.flatMap(({ serials }) => serials)),
       usesSpiffe: config.usesSpiffe,
       allowedHostnames: config.allowedHostnames,
       allowedCommonNames: config.allowedCommonNames,
