@@ -28,6 +28,8 @@ function zipOf(content: Buffer, { isZip64 }: { isZip64: boolean }): Buffer {
   entry.writeUInt32LE(packed.length, 59);
 
   const end = Buffer.alloc(22, "PK\x05\x06".padEnd(22, "\0"));
+  for (const countAt of [8, 10]) end.writeUInt16LE(1, countAt);
+  end.writeUInt32LE(entry.length, 12);
   end.writeUInt32LE(local.length + packed.length, 16);
   return Buffer.concat([local, packed, entry, end]);
 }

@@ -83,6 +83,7 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
   jose: ["adapters"],
   "@aws-sdk/client-s3": ["adapters"],
   "@smithy/core": ["adapters"],
+  yauzl: ["adapters"],
   ws: ["adapters"],
   pg: ["adapters"],
   "lz4-napi": ["adapters"],
