@@ -1,13 +1,13 @@
 /** The table of `etcdctl top` that shows the busiest users, certificates and addresses, summed over all members. */
+
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { type BusyClient, busiestClients } from "@etcd-ts/data";
 import type { quotapb } from "@etcd-ts/proto";
 import { formatBinaryBytes, formatTable, printable } from "../print/index.ts";
 import type { Session } from "./session.ts";
 
 /** The timeout of each request. It is short, so that a member that is down does not stall the display. */
 const timeoutMs = 2_000;
-const rateFields = ["writes", "reads", "writeBytes", "readBytes", "rejected"] as const;
-const types: Readonly<Record<string, string>> = { user: "user", cn: "certificate", addr: "address" };
 
 /** The reports of the members that responded, and the names of the others. */
 export interface ClientReports {
@@ -49,39 +49,13 @@ async function ask(client: EtcdClient, urls: readonly string[]): Promise<quotapb
 
 /** Formats the busiest clients as a table, with at most `rowsMax` rows each for users, certificates and addresses. */
 export function clientTable({ reports, missing }: ClientReports, rowsMax: number): string {
-  const rates = new Map<string, quotapb.ClientActivity>();
-  for (const { clients, windowMs } of reports) {
-    for (const one of clients) {
-      const sum = rates.get(one.name) ?? { name: one.name, ...idle };
-      for (const field of rateFields) sum[field] += (one[field] * 1000) / windowMs;
-      sum.watches += one.watches;
-      rates.set(one.name, sum);
-    }
-  }
-
-  const sorted = [...rates.values()].sort((a, b) => loadOf(b) - loadOf(a));
-  const rows = Object.entries(types).flatMap(([type, title]) =>
-    sorted
-      .filter(({ name }) => name.startsWith(`${type}:`))
-      .slice(0, rowsMax)
-      .map((one) => [title, printable(one.name.slice(type.length + 1)), ...cellsOf(one)]),
-  );
+  const rows = busiestClients(reports, rowsMax).map((one) => [one.type, printable(one.name), ...cellsOf(one)]);
   const titles = ["client", "name", "writes/s", "reads/s", "written/s", "read/s", "rejected/s", "watches"];
   const note = missing.length > 0 ? `Not included: the clients of ${missing.join(", ")}\n` : "";
   return (rows.length > 0 ? formatTable({ titles, rows }) : "") + note;
 }
 
-const idle = { writes: 0, reads: 0, writeBytes: 0, readBytes: 0, rejected: 0, watches: 0 };
-
-/**
- * Returns a client's load in requests, counting each 4 KiB of data as one more request, as the server's own ranking
- * does.
- */
-function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: quotapb.ClientActivity): number {
-  return writes + reads + rejected + watches + (writeBytes + readBytes) / 4096;
-}
-
-function cellsOf({ writes, reads, writeBytes, readBytes, rejected, watches }: quotapb.ClientActivity): string[] {
+function cellsOf({ writes, reads, writeBytes, readBytes, rejected, watches }: BusyClient): string[] {
   const rate = (value: number) => (value === 0 || value >= 10 ? String(Math.round(value)) : value.toFixed(1));
   const size = (bytes: number) => formatBinaryBytes(Math.round(bytes));
   return [rate(writes), rate(reads), size(writeBytes), size(readBytes), rate(rejected), String(watches)];

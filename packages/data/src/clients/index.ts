@@ -1,0 +1,1 @@
+export { type BusyClient, busiestClients, type ClientTraffic } from "./busiest-clients.ts";
