@@ -35,7 +35,6 @@ export {
   type StateKind,
   stateNames,
 } from "./copy-table.ts";
-export { formatGoDuration, type ParsedDuration, readGoDuration } from "./duration/index.ts";
 export {
   auditRefusalText,
   EtcdError,
@@ -56,6 +55,7 @@ export {
   wireErrors,
 } from "./errors/index.ts";
 export * from "./generated/index.ts";
+export * from "./go/index.ts";
 export {
   allMethods,
   type MethodRules,

@@ -16,6 +16,7 @@ import {
   type MessageType,
   type MoveLeaderResponse,
   MoveLeaderResponse as MoveLeaderType,
+  quoteJson,
   type ResponseHeader,
   type StatusResponse,
   StatusResponse as StatusType,
@@ -24,7 +25,7 @@ import type { Piece } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { formatBytes } from "./format-bytes.ts";
 import type { Rows } from "./format-table.ts";
-import { messageJson, quoteJson } from "./message-json.ts";
+import { messageJson } from "./message-json.ts";
 import { headerFields, messageForms, type Style, type View } from "./view.ts";
 
 const idText = (id: bigint, { isHex }: Style): string => id.toString(isHex ? 16 : 10);

@@ -21,9 +21,9 @@ export { messageJson } from "./message-json.ts";
 export { deletedView, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";
 export {
   type Format,
+  formatNamed,
   formats,
   leaseName,
-  type Shown,
   type Style,
   showView,
   type ValueDecoder,

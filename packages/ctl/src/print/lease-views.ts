@@ -2,6 +2,7 @@
  * Output formats of lease responses. Except for a revocation, the JSON format puts the header's fields at the same
  * level as the lease's, and the field names differ between responses.
  */
+import { encodeBase64 } from "@etcd-ts/data";
 import {
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
@@ -13,7 +14,7 @@ import {
 } from "@etcd-ts/proto";
 import type { Piece } from "../ports/index.ts";
 import { goQuote, textOf } from "../text/index.ts";
-import { membersOf, messageJson, toBase64 } from "./message-json.ts";
+import { membersOf, messageJson } from "./message-json.ts";
 import { headerFields, leaseName, type MessageForms, type Style, type View } from "./view.ts";
 
 /**
@@ -62,7 +63,7 @@ export function keepAliveView({ header, id, ttl }: LeaseKeepAliveResponse): View
 /** Shows a lease's remaining TTL and, optionally, its keys. */
 export function timeToLiveView(response: LeaseTimeToLiveResponse, withKeys: boolean): View {
   const { header, id, ttl, grantedTtl, keys } = response;
-  const list = keys.length === 0 ? "null" : `[${keys.map((key) => `"${toBase64(key)}"`).join(",")}]`;
+  const list = keys.length === 0 ? "null" : `[${keys.map((key) => `"${encodeBase64(key)}"`).join(",")}]`;
   return {
     ...leaseForms(header, [`"id":${id}`, `"ttl":${ttl}`, `"granted-ttl":${grantedTtl}`, `"keys":${list}`]),
     simple() {

@@ -2,26 +2,8 @@
  * Formats messages as JSON, as Go does for the structs of etcd's client library: field names from the .proto files,
  * zero values omitted, bytes in base64, and numbers and enums as numbers.
  */
-import type { FieldInfo, MessageType } from "@etcd-ts/proto";
-
-/** Quotes a text for JSON, and escapes the characters that are unsafe in HTML, as Go does. */
-export function quoteJson(text: string): string {
-  return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-}
-
-const chunkBytes = 6144;
-
-/** Returns bytes as text in base64. */
-export function toBase64(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += chunkBytes) {
-    text += btoa(String.fromCharCode(...bytes.subarray(at, at + chunkBytes)));
-  }
-  return text;
-}
+import { encodeBase64 } from "@etcd-ts/data";
+import { type FieldInfo, type MessageType, quoteJson } from "@etcd-ts/proto";
 
 /** Returns a message as JSON. */
 export function messageJson<T>(type: MessageType<T>, message: T): string {
@@ -55,6 +37,6 @@ function valueJson(field: FieldInfo, value: unknown): string {
 
 function scalarJson(field: FieldInfo, value: unknown): string {
   if (field.message !== undefined) return messageJson(field.message(), value);
-  if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+  if (value instanceof Uint8Array) return `"${encodeBase64(value)}"`;
   return typeof value === "string" ? quoteJson(value) : String(value);
 }

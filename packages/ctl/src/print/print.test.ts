@@ -16,9 +16,8 @@ const kv = KeyValue.create({
 const response = RangeResponse.create({ header, kvs: [kv], count: 1 });
 
 function show(format: Format, options: { isHex?: boolean; valuesOnly?: boolean } = {}): string {
-  const shown = showView(rangeView(response), { format, isHex: false, valuesOnly: false, ...options });
-  if (!shown.ok) return shown.error;
-  return Array.from(shown.pieces, (piece) => (typeof piece === "string" ? piece : textOf(piece))).join("");
+  const pieces = showView(rangeView(response), { format, isHex: false, valuesOnly: false, ...options });
+  return Array.from(pieces, (piece) => (typeof piece === "string" ? piece : textOf(piece))).join("");
 }
 
 test("the simple format prints raw keys and values", () => assert.equal(show("simple"), "a\n\n\udcff\n"));
@@ -27,7 +26,7 @@ test("--hex escapes each byte of a key or value", () =>
 test("the valuesOnly option prints the values of a Range response without their keys", () =>
   assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
 test("the table format is rejected for a Range response", () =>
-  assert.equal(show("table"), "table not supported as output format"));
+  assert.throws(() => show("table"), { message: "table not supported as output format" }));
 
 test("the fields format quotes binary data", () => {
   const top = '"ClusterID" : 10\n"MemberID" : 11\n"Revision" : 3\n"RaftTerm" : 2\n';

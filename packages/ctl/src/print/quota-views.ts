@@ -2,11 +2,11 @@
  * Formats usage reports, quotas and rate limits. Their JSON includes fields with zero values, and shows prefixes as
  * text.
  */
+import { encodeBase64 } from "@etcd-ts/data";
 import { quotapb } from "@etcd-ts/proto";
 import { goQuote, isUtf8, textOf } from "../text/index.ts";
 import { formatBinaryBytes } from "./format-bytes.ts";
 import { formatTable, type Rows } from "./format-table.ts";
-import { toBase64 } from "./message-json.ts";
 import type { View } from "./view.ts";
 
 /** Returns a name with control characters and invalid UTF-8 escaped. */
@@ -128,5 +128,5 @@ function limitText(limit: number, format: (limit: number) => string = String): s
  */
 function prefixJson(prefix: Uint8Array): { prefix: string; prefix_base64?: string } {
   const text = textOf(prefix);
-  return isUtf8(text) ? { prefix: text } : { prefix: printable(text), prefix_base64: toBase64(prefix) };
+  return isUtf8(text) ? { prefix: text } : { prefix: printable(text), prefix_base64: encodeBase64(prefix) };
 }

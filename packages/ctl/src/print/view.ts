@@ -3,7 +3,7 @@
  * the format.
  */
 import type { MessageType, ResponseHeader } from "@etcd-ts/proto";
-import type { Piece } from "../ports/index.ts";
+import { ExitError, exitCodes, type Piece } from "../ports/index.ts";
 import { formatTable, type Rows } from "./format-table.ts";
 import { messageJson } from "./message-json.ts";
 
@@ -32,16 +32,14 @@ export interface View {
   table?(): Rows;
 }
 
-/** The pieces to print, or the reason why the view cannot be shown. */
-export type Shown =
-  | { readonly ok: true; readonly pieces: Iterable<Piece> }
-  | { readonly ok: false; readonly error: string };
+/** Returns the format that `--write-out` names. Throws an ExitError if there is none of that name. */
+export function formatNamed(name: string): Format {
+  if (!formats.includes(name as Format)) throw new ExitError(exitCodes.badFeature, "unsupported output format");
+  return name as Format;
+}
 
-/**
- * Renders a view in the given format. Returns the pieces to print, or an error if the view does not support that
- * format.
- */
-export function showView(view: View, { format, ...style }: Style & { readonly format: Format }): Shown {
+/** Returns the pieces to print for a view. Throws an ExitError if the view does not support the format. */
+export function showView(view: View, { format, ...style }: Style & { readonly format: Format }): Iterable<Piece> {
   const pieces = ((): Iterable<Piece> | undefined => {
     switch (format) {
       case "simple":
@@ -58,7 +56,9 @@ export function showView(view: View, { format, ...style }: Style & { readonly fo
         return format satisfies never;
     }
   })();
-  return pieces === undefined ? { ok: false, error: `${format} not supported as output format` } : { ok: true, pieces };
+
+  if (pieces === undefined) throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
+  return pieces;
 }
 
 /** The output formats that every message supports. */

@@ -5,9 +5,8 @@
 
 import { defaultRevisionBump } from "@etcd-ts/server";
 import type { Command } from "../cli/index.ts";
-import { singleFlag } from "../cli/index.ts";
+import { saveFile, singleFlag } from "../cli/index.ts";
 import { type ArchivePoint, type ListedTimeline, type RestoreOptions, usageError } from "../ports/index.ts";
-import { fileErrorText } from "../text/index.ts";
 import {
   archiveFlags,
   describePoint,
@@ -139,22 +138,9 @@ Like every etcd snapshot file, it is not encrypted.`,
       throw usageError("snapshot export requires two arguments: the URL of the archive and a file name");
 
     const chosen = { ...pointOf(session), scratchDir: flags.text("scratch-dir") || undefined };
-    const partPath = `${path}.part`;
-    const point = await readingArchive(session, async (source) => {
-      const file = await shell.createFile(partPath).catch((error: Error) => {
-        throw new Error(`could not open ${partPath} (${fileErrorText(error)})`);
-      });
-      try {
-        const exported = await archives.export({ ...source, ...chosen }, (bytes) => file.write(bytes));
-        await file.finish();
-        await shell.rename(partPath, path);
-        return exported;
-      } catch (error) {
-        await file.close().catch(() => {});
-        await shell.removeFile(partPath);
-        throw error;
-      }
-    });
+    const point = await readingArchive(session, (source) =>
+      saveFile(shell, path, (file) => archives.export({ ...source, ...chosen }, (bytes) => file.write(bytes))),
+    );
     shell.err(`exported ${describePoint(point)} of timeline ${point.timeline} to ${path}\n`);
   },
 };

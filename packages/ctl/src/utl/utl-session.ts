@@ -1,7 +1,7 @@
 /** The context of an `etcdutl` command: flags, arguments, files and output. */
 import type { FlagValues, Invocation, Program } from "../cli/index.ts";
-import { type Archives, type DataFiles, ExitError, exitCodes, type Provisioning, type Shell } from "../ports/index.ts";
-import { type Format, formats, showView, type View } from "../print/index.ts";
+import type { Archives, DataFiles, Provisioning, Shell } from "../ports/index.ts";
+import { type Format, formatNamed, showView, type View } from "../print/index.ts";
 
 /** The context of one `etcdutl` invocation. */
 export class UtlSession {
@@ -34,15 +34,12 @@ export class UtlSession {
 
   /** Returns the output format in `--write-out`. Throws an ExitError if the format is unknown. */
   checkFormat(): Format {
-    const format = this.flags.text("write-out") as Format;
-    if (!formats.includes(format)) throw new ExitError(exitCodes.badFeature, "unsupported output format");
-    return format;
+    return formatNamed(this.flags.text("write-out"));
   }
 
   /** Prints the result in the requested format. */
   show(view: View): void {
-    const shown = showView(view, { isHex: false, valuesOnly: false, format: this.checkFormat() });
-    if (!shown.ok) throw new ExitError(exitCodes.badFeature, shown.error);
-    for (const piece of shown.pieces) this.shell.out(piece);
+    const pieces = showView(view, { isHex: false, valuesOnly: false, format: this.checkFormat() });
+    for (const piece of pieces) this.shell.out(piece);
   }
 }

@@ -1,4 +1,5 @@
 /** The v2 commands for authentication: `auth`, `user` and `role`. */
+import { cleanUrlPath } from "@etcd-ts/proto";
 import { type Flag, listFlag, switchFlag, textFlag } from "../cli/index.ts";
 import { percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
 import type { V2Command } from "./v2-command.ts";
@@ -156,7 +157,7 @@ function permissionCommand(name: "grant" | "revoke", usage: string): V2Command {
       const path = flags.text("path");
       if (path === "") session.refuse("No path specified; please use `--path`");
 
-      const canonical = canonicalPath(path);
+      const canonical = cleanUrlPath(`/${path}`);
       if (canonical !== path) session.refuse(`Not canonical path; please use \`--path=${canonical}\``);
       const isRead = flags.isOn("read");
       const isWrite = flags.isOn("write");
@@ -175,15 +176,6 @@ function permissionCommand(name: "grant" | "revoke", usage: string): V2Command {
       shell.out(`Role ${role} updated\n`);
     },
   };
-}
-
-function canonicalPath(path: string): string {
-  const parts: string[] = [];
-  for (const part of path.split("/")) {
-    if (part === "..") parts.pop();
-    else if (part !== "" && part !== ".") parts.push(part);
-  }
-  return `/${parts.join("/")}${path.endsWith("/") && parts.length > 0 ? "/" : ""}`;
 }
 
 const roleCommands: readonly V2Command[] = [

@@ -2,6 +2,7 @@
  * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and can discover the client
  * URLs of all members from the first member that responds.
  */
+import { binaryText, encodeBase64 } from "@etcd-ts/data";
 import type { PageResponse, PageTls, Shell } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
 
@@ -128,7 +129,7 @@ export class V2Client {
           "content-type": type,
           "content-length": String(new TextEncoder().encode(body).length),
         }),
-        ...(user && { authorization: `Basic ${btoa(binaryOf(`${user.name}:${user.password}`))}` }),
+        ...(user && { authorization: `Basic ${encodeBase64(bytesOf(`${user.name}:${user.password}`))}` }),
       },
       ...(body !== undefined && { body }),
       ...(isLongPoll !== true && { timeoutMs }),
@@ -136,15 +137,10 @@ export class V2Client {
   }
 }
 
-/** Returns a string with one character for each byte of a text, as `btoa` requires. */
-function binaryOf(text: string): string {
-  return Array.from(bytesOf(text), (byte) => String.fromCharCode(byte)).join("");
-}
-
 /** Percent-encodes the bytes of a text, including those that are not UTF-8. */
 export function percentEncode(text: string): string {
   const escapeByte = (char: string): string => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`;
-  return binaryOf(text).replace(/[^\w.~-]/g, escapeByte);
+  return binaryText(bytesOf(text)).replace(/[^\w.~-]/g, escapeByte);
 }
 
 function formOf(fields: Readonly<Record<string, string>>): string {

@@ -1,5 +1,6 @@
 /** The v2 commands for keys: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm`, `watch` and related ones. */
 
+import { cleanUrlPath } from "@etcd-ts/proto";
 import { numberFlag, switchFlag, textFlag } from "../cli/index.ts";
 import { ExitError } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
@@ -33,13 +34,8 @@ export interface V2Response {
  * does.
  */
 export function keyPath(key: string): string {
-  const isFolder = key.endsWith("/");
-  const parts: string[] = [];
-  for (const part of key.split("/")) {
-    if (part === "..") parts.pop();
-    else if (part !== "" && part !== ".") parts.push(percentEncode(part));
-  }
-  return `/keys/${parts.join("/")}${isFolder && parts.length > 0 ? "/" : ""}`;
+  const names = cleanUrlPath(`/${key}`).split("/");
+  return `/keys${names.map(percentEncode).join("/")}`;
 }
 
 /** Sends a keys request; throws a V2KeysError when the member refuses. */

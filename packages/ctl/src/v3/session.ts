@@ -6,7 +6,7 @@ import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
 import { type Flag, type FlagValues, type Invocation, inheritedFlags, type Program } from "../cli/index.ts";
 import { commandError, ExitError, exitCodes, type Shell } from "../ports/index.ts";
-import { type Format, formats, showView, type ValueDecoder, type View } from "../print/index.ts";
+import { type Format, formatNamed, showView, type ValueDecoder, type View } from "../print/index.ts";
 import { isUtf8 } from "../text/index.ts";
 import { type Cluster, clusterOf, connectTo, type Timeouts } from "./connect.ts";
 import { errorText } from "./error-text.ts";
@@ -95,9 +95,7 @@ export class Session {
   /** The output format. Exits the program if `--write-out` names an unknown one. */
   get format(): Format {
     this.#readEnvironment();
-    const name = this.flags.text("write-out") as Format;
-    if (!formats.includes(name)) throw new ExitError(exitCodes.badFeature, "unsupported output format");
-    return name;
+    return formatNamed(this.flags.text("write-out"));
   }
 
   /** The timeout of short-running commands, in milliseconds. */
@@ -150,9 +148,8 @@ export class Session {
   /** Prints a response. Exits the program if the view does not support the requested format. */
   show(view: View): void {
     const style = { isHex: this.flags.isOn("hex"), valuesOnly: this.valuesOnly, format: this.format };
-    const shown = showView(view, { ...style, decoder: this.decoder });
-    if (!shown.ok) throw new ExitError(exitCodes.badFeature, shown.error);
-    for (const piece of shown.pieces) this.shell.out(piece);
+    const pieces = showView(view, { ...style, decoder: this.decoder });
+    for (const piece of pieces) this.shell.out(piece);
   }
 
   /** Returns whether a timeout probably occurred during the login: `--user` is set, and no `call` has succeeded yet. */

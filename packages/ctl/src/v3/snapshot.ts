@@ -2,9 +2,8 @@
 
 import { BoltFile } from "@etcd-ts/bbolt";
 import { type EtcdClient, services } from "@etcd-ts/client";
-import { type Command, type Flag, onlyArgument, singleFlag, switchFlag, textFlag } from "../cli/index.ts";
-import { blockBytes, checksumBytes, ExitError, exitCodes } from "../ports/index.ts";
-import { fileErrorText } from "../text/index.ts";
+import { type Command, type Flag, onlyArgument, saveFile, singleFlag, switchFlag, textFlag } from "../cli/index.ts";
+import { blockBytes, checksumBytes, ExitError, exitCodes, type FileWriter } from "../ports/index.ts";
 import { backupStatusCommand } from "./backup-status.ts";
 import { reasonOf } from "./contacts.ts";
 import { errorText } from "./error-text.ts";
@@ -67,20 +66,16 @@ async function connectToSource(session: Session): Promise<EtcdClient> {
  */
 async function saveSnapshot(session: Session, { path, client }: { path: string; client: EtcdClient }): Promise<string> {
   const { shell, flags } = session;
-  const partPath = `${path}.part`;
-  const file = await shell.createFile(partPath).catch((error: Error) => {
-    throw failure(`could not open ${partPath} (${fileErrorText(error)})`);
-  });
   const line = new ProgressLine(shell, { title: "saving", isBytes: true });
-
   const timeoutMs = flags.isSet("command-timeout") ? session.timeoutMs : undefined;
-  let done = 0;
-  let version = "";
-  try {
+
+  const download = async (file: FileWriter) => {
     const stream = client.stream(services.Maintenance.Snapshot, { timeoutMs });
     void stream.send({});
     stream.finish();
 
+    let done = 0;
+    let version = "";
     for await (const piece of stream) {
       await file.write(piece.blob);
       done += piece.blob.length;
@@ -89,13 +84,13 @@ async function saveSnapshot(session: Session, { path, client }: { path: string; 
     }
 
     if (done % blockBytes !== checksumBytes) throw failure(`sha256 checksum not found [bytes: ${done}]`);
-    await file.finish();
-    await shell.rename(partPath, path);
     return version;
+  };
+
+  try {
+    return await saveFile(shell, path, download);
   } catch (error) {
-    await file.close().catch(() => {});
-    await shell.removeFile(partPath);
-    throw error instanceof ExitError ? error : failure(errorText(error));
+    throw failure(errorText(error));
   } finally {
     line.clear();
   }

@@ -1,5 +1,7 @@
 /** Reads the watched keys and their watcher counts. Only etcd-ts members report them. */
+
 import { services } from "@etcd-ts/client";
+import { compareBytes } from "@etcd-ts/data";
 import type { inspectpb } from "@etcd-ts/proto";
 import type { Session } from "./session.ts";
 
@@ -37,12 +39,6 @@ function overlap(one: KeyRange, other: KeyRange): boolean {
 
 /** Returns whether `key` is below the range's upper bound. The lower bound is not checked. */
 function reaches({ start, end }: KeyRange, key: Uint8Array): boolean {
-  if (end.length === 0) return compare(key, start) <= 0;
-  return (end.length === 1 && end[0] === 0) || compare(key, end) < 0;
-}
-
-function compare(one: Uint8Array, other: Uint8Array): number {
-  const length = Math.min(one.length, other.length);
-  for (let at = 0; at < length; at++) if (one[at] !== other[at]) return one[at]! - other[at]!;
-  return one.length - other.length;
+  if (end.length === 0) return compareBytes(key, start) <= 0;
+  return (end.length === 1 && end[0] === 0) || compareBytes(key, end) < 0;
 }

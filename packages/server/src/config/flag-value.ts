@@ -4,6 +4,7 @@
  * Integers are clamped to the range that a `number` holds exactly, as everywhere in this server.
  */
 
+import { clampInteger, readGoBoolean, readGoInteger } from "@etcd-ts/proto";
 import { parseGoDuration } from "../lib/go-duration.ts";
 import { parseSize } from "../lib/parse-size.ts";
 import { type MemberUrl, type Parsed, parseUrls, quote } from "../state/membership/index.ts";
@@ -33,9 +34,8 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
     case "ignored":
       return accept(true);
     case "unsigned":
-      return parseInteger(inOwnUnit(row, text), { min: 0n, max: 2n ** 64n - 1n });
     case "signed":
-      return parseInteger(inOwnUnit(row, text), { min: -(2n ** 63n), max: 2n ** 63n - 1n });
+      return parseInteger(inOwnUnit(row, text), { signed: row.kind === "signed" });
     case "uint32":
       return parseUint32(inOwnUnit(row, text));
     case "duration": {
@@ -92,32 +92,20 @@ function parseThreadCount(text: string): Parsed<number | "auto"> {
 
 /** Parses a boolean, accepting the same spellings as Go. */
 export function parseSwitch(text: string): Parsed<boolean> {
-  if (["1", "t", "T", "TRUE", "true", "True"].includes(text)) return accept(true);
-  if (["0", "f", "F", "FALSE", "false", "False"].includes(text)) return accept(false);
-  return refuse("parse error");
+  const value = readGoBoolean(text);
+  return value === undefined ? refuse("parse error") : accept(value);
 }
 
-const integer = /^([+-]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/;
-const maxSafe = BigInt(Number.MAX_SAFE_INTEGER);
-
-function parseInteger(text: string, { min, max }: { min: bigint; max: bigint }): Parsed<number> {
-  // Go allows `1_000`, but neither a leading, a trailing nor a double underscore.
-  const isGrouped = /^[+-]?(0[xXbBoO](_?[0-9a-fA-F])+|\d(_?\d)*)$/.test(text);
-  const match = integer.exec(isGrouped ? text.replaceAll("_", "") : text);
-  if (match === null || (min === 0n && match[1] !== "")) return refuse("parse error");
-  const octal = /^0[0-7]+$/.test(match[2]!);
-  const size = BigInt(octal ? `0o${match[2]!.slice(1)}` : match[2]!);
-  const value = match[1] === "-" ? -size : size;
-  if (value < min || value > max) return refuse("value out of range");
-  if (value > maxSafe) return accept(Number.MAX_SAFE_INTEGER);
-  return accept(Number(value < -maxSafe ? -maxSafe : value));
+function parseInteger(text: string, { signed }: { signed: boolean }): Parsed<number> {
+  const value = readGoInteger(text, { base: 0, signed });
+  if (typeof value === "bigint") return accept(clampInteger(value));
+  return refuse(value === "invalid syntax" ? "parse error" : value);
 }
 
 function parseUint32(text: string): Parsed<number> {
-  const parsed = parseInteger(text, { min: 0n, max: 2n ** 32n - 1n });
-  if (parsed.ok) return parsed;
-  const reason = parsed.error === "parse error" ? "invalid syntax" : parsed.error;
-  return refuse(`strconv.ParseUint: parsing ${quote(text)}: ${reason}`);
+  const value = readGoInteger(text, { base: 0, signed: false, bits: 32 });
+  if (typeof value === "bigint") return accept(Number(value));
+  return refuse(`strconv.ParseUint: parsing ${quote(text)}: ${value}`);
 }
 
 function parseUnique(text: string): Parsed<MemberUrl[]> {

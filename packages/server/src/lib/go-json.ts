@@ -1,4 +1,5 @@
-/** Encodes JSON strings exactly as Go does. */
+/** Encodes JSON strings as Go does, with shortcuts for texts that need no escaping. */
+import { quoteJson } from "@etcd-ts/proto";
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the characters JSON must escape.
 const needsEscape = /["\\\u0000-\u001f<>&\u2028\u2029\ud800-\udfff]/;
@@ -13,11 +14,7 @@ export function isPlain(text: string): boolean {
 
 /** Quotes a text as Go's JSON encoder does, with the characters that are unsafe in HTML escaped. */
 export function quote(text: string): string {
-  if (!needsEscape.test(text)) return `"${text}"`;
-  return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+  return needsEscape.test(text) ? quoteJson(text) : `"${text}"`;
 }
 
 /** Quotes a text as a JSON string. If `isKnownPlain` is set, skips the scan for characters that need escaping. */

@@ -4,6 +4,7 @@ export { gzipCodec } from "./gzip-codec.ts";
 export { type ListenOptions, listen, type WireListener } from "./listen.ts";
 export { certificateOf, NodeByteStream, remoteAddressOf } from "./node-byte-stream.ts";
 export { NodeClock } from "./node-clock.ts";
+export { onProcessEnd } from "./on-process-end.ts";
 export { type PortMuxTargets, routeSocket } from "./port-mux.ts";
 export { realTimers } from "./real-timers.ts";
 export * from "./tls/index.ts";

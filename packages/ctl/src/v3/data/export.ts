@@ -1,8 +1,9 @@
 /** `etcdctl export`: streams the keys of one revision as JSON Lines. */
+
 import { hasPrefix, type KeyRecord, writeExport } from "@etcd-ts/data";
-import { type Command, numberFlag, switchFlag, textFlag } from "../../cli/index.ts";
-import { commandError, type Shell, usageError } from "../../ports/index.ts";
-import { bytesOf, fileErrorText, goQuote } from "../../text/index.ts";
+import { type Command, numberFlag, saveFile, switchFlag, textFlag } from "../../cli/index.ts";
+import { commandError, type FileWriter, type Shell, usageError } from "../../ports/index.ts";
+import { bytesOf, goQuote } from "../../text/index.ts";
 import { warnOfKeysOnly } from "../left-out.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
@@ -115,8 +116,12 @@ async function exportSource(
   }
 
   const pieces = writeExport({ prefix: coveredPrefix(source, prefix), revision: source.revision }, records());
+  const fill = async (file: FileWriter) => {
+    for await (const piece of pieces) await file.write(bytesOf(piece));
+  };
+
   try {
-    if (path !== undefined) await saveFile(shell, { path, pieces });
+    if (path !== undefined) await saveFile(shell, path, fill);
     else for await (const piece of pieces) progress.print(piece);
   } finally {
     progress.clear();
@@ -142,27 +147,4 @@ function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undef
   if (hasPrefix(prefix, covered)) return prefix;
   if (hasPrefix(covered, prefix)) return covered;
   throw commandError("the file is an export of a different prefix");
-}
-
-/**
- * Writes the export to `PATH.part` and then renames it to `path`, so that a failure leaves an earlier export intact.
- */
-async function saveFile(
-  shell: Shell,
-  { path, pieces }: { path: string; pieces: AsyncIterable<string> },
-): Promise<void> {
-  const partPath = `${path}.part`;
-  const file = await shell.createFile(partPath).catch((error: Error) => {
-    throw commandError(fileErrorText(error));
-  });
-
-  try {
-    for await (const piece of pieces) await file.write(bytesOf(piece));
-    await file.finish();
-    await shell.rename(partPath, path);
-  } catch (error) {
-    await file.close().catch(() => {});
-    await shell.removeFile(partPath);
-    throw error;
-  }
 }

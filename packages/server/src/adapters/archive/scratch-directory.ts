@@ -1,9 +1,9 @@
 /** A temporary folder for a restored copy of the data, which must not outlive the command. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-
-const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+import { onProcessEnd } from "@etcd-ts/wire/node";
 
 /**
  * Runs `use` with a new private folder in `parent`, or in the system's temporary folder. Removes it afterwards, also on
@@ -14,18 +14,13 @@ export async function withScratchDirectory<Result>(
   use: (path: string) => Promise<Result>,
 ): Promise<Result> {
   const path = mkdtempSync(join(parent ?? tmpdir(), "etcd-archive-"));
-  const remove = () => {
-    for (const signal of signals) process.off(signal, onSignal);
-    process.off("exit", remove);
-    rmSync(path, { recursive: true, force: true });
-  };
+  const remove = () => rmSync(path, { recursive: true, force: true });
+  const cancel = onProcessEnd(remove);
 
-  const onSignal = (signal: NodeJS.Signals) => {
+  try {
+    return await use(path);
+  } finally {
+    cancel();
     remove();
-    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
-  };
-
-  for (const signal of signals) process.on(signal, onSignal);
-  process.on("exit", remove);
-  return await use(path).finally(remove);
+  }
 }

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { cleanUrlPath } from "@etcd-ts/proto";
 import fc from "fast-check";
 import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "./form.ts";
-import { cleanUrlPath, decodePath, escapePath } from "./go-url.ts";
+import { decodePath, escapePath } from "./go-url.ts";
 
 const formType = "application/x-www-form-urlencoded";
 

@@ -2,6 +2,7 @@
  * Handles URL paths as Go's HTTP server does: a path is decoded once and normalized, and a request for a path that was
  * not normalized is redirected.
  */
+import { cleanUrlPath } from "@etcd-ts/proto";
 import type { HttpHandler, HttpResponse } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();
@@ -36,21 +37,6 @@ export function decodeBytes(text: string): string {
     else for (const byte of encoder.encode(part)) bytes.push(byte);
   }
   return new TextDecoder().decode(Uint8Array.from(bytes));
-}
-
-/** Returns the path with `.` and `..` resolved and empty segments removed. A trailing slash is kept. */
-export function cleanUrlPath(path: string): string {
-  if (!/\/\.{0,2}\/|\/\.{1,2}$/.test(path)) return path;
-
-  const kept: string[] = [];
-  const names = path.split("/");
-  for (const name of names) {
-    if (name === "..") kept.pop();
-    else if (name !== "" && name !== ".") kept.push(name);
-  }
-
-  const slash = path.endsWith("/") && kept.length > 0 ? "/" : "";
-  return `/${kept.join("/")}${slash}`;
 }
 
 /** Percent-encodes a path as Go does when it writes a URL. */

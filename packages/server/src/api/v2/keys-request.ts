@@ -2,7 +2,7 @@
  * Parses a `/v2/keys` request as etcd 2.0 and later do: every parameter is validated, even if the request does not use
  * it.
  */
-import { Request, type V2ErrorCode } from "@etcd-ts/proto";
+import { Request, readGoBoolean, type V2ErrorCode } from "@etcd-ts/proto";
 import { cleanPath, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
 import { atMostSafe, expirationAfter, type Form, parseUnsigned, pathProblem } from "../http/index.ts";
 
@@ -24,9 +24,6 @@ export interface KeysInput {
   /** Whether `noValueOnSuccess` is supported, which it was not in 2.3. */
   readonly knowsNoValue: boolean;
 }
-
-const trueSpellings: ReadonlySet<string> = new Set(["1", "t", "T", "TRUE", "true", "True"]);
-const falseSpellings: ReadonlySet<string> = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 
 /** Parses and validates a request. Returns the parsed request, or the first validation failure. */
 export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
@@ -119,15 +116,19 @@ class FieldReader {
   flag(name: string): boolean {
     const text = this.#values.get(name);
     if (text === undefined) return false;
-    if (!trueSpellings.has(text) && !falseSpellings.has(text)) this.refuse(209, `invalid value for "${name}"`);
-    return trueSpellings.has(text);
+
+    const value = readGoBoolean(text);
+    if (value === undefined) this.refuse(209, `invalid value for "${name}"`);
+    return value === true;
   }
 
   optionalFlag(name: string): boolean | undefined {
     const text = this.#values.get(name);
     if (text === undefined) return undefined;
-    if (!trueSpellings.has(text) && !falseSpellings.has(text)) this.refuse(209, `invalid value for ${name}`);
-    return trueSpellings.has(text);
+
+    const value = readGoBoolean(text);
+    if (value === undefined) this.refuse(209, `invalid value for ${name}`);
+    return value === true;
   }
 
   ttl(): bigint | undefined {
