@@ -60,14 +60,12 @@ function selectFiles(kinds, names) {
 
 /** Returns the options of Node that shorten a run of `files`. */
 function tuningFor(files) {
-  const areAll = (kind) => files.every((file) => kindOf(file) === kind);
-
   // Node's default concurrency leaves one core unused. Integration tests often wait for servers, so they get one more.
-  const concurrency = availableParallelism() + (areAll("integration") ? 1 : 0);
-  // A simulation test ends before inlining has paid off, and takes a fifth less CPU time without it.
-  const compilerOptions = areAll("simulation") ? ["--no-turbo-inlining"] : [];
+  if (files.every((file) => kindOf(file) === "integration"))
+    return [`--test-concurrency=${availableParallelism() + 1}`];
 
-  return [`--test-concurrency=${concurrency}`, ...compilerOptions];
+  // The other tests end before inlining has paid off, and take a fifth less CPU time without it.
+  return [`--test-concurrency=${availableParallelism()}`, "--no-turbo-inlining"];
 }
 
 function runFiles(files, { verbose }) {

@@ -28,6 +28,8 @@ export function groupUnitTests(files) {
   const groups = [];
   for (let at = 0; at < shared.length; at += filesPerProcess) groups.push(shared.slice(at, at + filesPerProcess));
   groups.push(...alone.map((file) => [file]));
+  // The last group has the slow checks of the source tree. At the end of a run, they would leave the other cores idle.
+  groups.unshift(...groups.splice(-1));
 
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-unit-"));
   process.once("exit", () => rmSync(folder, { recursive: true }));
