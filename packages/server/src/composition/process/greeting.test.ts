@@ -30,3 +30,7 @@ test("the greeting names a dashboard and a command that fit the listener", () =>
   const wildcard = greet("--listen-client-urls=http://0.0.0.0:0", "--advertise-client-urls=http://localhost:1");
   assert.match(wildcard, /--endpoints http:..localhost:999 put/);
 });
+
+test("the greeting has the words for which programs wait in etcd's output", () => {
+  assert.match(readyText(parse([]).config, { etcdctl: "etcdctl" }), /ready to serve client requests/);
+});
