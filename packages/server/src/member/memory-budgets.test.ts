@@ -12,6 +12,7 @@ test("each buffer gets a fixed share of the memory limit", () => {
     stagedBytes: 3,
     unsyncedBytes: 6,
     logBytes: 16,
+    catchUpBytes: 48,
     replayBytes: 32,
     requestIdBytes: 6,
   });

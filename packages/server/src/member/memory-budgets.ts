@@ -28,6 +28,8 @@ export interface MemoryBudgets {
   readonly unsyncedBytes: number;
   /** Maximum total size of the applied entries in the in-memory Raft log. */
   readonly logBytes: number;
+  /** Replaces `logBytes` while a follower receives a snapshot, or catches up after one. */
+  readonly catchUpBytes: number;
   /** Maximum total size of the entries in the WAL after the last Raft snapshot, which a restart reads into memory. */
   readonly replayBytes: number;
   /** Maximum total size of the remembered request IDs and their results. */
@@ -45,6 +47,7 @@ export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudg
     stagedBytes: limitBytes / 64,
     unsyncedBytes: Math.min(unsyncedBytesMax, limitBytes / 32),
     logBytes: limitBytes / 12,
+    catchUpBytes: limitBytes / 4,
     replayBytes: limitBytes / 6,
     requestIdBytes: limitBytes / 32,
   };

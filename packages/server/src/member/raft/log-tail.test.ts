@@ -16,6 +16,7 @@ test("the log is trimmed down to exactly its tail, but never below it", () => {
       replicatedIndex: () => Infinity,
       storeBytes: () => 0,
       isSnapshotting: () => false,
+      catchUpBytes: () => 0,
     });
 
     trimmer.applied(12);

@@ -13,13 +13,14 @@ const data = new Uint8Array(mebibyte);
 /** Returns a Raft log with a LogTrimmer. Each entry is 1 MiB, so the number of entries equals the log's size in MiB. */
 function fixture(bytesMax = Number.POSITIVE_INFINITY) {
   const raftLog = new MemoryStorage();
-  const member = { replicatedIndex: Number.POSITIVE_INFINITY, storeBytes: 0, isSnapshotting: false };
+  const member = { replicatedIndex: Number.POSITIVE_INFINITY, storeBytes: 0, isSnapshotting: false, catchUpBytes: 0 };
   const trimmer = new LogTrimmer({
     raftLog,
     bytesMax,
     replicatedIndex: () => member.replicatedIndex,
     storeBytes: () => member.storeBytes,
     isSnapshotting: () => member.isSnapshotting,
+    catchUpBytes: () => member.catchUpBytes,
   });
   /** Appends and applies `count` entries, trims the log, and returns the number of entries that remain. */
   const apply = (count: number): number => {
@@ -70,6 +71,16 @@ test("the log is trimmed to bytesMax, even if that is less than the usual 8 MiB 
   assert.equal(apply(50), 4);
 });
 
+test("a leader keeps more for a follower that gets a snapshot, but not without bound if that follower hangs", () => {
+  const { member, apply } = fixture(4 * mebibyte);
+  member.replicatedIndex = 0;
+  member.catchUpBytes = 12 * mebibyte;
+  assert.deepEqual([apply(10), apply(100)], [10, 12]);
+
+  member.catchUpBytes = 0;
+  assert.equal(apply(0), 4);
+});
+
 test("trimming resumes after a snapshot from the leader has replaced the log", () => {
   const { raftLog, apply } = fixture();
   apply(20);
@@ -97,7 +108,7 @@ test("a member that is behind the trimmed log of a new leader catches up from a 
 
 test("small applied entries are copied, so that they do not retain the large buffer in which they arrived", () => {
   const raftLog = new MemoryStorage();
-  const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false };
+  const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false, catchUpBytes: () => 0 };
   const trimmer = new LogTrimmer({ raftLog, bytesMax: mebibyte, ...parts });
 
   for (let index = 1; index <= 256; index++) {
@@ -111,7 +122,7 @@ test("small applied entries are copied, so that they do not retain the large buf
 
 test("entries count once, and not at all if a snapshot has replaced them", () => {
   const raftLog = raftLogOf([{ ...emptyEntry, data }]);
-  const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false };
+  const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false, catchUpBytes: () => 0 };
   const trimmer = new LogTrimmer({ raftLog, bytesMax: mebibyte, ...parts });
 
   assert.deepEqual(

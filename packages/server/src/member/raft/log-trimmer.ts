@@ -25,8 +25,13 @@ export interface LogTrimmerParts {
   storeBytes(): number;
   /** The log's share of the memory limit, which caps the other size bounds; infinity if there is no memory limit. */
   readonly bytesMax: number;
-  /** Returns whether a snapshot is being written or sent. It needs the entries from its index on. */
+  /** Returns whether a snapshot is being written. It needs the entry at its index. */
   isSnapshotting(): boolean;
+  /**
+   * Returns how much to keep, even beyond `bytesMax`, for a follower that needs the entries after a snapshot; 0 if
+   * there is no such follower. One that falls further behind gets another snapshot.
+   */
+  catchUpBytes(): number;
 }
 
 /** Consecutive applied entries that are dropped together. */
@@ -84,13 +89,15 @@ export class LogTrimmer {
     while (this.#spans.length > 0 && this.#spans[0]!.lastIndex < raftLog.firstIndex()) this.#dropSpan();
     const tailBytes = Math.min(bytesMax, tail.bytesMax, Math.max(tail.bytesMin, storeBytes() * tail.shareOfStore));
     if (!this.#exceeds(tailBytes) || isSnapshotting()) return;
+
     const replicatedIndex = this.#parts.replicatedIndex();
-    const laggingBytes = Math.min(bytesMax, laggingBytesMax);
+    const laggingBytes = Math.max(Math.min(bytesMax, laggingBytesMax), this.#parts.catchUpBytes());
     let through = 0;
     while (this.#exceeds(this.#spans[0]!.lastIndex <= replicatedIndex ? tailBytes : laggingBytes)) {
       through = this.#dropSpan();
     }
     if (through === 0) return;
+
     // Raft needs a snapshot in place of the dropped entries. This one can be empty, because a snapshot that is sent
     // takes its index, members and content from the store.
     raftLog.createSnapshot(through, { data: noBytes });

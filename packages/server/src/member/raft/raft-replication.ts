@@ -74,12 +74,14 @@ export function raftReplication(resources: RaftResources): CreateReplication {
     });
     const isSending = () => snapshots?.isSending === true || catchUps.needsLog;
     const snapshotter = createSnapshotter(local, resources, isSending);
+    const { logBytes, catchUpBytes } = memoryBudgets(local.ports.memory?.limitBytes);
     const trimmer = new LogTrimmer({
       raftLog: resources.storage.raftLog,
       replicatedIndex: () => Math.min(...Array.from(node.raft.status().progress.values(), ({ match }) => match)),
       storeBytes: () => local.state.backend.sizeBytes,
-      bytesMax: memoryBudgets(local.ports.memory?.limitBytes).logBytes,
-      isSnapshotting: () => snapshotter.isRunning || isSending(),
+      bytesMax: logBytes,
+      isSnapshotting: () => snapshotter.isRunning,
+      catchUpBytes: () => (isSending() ? catchUpBytes : 0),
     });
     return {
       replicatedLog: node.raft,
