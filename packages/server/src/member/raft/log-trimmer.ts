@@ -91,9 +91,11 @@ export class LogTrimmer {
     if (!this.#exceeds(tailBytes) || isSnapshotting()) return;
 
     const replicatedIndex = this.#parts.replicatedIndex();
-    const laggingBytes = Math.max(Math.min(bytesMax, laggingBytesMax), this.#parts.catchUpBytes());
+    const laggingBytes = Math.min(bytesMax, laggingBytesMax);
+    const catchUpBytes = this.#parts.catchUpBytes();
     let through = 0;
     while (this.#exceeds(this.#spans[0]!.lastIndex <= replicatedIndex ? tailBytes : laggingBytes)) {
+      if (!this.#exceeds(catchUpBytes)) break;
       through = this.#dropSpan();
     }
     if (through === 0) return;
