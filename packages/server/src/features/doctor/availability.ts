@@ -55,13 +55,18 @@ export function witnessOf(voters: readonly Member[]): ReturnType<typeof assessWi
   return assessWitness(witnessId, reports);
 }
 
+/** Returns whether a member reports that it has no leader. */
+export function isLeaderless(report: Member["report"]): boolean {
+  return report?.leaderId === 0n && !report.isCurrent;
+}
+
 /**
  * Returns the reason why a member is unhealthy, as a phrase to follow its name, such as "has no leader"; undefined if
  * it is healthy.
  */
 export function troubleOf({ id, name, error, report }: Member, members: readonly Member[]): string | undefined {
   if (error !== "") return name === "" ? "was added, but has never started" : `is unreachable (${error})`;
-  if (report?.leaderId === 0n && !report.isCurrent) return "has no leader";
+  if (isLeaderless(report)) return "has no leader";
 
   const reports = reporting(members).map((member) => member.report);
   const links = reports.flatMap((other) => other.links.filter((link) => link.id === id));

@@ -275,6 +275,17 @@ test("a backup without a default timeline is named in the summary, and set-defau
   assert.match(findings[0]!.commands.at(-1)!, /^etcdutl snapshot set-default s3:\/\/b --timeline 1\/2 .*only if/);
 });
 
+test("after the loss of the quorum, the backup is called paused, with the member's error and a command to verify it", () => {
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/2", error: "not compared yet" });
+  const survivor = member(1, { backup, isCurrent: false, leaderId: 0n });
+  const { summary, findings } = examine(survivor, unreachable(2), unreachable(3));
+  const { message, commands } = findings.find(({ check }) => check === "backup")!;
+
+  assert.match(summary, /The backup is paused\./);
+  assert.match(message, /^The backup is paused on m1 \(no leader.*: not compared yet$/);
+  assert.match(commands[1]!, /^etcdutl snapshot verify /);
+});
+
 test("a member's name cannot inject shell code through the comment of a suggested command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);

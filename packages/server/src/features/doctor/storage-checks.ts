@@ -5,6 +5,7 @@ import { shellWord } from "../../lib/shell-word.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { advisesDefault, timelineToRestore } from "../backup/archive/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
+import { isLeaderless } from "./availability.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
 import { rejoinSteps } from "./waiting-advice.ts";
@@ -133,12 +134,17 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
     const affected = others.filter((backup) => backup.error === error);
     const { member, url } = affected[0]!;
 
+    // No backup works without a leader. An operator who has lost the quorum must not take that for a broken archive.
+    const isPaused = affected.every((backup) => isLeaderless(backup.member.report));
+    const state = isPaused ? "is paused" : "fails";
+    const hint = isPaused ? " (no leader; verify what the archive can restore)" : "";
+
     yield {
       check: "backup",
       severity,
-      message: `The backup fails on ${namesOf(affected.map((backup) => backup.member))}: ${error}`,
+      message: `The backup ${state} on ${namesOf(affected.map((backup) => backup.member))}${hint}: ${error}`,
       steps: [...backupSteps(view, member, url), ...defaultSteps(member, error)],
-      ...(!isWorking && { headline: "The backup fails." }),
+      ...(!isWorking && { headline: `The backup ${state}.` }),
     };
   }
 
