@@ -4,6 +4,7 @@
  * cluster would need one snapshot after another.
  *
  * Bound: after its transfer, a peer gets as much time as the transfer took, and at least `graceMsMin`.
+ * Under a memory limit, `log-trimmer.ts` also bounds the size of the entries that are kept.
  */
 import type { Clock } from "../../ports/index.ts";
 
@@ -21,8 +22,8 @@ export interface CatchUpsParts {
 }
 
 /**
- * Tracks the peers that are receiving a snapshot or catching up after one, for which the in-memory log must not be
- * compacted.
+ * Tracks the peers that are receiving a snapshot or catching up after one, for which the in-memory log keeps more
+ * entries.
  */
 export class CatchUps {
   readonly #parts: CatchUpsParts;

@@ -5,6 +5,8 @@
  * Applied entries serve one purpose: a follower that lacks them can catch up without a snapshot. So a leader keeps what
  * a follower has not acknowledged, up to `laggingBytesMax`. Apart from that, every member keeps a tail in case it
  * becomes the leader. The tail grows with the store, as the cost of a snapshot does. The WAL is not affected.
+ *
+ * A memory limit caps both at `bytesMax`. While a follower catches up from a snapshot, `catchUpBytes` applies instead.
  */
 import { type MemoryStorage, noBytes } from "@etcd-ts/raft";
 import { EntryPacker } from "./entry-packer.ts";
