@@ -45,6 +45,7 @@ for (const [words, name, value] of [
   [["--auto-tls=T"], "auto-tls", true],
   [["--auto-tls", "--auto-tls=FALSE"], "auto-tls", false],
   [["--max-recv-bytes=8MiB"], "max-recv-bytes", 2 ** 23],
+  [["--resolver-prefix=p", "--resolver-ttl=2m"], "resolver-ttl", 120],
   [["--max-recv-bytes=010"], "max-recv-bytes", 8],
   [["--dial-keepalive-time=1h30m"], "dial-keepalive-time", 5_400_000],
   [["--dial-keepalive-time=.5s500us"], "dial-keepalive-time", 500.5],

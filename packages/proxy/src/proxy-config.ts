@@ -3,7 +3,7 @@
  * has no limit by default.
  */
 
-import { type FlagKind, parseFlagValue, parseSubcommandLine, splitListFlag } from "@etcd-ts/server";
+import { type FlagKind, inUnit, parseFlagValue, parseSubcommandLine, splitListFlag } from "@etcd-ts/server";
 
 /** The type of each kind of flag once it is parsed; durations are milliseconds. */
 interface Values {
@@ -16,13 +16,14 @@ interface Values {
   readonly list: readonly string[];
 }
 
-/** Every flag with its kind, default and help text. */
+type Row = readonly [kind: FlagKind & keyof Values, preset: string, help: string, unit?: "bytes" | "s"];
+
 const table = {
   "listen-addr": ["text", "127.0.0.1:23790", "Address to listen on for clients."],
   endpoints: ["list", "127.0.0.1:2379", "Comma-separated endpoints of the cluster's members."],
   "advertise-client-url": ["text", "127.0.0.1:23790", "Address of this proxy to advertise to clients."],
   "resolver-prefix": ["text", "", "Key prefix under which proxies register, so that clients can list all of them."],
-  "resolver-ttl": ["signed", "0", "Time to live (TTL) of this proxy's registration, in seconds."],
+  "resolver-ttl": ["signed", "0", "Time to live (TTL) of this proxy's registration, in seconds.", "s"],
   namespace: ["text", "", "Prefix to add to all keys."],
   "metrics-addr": ["text", "", "Additional URL to listen on for metrics."],
   cert: ["text", "", "Client certificate file for TLS to the members."],
@@ -35,8 +36,8 @@ const table = {
   "client-crl-file": ["text", "", "Certificate revocation list (CRL) file for client certificates."],
   "tls-min-version": ["text", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."],
   "tls-max-version": ["text", "", "Maximum TLS version: TLS1.2 or TLS1.3."],
-  "max-send-bytes": ["signed", "0", "Maximum size of a forwarded request, in bytes (0: the members' limit)."],
-  "max-recv-bytes": ["signed", "2147483647", "Maximum size of a received message, in bytes."],
+  "max-send-bytes": ["signed", "0", "Maximum size of a forwarded request, in bytes (0: the members' limit).", "bytes"],
+  "max-recv-bytes": ["signed", "2147483647", "Maximum size of a received message, in bytes.", "bytes"],
   "max-concurrent-streams": ["uint32", "4294967295", "Maximum number of concurrent streams per client connection."],
   "grpc-keepalive-min-time": ["duration", "5s", "Minimum interval between a client's keepalive pings."],
   "grpc-keepalive-interval": ["duration", "2h0m0s", "Idle time before a keepalive ping to a client (0: disabled)."],
@@ -65,7 +66,7 @@ const table = {
   "auto-tls": ["switch", "false", "Use a generated, self-signed certificate for client TLS."],
   "self-signed-cert-validity": ["unsigned", "1", "Validity of the --auto-tls certificate, in years."],
   "experimental-leasing-prefix": ["text", "", "Not supported by this proxy."],
-} as const satisfies Record<string, readonly [FlagKind & keyof Values, string, string]>;
+} as const satisfies Record<string, Row>;
 
 type FlagName = keyof typeof table;
 
@@ -79,11 +80,10 @@ export type ParsedFlags = { readonly flags: ProxyFlags } | { readonly help: stri
  * Parses a flag value with the server's parser, by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration.
  */
 function parseValue(name: FlagName, text: string): ReturnType<typeof parseFlagValue> {
-  const [kind, value] = table[name];
+  const [kind, value, help, unit]: Row = table[name];
   if (kind === "list") return { ok: true, value: splitListFlag(text) };
 
-  const row = { name, kind, value, help: "", status: "ready" } as const;
-  return parseFlagValue(name.endsWith("-bytes") ? { ...row, unit: "bytes" } : row, text, "3.7");
+  return parseFlagValue({ name, kind, value, help, status: "ready" }, inUnit(unit, text), "3.7");
 }
 
 const defaults = Object.fromEntries(

@@ -56,7 +56,7 @@ export {
   type MemoryData,
   startEmbedded,
 } from "./composition/index.ts";
-export { type FlagKind, flagRows, parseFlagValue, parseSubcommandLine, splitListFlag } from "./config/index.ts";
+export { type FlagKind, flagRows, inUnit, parseFlagValue, parseSubcommandLine, splitListFlag } from "./config/index.ts";
 export {
   type Access as DoctorAccess,
   type Action as DoctorAction,

@@ -86,6 +86,20 @@ test("2^63 - 1 as a revision or a TTL does not overflow to a negative number", a
   assert.match((await run("txn", { stdin: `mod("a") < "${most}"\n\n\n\n` })).stdout, /^SUCCESS/);
 });
 
+test("a TTL may be a duration, which is rounded up to seconds", async () => {
+  assert.match((await run("lease grant 7d")).stdout, /TTL\(604800s\)/);
+  assert.match((await run("lease grant 9500ms")).stdout, /TTL\(10s\)/);
+  assert.match((await run("lease grant 7days")).stderr, /bad TTL .*"7days"/);
+
+  using holder = new CtlProcess(["--endpoints", server.endpoint, "lock", "--ttl", "2m", "timed"]);
+  await holder.printed(/^timed\/\w+\n/);
+  const [, lease] = holder.stdout.split(/[/\n]/);
+  assert.match((await run(`lease timetolive ${lease}`)).stdout, /TTL\(120s\)/);
+
+  const { stdout } = await run("-o extended set /timed 1 --ttl 1h", { env: { ETCDCTL_API: "2" } });
+  assert.match(stdout, /TTL: 3[56]\d\d\n/);
+});
+
 test("lease keep-alive with a TTL of one year sends one renewal and then waits, instead of renewing every millisecond", async () => {
   await client.call(services.Lease.LeaseGrant, { id: 7n, ttl: 365 * 86_400 });
   using keeper = new CtlProcess(["--endpoints", server.endpoint, "lease", "keep-alive", "7"]);

@@ -14,6 +14,8 @@ export interface Flag {
   /** The default value, as a user would type it. The items of a string slice are separated by commas. */
   readonly preset: string;
   readonly usage: string;
+  /** The unit of an integer flag that also takes a duration, such as `5m`. */
+  readonly unit?: "s";
   /** Whether the flag is left out of the help and usage text. */
   readonly hidden?: boolean;
   /** The values that shell completion offers. */

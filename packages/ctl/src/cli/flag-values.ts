@@ -3,6 +3,7 @@
  * when it is set, so a command sees only valid values.
  */
 import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
+import { inUnit } from "@etcd-ts/server";
 import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
 
@@ -44,7 +45,7 @@ export class FlagValues {
 
   /** Parses a flag's value, and returns an error message if it is invalid. List values accumulate. */
   set(flag: Flag, text: string): string | undefined {
-    const read = readers[flag.kind](text);
+    const read = readers[flag.kind](inUnit(flag.unit, text));
     if (!read.ok) {
       const name = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
       return `invalid argument ${goQuote(text)} for ${goQuote(name)} flag: ${read.error}`;

@@ -97,7 +97,7 @@ async function readValue(session: V2Session): Promise<string> {
 
 const sortFlag = switchFlag("sort", "returns result in sorted order");
 const quorumFlag = switchFlag("quorum", "require quorum for get request", { short: "q" });
-const ttlFlag = numberFlag("ttl", "key time-to-live in seconds");
+const ttlFlag = numberFlag("ttl", "key time-to-live in seconds", { unit: "s" });
 
 function readingOf({ flags }: V2Session, isRecursive: boolean): Record<string, string> {
   return {

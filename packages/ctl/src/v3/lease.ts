@@ -1,6 +1,7 @@
 /** `etcdctl lease`: grants, renews, lists and revokes leases. */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import { grpcCodes, type LeaseKeepAliveResponse } from "@etcd-ts/proto";
+import { inUnit } from "@etcd-ts/server";
 import { type Command, onlyArgument, switchFlag } from "../cli/index.ts";
 import { ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { grantView, keepAliveView, leaseName, leasesView, revokeView, timeToLiveView } from "../print/index.ts";
@@ -23,7 +24,7 @@ const grantCommand: Command<Session> = {
   short: "Creates leases",
   async run(session) {
     const text = onlyArgument(session, "lease grant command needs TTL argument");
-    const ttl = parseInteger(text, { base: 10, signed: true });
+    const ttl = parseInteger(inUnit("s", text), { base: 10, signed: true });
     if (!ttl.ok) throw usageError(`bad TTL (${ttl.error})`);
     const request = { ttl: clampInteger(ttl.value) };
     session.show(

@@ -100,7 +100,7 @@ export const lockCommand: Command<Session> = {
   use: "lock <lockname> [exec-command arg1 arg2 ...]",
   short: "Acquires a named lock",
   group: helpTitles.concurrency,
-  flags: [numberFlag("ttl", "timeout for session", { preset: "10" })],
+  flags: [numberFlag("ttl", "timeout for session", { preset: "10", unit: "s" })],
   async run(session) {
     const [name, ...program] = session.args;
     if (name === undefined) throw usageError("lock takes a lock name argument and an optional command to execute");

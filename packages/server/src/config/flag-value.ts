@@ -35,9 +35,9 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
       return accept(true);
     case "unsigned":
     case "signed":
-      return parseInteger(inOwnUnit(row, text), { signed: row.kind === "signed" });
+      return parseInteger(inUnit(row.unit, text), { signed: row.kind === "signed" });
     case "uint32":
-      return parseUint32(inOwnUnit(row, text));
+      return parseUint32(inUnit(row.unit, text));
     case "duration": {
       const ms = parseGoDuration(text);
       return ms === undefined ? refuse("parse error") : accept(ms);
@@ -70,8 +70,8 @@ const units = {
   s: { parse: parseGoDuration, size: 1000 },
 };
 
-/** Converts a size or duration to a count of the flag's unit, rounded up. Returns any other text unchanged. */
-function inOwnUnit({ unit }: FlagRow, text: string): string {
+/** Converts a size or duration to a count of `unit`, rounded up. Returns any other text unchanged. */
+export function inUnit(unit: FlagRow["unit"], text: string): string {
   if (unit === undefined || !/[a-z]$/i.test(text)) return text;
 
   const { parse, size } = units[unit];

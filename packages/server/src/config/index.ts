@@ -5,7 +5,7 @@ export { isLegacy, reportedVersions } from "./compat.ts";
 export type { DiscoveryConfig, V3DiscoveryConfig } from "./discovery-config.ts";
 export type { Feature } from "./feature-gates.ts";
 export { type FlagKind, type FlagRow, flagRows } from "./flag-table.ts";
-export { parseFlagValue } from "./flag-value.ts";
+export { inUnit, parseFlagValue } from "./flag-value.ts";
 export { type GatewayConfig, gatewayUsage, parseGatewayCommand } from "./gateway-command.ts";
 export type { BuildInfo } from "./help.ts";
 export { usageText } from "./help.ts";
