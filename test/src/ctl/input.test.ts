@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { type CommandLine, runInProcess } from "@etcd-ts/ctl/testing";
-import { ServerProcess } from "../harness/index.ts";
+import { Program, ServerProcess } from "../harness/index.ts";
 import { CtlProcess } from "./ctl-process.ts";
 
 const bin = fileURLToPath(new URL("../../../bin/", import.meta.url));
@@ -98,6 +98,16 @@ test("a TTL may be a duration, which is rounded up to seconds", async () => {
 
   const { stdout } = await run("-o extended set /timed 1 --ttl 1h", { env: { ETCDCTL_API: "2" } });
   assert.match(stdout, /TTL: 3[56]\d\d\n/);
+});
+
+test("a v2 watch --forever leaks no listeners on its reused connection", async () => {
+  const env = { ETCDCTL_API: "2" };
+  for (let round = 1; round <= 20; round++) await run(`set /watched value-${round}`, { env });
+
+  const args = ["--endpoints", server.endpoint, "watch", "--forever", "--after-index", "1", "/watched"];
+  using watcher = new Program([process.execPath, `${bin}etcdctl`, ...args], { env });
+  await watcher.until("the last value", () => /value-20/.exec(watcher.stdout)?.[0]);
+  assert.equal(watcher.stderr, "");
 });
 
 test("lease keep-alive with a TTL of one year sends one renewal and then waits, instead of renewing every millisecond", async () => {

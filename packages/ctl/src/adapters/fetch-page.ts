@@ -32,12 +32,13 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
     });
 
     // Read the certificate before any other `secureConnect` listener runs, because before Node 24 it may be unavailable
-    // once it has been verified.
-    asked.once("socket", (socket) =>
+    // once it has been verified. A reused socket has no further handshake, and would keep the listener forever.
+    asked.once("socket", (socket) => {
+      if (asked.reusedSocket) return;
       socket.prependOnceListener("secureConnect", () => {
         certificateExpiresMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);
-      }),
-    );
+      });
+    });
 
     const late = (): void => void asked.destroy(new Error("net/http: timeout awaiting response headers"));
     const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
