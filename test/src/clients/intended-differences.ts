@@ -44,6 +44,10 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     applies: ({ args }) => /command-timeout[= ]1d/.test(args.join(" ")),
   },
   {
+    why: "A TTL may be a duration; Go takes only seconds.",
+    applies: ({ args }) => /--ttl[= ]1m/.test(args.join(" ")),
+  },
+  {
     why: "3.4 cuts a word in single quotes at the wrong length.",
     onlyOlder: true,
     applies: (line) => readsLines(line) && /(^|[ \t\n\f\r"])'[^'\n]*'/.test(line.stdin),
