@@ -49,6 +49,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/"(RaftTerm|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash|TTL)" : \d+/g, '"$1" : <n>'],
   [/remaining\(\d+s\)|remaining\(<time>\)/g, "remaining(<n>)"],
   [/^\{"level".*\n/gm, ""],
+  [/^Warning: ignored \d+ extra argument.*\n/gm, ""],
   [/^.*\bWARN(ING)?\b.*\n/gm, ""],
   [/\b\d+(\.\d)? [kM]B\b/g, "<size>"],
   [/^etcd-ts version: .*\n/gm, ""],

@@ -1,5 +1,11 @@
-/** Checks of the number of a command's arguments, for commands that have their own message. */
-import { usageError } from "../ports/index.ts";
+/** Checks of the number of a command's arguments. */
+import { type Shell, usageError } from "../ports/index.ts";
+
+/** A usage line that allows any number of arguments. */
+const openEnded = /\.\.\.|\[command\]/;
+/** In a usage line: `[options]`, and everything from the first flag or remark on. */
+const notArguments = /\[options\]| --.*| \(.*/g;
+const placeholder = /<.*?>|\[.*?\]|[A-Z]+/g;
 
 interface WithArguments {
   readonly args: readonly string[];
@@ -14,4 +20,15 @@ export function onlyArgument({ args }: WithArguments, complaint: string): string
 /** Throws `complaint` as a usage error if the command has arguments. */
 export function refuseArguments({ args }: WithArguments, complaint: string): void {
   if (args.length > 0) throw usageError(complaint);
+}
+
+/**
+ * Warns if a command has succeeded with more arguments than its usage line names. Go's tools ignore those, so scripts
+ * may pass them. The warning does not quote them, because they may be part of a secret.
+ */
+export function warnOfSurplus(use: string, args: readonly string[], output: Pick<Shell, "err">): void {
+  if (openEnded.test(use)) return;
+
+  const named = use.replace(notArguments, "").match(placeholder)?.length ?? 0;
+  if (args.length > named) output.err(`Warning: ignored ${args.length - named} extra argument(s); usage: ${use}\n`);
 }

@@ -28,7 +28,7 @@ export interface Flag {
 
 /** The definition of one command. `Context` is the type of the argument that its `run` receives. */
 export interface Command<Context> {
-  /** The usage line: the command's name, followed by its arguments. */
+  /** The usage line: the command's name, followed by all its arguments, which `warnOfSurplus` counts. */
   readonly use: string;
   readonly short: string;
   readonly long?: string;
@@ -53,8 +53,8 @@ export interface Command<Context> {
    * Whether the command's name cannot be abbreviated. That keeps existing abbreviations of other commands unambiguous.
    */
   readonly isWhole?: boolean;
-  /** The full command lines to suggest for subcommands that do not exist here, by name. */
-  readonly insteadOf?: ReadonlyMap<string, string>;
+  /** The same command in the other tool, and the subcommands or flags that only it has, separated by spaces. */
+  readonly elsewhere?: { readonly command: string; readonly words: string };
   /** Runs the command. If absent, the command only prints its help. */
   readonly run?: (context: Context) => Promise<void> | void;
 }

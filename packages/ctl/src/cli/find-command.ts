@@ -57,11 +57,11 @@ export function firstArgument<Context>(path: CommandPath<Context>, words: readon
   return -1;
 }
 
-/** Returns the commands that a user may have meant by an unknown subcommand. */
-export function suggestionsFor<Context>(parent: Command<Context>, typed: string): string[] {
-  const meant = parent.insteadOf?.get(typed);
-  if (meant !== undefined) return [meant];
+/** Returns lines that suggest the commands that a user may have meant by an unknown word, or "" if there are none. */
+export function suggestCommands({ elsewhere, commands = [] }: Command<never>, typed: string): string {
+  const names = commands.filter(({ isHidden }) => !isHidden).map(nameOf);
+  const isElsewhere = elsewhere?.words.split(" ").includes(typed);
+  const meant = isElsewhere ? [`${elsewhere!.command} ${typed}`] : similarNames(typed, names);
 
-  const names = (parent.commands ?? []).filter(({ isHidden }) => !isHidden).map(nameOf);
-  return similarNames(typed, names);
+  return meant.length === 0 ? "" : `\n\nDid you mean this?\n\t${meant.join("\n\t")}\n`;
 }

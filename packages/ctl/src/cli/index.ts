@@ -1,4 +1,5 @@
-export { onlyArgument, refuseArguments } from "./arguments.ts";
+export { onlyArgument, refuseArguments, warnOfSurplus } from "./arguments.ts";
+export { builtinCommands } from "./builtin-commands.ts";
 export {
   type Command,
   type CommandPath,
@@ -13,12 +14,10 @@ export {
   spellPath,
   withSingleFlags,
 } from "./command.ts";
-export { completionScript, type Shell, shells } from "./completion-script.ts";
 export { findCommand } from "./find-command.ts";
 export { countFlag, durationFlag, listFlag, numberFlag, switchFlag, textFlag } from "./flag.ts";
 export { FlagValues } from "./flag-values.ts";
 export { type Arguments, parseFlags } from "./parse-flags.ts";
-export { type Invocation, type Output, type Program, runProgram, showHelp } from "./program.ts";
+export { type Invocation, type Output, type Program, runProgram } from "./program.ts";
 export { saveFile } from "./save-file.ts";
 export { formatFlags, formatUsage } from "./usage.ts";
-export { versionText } from "./version-text.ts";

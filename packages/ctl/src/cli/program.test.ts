@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Command, type Invocation, type Program, runProgram, showHelp } from "./index.ts";
+import { type Command, type Invocation, type Program, runProgram } from "./index.ts";
+import { showHelp } from "./program.ts";
 
 type Call = Invocation<Call> & { readonly seen: unknown[] };
 
@@ -14,7 +15,7 @@ const root: Command<Call> = {
   ],
   commands: [
     {
-      use: "get <key>",
+      use: "get <key> [end]",
       short: "Gets it",
       group: "Things",
       flags: [
@@ -113,7 +114,7 @@ for (const [line, complaint] of [
   test(`the command line "tool ${line}" prints an error and the usage, and exits with 1`, async () => {
     const { err, out, code } = await run(...line.split(" "));
     assert.equal(err.split("\n")[0], `Error: ${complaint}`);
-    assert.match(err, /\nUsage:\n {2}tool get <key> \[flags\]\n/);
+    assert.match(err, /\nUsage:\n {2}tool get <key> \[end\] \[flags\]\n/);
     assert.deepEqual([out, code], ["", 1]);
   });
 }

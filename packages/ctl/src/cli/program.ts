@@ -4,9 +4,10 @@
  */
 import { suggestFlags } from "@etcd-ts/server";
 import { goQuote } from "../text/index.ts";
+import { warnOfSurplus } from "./arguments.ts";
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, spellPath } from "./command.ts";
 import { completeWords } from "./complete-words.ts";
-import { findCommand, firstArgument, suggestionsFor } from "./find-command.ts";
+import { findCommand, firstArgument, suggestCommands } from "./find-command.ts";
 import { FlagValues } from "./flag-values.ts";
 import { parseFlags } from "./parse-flags.ts";
 import { formatHelp, formatUsage } from "./usage.ts";
@@ -57,28 +58,31 @@ export async function runProgram<Context>(program: Program<Context>, words: read
   const flags = new FlagValues([...flagsOf(path), helpFlag(path)]);
   const parsed = parseFlags(left, flags);
   const command = lastOf(path);
-  const error = parsed.ok ? undefined : parsed.error;
+  const refuse = (error: string): number => {
+    const hint = suggestCommands(command, error.replace("unknown flag: ", ""));
+    output.err(`Error: ${error}${hint}\n${suggestFlags(error, flags.flags)}${formatUsage(path)}\n`);
+    return command.usageExitCode ?? 1;
+  };
+  if (!parsed.ok) return refuse(parsed.error);
 
-  // Go's tools print their help here and exit with 0, which a script takes for success.
-  const verb = parsed.ok && command.run === undefined && !flags.isOn("help") ? parsed.args[0] : undefined;
-  if (verb !== undefined && verb !== "help") return refuseCommand(path, verb, output);
+  const { args, dashAt } = parsed;
+  if (flags.isOn("help") || command.run === undefined) {
+    // For an unknown subcommand, Go's tools print their help and exit with 0, which a script takes for success.
+    const [verb = "help"] = args;
+    if (verb !== "help" && !flags.isOn("help")) return refuseCommand(path, verb, output);
 
-  const isAsked = error === undefined && (flags.isOn("help") || command.run === undefined);
-  if (isAsked) {
     output.out(formatHelp(path) + noteOf(program));
     return 0;
   }
 
-  const complaint = error ?? wrongArguments(path, { args: parsed.ok ? parsed.args : [], flags });
-  if (complaint !== undefined || !parsed.ok) {
-    output.err(`Error: ${complaint}\n${suggestFlags(error ?? "", flags.flags)}${formatUsage(path)}\n`);
-    return command.usageExitCode ?? 1;
-  }
+  const complaint = wrongArguments(path, args, flags);
+  if (complaint !== undefined) return refuse(complaint);
 
   for (const name of path.flatMap(({ ignoredFlags = [] }) => ignoredFlags))
     if (flags.isSet(name)) output.err(`Warning: --${name} has no effect on ${spellPath(path)}\n`);
 
-  await command.run?.(program.contextOf({ path, flags, args: parsed.args, dashAt: parsed.dashAt }));
+  await command.run(program.contextOf({ path, flags, args, dashAt }));
+  warnOfSurplus(command.use, args, output);
   return 0;
 }
 
@@ -100,8 +104,7 @@ function noteOf({ helpNote }: { readonly helpNote?: string }): string {
 /** Reports that a command has no subcommand `word`, and returns the exit code. */
 function refuseCommand<Context>(path: CommandPath<Context>, word: string, output: Output): number {
   const parent = spellPath(path);
-  const alike = suggestionsFor(lastOf(path), word);
-  const hint = alike.length === 0 ? "" : `\n\nDid you mean this?\n${alike.map((name) => `\t${name}\n`).join("")}`;
+  const hint = suggestCommands(lastOf(path), word);
   output.err(`Error: unknown command ${goQuote(word)} for ${goQuote(parent)}${hint}\n`);
   output.err(`Run '${parent} --help' for usage.\n`);
   return 1;
@@ -113,7 +116,8 @@ function refuseCommand<Context>(path: CommandPath<Context>, word: string, output
  */
 function wrongArguments<Context>(
   path: CommandPath<Context>,
-  { args, flags }: { readonly args: readonly string[]; readonly flags: FlagValues },
+  args: readonly string[],
+  flags: FlagValues,
 ): string | undefined {
   const { choices, argumentCount = choices && 1 } = lastOf(path);
   const wrongCount = argumentCount !== undefined && args.length !== argumentCount;

@@ -1,5 +1,5 @@
 /** The flags that select an archive and a point in it, shared by the `etcdutl snapshot` commands. */
-import { type Flag, numberFlag, textFlag } from "../cli/index.ts";
+import { type Flag, numberFlag, onlyArgument, textFlag } from "../cli/index.ts";
 import { type ArchivePoint, type ArchiveSource, commandError, ExitError, usageError } from "../ports/index.ts";
 import { parseTime } from "../text/index.ts";
 import { ProgressLine } from "../v3/index.ts";
@@ -96,6 +96,6 @@ export function describePoint(point: ArchivePoint): string {
 }
 
 /** Throws an ExitError unless there is exactly one argument, which is taken as the URL of the archive. */
-export function requireUrl({ args }: UtlSession, command: string): void {
-  if (args.length !== 1) throw usageError(`snapshot ${command} requires exactly one argument, the URL of the archive`);
+export function requireUrl(session: UtlSession, command: string): void {
+  onlyArgument(session, `snapshot ${command} requires exactly one argument, the URL of the archive`);
 }

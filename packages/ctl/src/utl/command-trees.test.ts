@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Command, nameOf, runProgram } from "../cli/index.ts";
+import { type Command, nameOf, runProgram, warnOfSurplus } from "../cli/index.ts";
 import { etcdctlCommand } from "../v3/index.ts";
 import { rootCommand as etcdutlCommand } from "./etcdutl.ts";
 
@@ -32,13 +32,41 @@ test("every command refuses an unknown flag, and every group an unknown subcomma
   }
 });
 
-test("a snapshot command of the other tool fails, and names that tool", async () => {
+test("a command or flag of the other tool fails, and names that tool", async () => {
   const lines = commands.map(([words]) => words.join(" "));
-  for (const line of lines.filter((one) => one.includes(" snapshot "))) {
-    const mistaken = line.replace(/^etcd./, (tool) => (tool === "etcdc" ? "etcdu" : "etcdc"));
-    if (!lines.includes(mistaken)) assert.ok((await refusalOf(mistaken.split(" "))).includes(`\t${line}\n`), mistaken);
+  for (const [words, { isHidden }] of commands) {
+    const mistaken = words.with(0, words[0] === "etcdctl" ? "etcdutl" : "etcdctl");
+    const hasParent = lines.includes(mistaken.slice(0, -1).join(" "));
+    if (isHidden || !hasParent || lines.includes(mistaken.join(" "))) continue;
+
+    assert.ok((await refusalOf(mistaken)).includes(`\t${words.join(" ")}\n`), mistaken.join(" "));
   }
+
+  assert.match(await refusalOf(["etcdctl", "defrag", "--data-dir=d"]), /^\tetcdutl defrag --data-dir$/m);
 });
+
+for (const [line, surplus] of [
+  ["etcdctl put", 2],
+  ["etcdctl endpoint health", 4],
+  ["etcdctl role grant-permission", 0],
+  ["etcdctl role revoke-permission", 1],
+  ["etcdctl diff", 2],
+  ["etcdctl rollback", 3],
+  ["etcdctl lock", 0],
+  ["etcdctl help", 0],
+  ["etcdutl init", 0],
+  ["etcdutl cert issue", 2],
+  ["etcdutl rejoin", 4],
+] as const) {
+  test(`the usage line of ${line} leaves ${surplus} of four arguments over`, () => {
+    const [, { use }] = commands.find(([words]) => words.join(" ") === line)!;
+    const warnings: unknown[] = [];
+    warnOfSurplus(use, ["a", "b", "c", "d"], { err: (text) => void warnings.push(text) });
+
+    const expected = `Warning: ignored ${surplus} extra argument(s); usage: ${use}\n`;
+    assert.deepEqual(warnings, surplus === 0 ? [] : [expected]);
+  });
+}
 
 test("no command drops the first of two timelines, restore points or prefixes", async () => {
   let count = 0;

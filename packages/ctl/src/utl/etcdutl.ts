@@ -1,15 +1,11 @@
 /** Defines the command tree of `etcdutl`, and runs a command line. */
 import {
+  builtinCommands,
   type Command,
-  completionScript,
   durationFlag,
   type Program,
   runProgram,
-  type Shell as ShellName,
-  shells,
-  showHelp,
   textFlag,
-  versionText,
   withSingleFlags,
 } from "../cli/index.ts";
 import type { Archives, DataFiles, Provisioning, Shell } from "../ports/index.ts";
@@ -58,25 +54,21 @@ export const rootCommand: Command<UtlSession> = {
       choices: formats,
     }),
   ],
+  elsewhere: {
+    command: "etcdctl",
+    words:
+      "alarm auth check compaction del diff doctor downgrade elect endpoint get history import lease lock ls " +
+      "make-mirror member move-leader options put quota rate-limit replica role rollback top txn usage user " +
+      "watch witness",
+  },
   commands: [
     defragCommand,
     snapshotCommand,
     hashKvCommand,
     ...ownCommands.map(withSingleFlags),
-    {
-      use: "version",
-      short: "Prints the version of etcdutl",
-      run: ({ shell }) => shell.out(versionText("etcdutl", shell)),
-    },
-    {
-      use: "completion [bash|zsh|fish|powershell]",
-      short: "Generate completion script",
-      choices: shells,
-      run: ({ shell, args }) => shell.out(completionScript(args[0] as ShellName, "etcdutl")),
-    },
     migrateCommand,
     backupCommand,
-    { use: "help [command]", short: "Help about any command", run: ({ program, args }) => showHelp(program, args) },
+    ...builtinCommands<UtlSession>("etcdutl"),
   ],
 };
 

@@ -141,7 +141,7 @@ export const snapshotCommand: Command<UtlSession> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",
   commands: [withJournalTarget(restoreCommand), statusCommand, ...archiveCommands.map(withSingleFlags)],
-  insteadOf: new Map(["save", "backup-status"].map((name) => [name, `etcdctl snapshot ${name}`])),
+  elsewhere: { command: "etcdctl snapshot", words: "save backup-status" },
 };
 
 /** Defines the command `etcdutl hashkv`. */

@@ -1,7 +1,7 @@
 /**
  * `etcdctl` for the v2 API (`ETCDCTL_API=2`), for the keys, members, users and roles of etcd 0.4 to 3.4.
  */
-import { durationFlag, type Flag, switchFlag, textFlag } from "../cli/index.ts";
+import { durationFlag, type Flag, switchFlag, textFlag, warnOfSurplus } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";
 import { v2AuthCommands } from "./v2-auth.ts";
 import { v2ClusterCommands } from "./v2-cluster.ts";
@@ -85,5 +85,6 @@ export async function runEtcdctlV2(shell: Shell): Promise<number> {
 
   const session = new V2Session(shell, { globals: line.flags, flags: own.flags, args: own.args, dashAt: own.dashAt });
   await command.run(session);
+  warnOfSurplus(`${command.name} ${command.args ?? ""}`, own.args, shell);
   return 0;
 }

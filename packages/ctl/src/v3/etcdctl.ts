@@ -1,5 +1,5 @@
 /** Defines the command tree of `etcdctl` for the v3 API, and runs a command line. */
-import { type Command, type Program, runProgram, withSingleFlags } from "../cli/index.ts";
+import { builtinCommands, type Command, type Program, runProgram, withSingleFlags } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";
 import { authCommand, roleCommand } from "./auth.ts";
 import { checkCommand } from "./check.ts";
@@ -10,7 +10,6 @@ import { lsCommand } from "./data/ls.ts";
 import { deleteCommand } from "./del.ts";
 import { doctorCommand } from "./doctor/doctor.ts";
 import { endpointCommand } from "./endpoint.ts";
-import { completionCommand, helpCommand, optionsCommand, versionCommand } from "./general.ts";
 import { getCommand } from "./get.ts";
 import { globalFlags, overrideEndpointsFlag } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -20,6 +19,7 @@ import { electCommand, lockCommand } from "./lock.ts";
 import { alarmCommand, compactionCommand, defragCommand, downgradeCommand, moveLeaderCommand } from "./maintenance.ts";
 import { makeMirrorCommand } from "./make-mirror.ts";
 import { memberCommand } from "./member.ts";
+import { optionsCommand } from "./options.ts";
 import { putCommand } from "./put.ts";
 import { quotaCommand, rateLimitCommand, usageCommand } from "./quota.ts";
 import { replicaCommand } from "./replica.ts";
@@ -55,6 +55,7 @@ export const rootCommand: Command<Session> = {
   short: "A simple command line client for etcd3.",
   groups: Object.values(helpTitles),
   commonFlags: [...globalFlags, overrideEndpointsFlag],
+  elsewhere: { command: "etcdutl", words: "cert hashkv init migrate rebuild recover recover-quorum rejoin" },
   ignoredFlags: ["max-request-bytes", "max-recv-bytes"],
   commands: [
     getCommand,
@@ -67,7 +68,6 @@ export const rootCommand: Command<Session> = {
     endpointCommand,
     moveLeaderCommand,
     watchCommand,
-    versionCommand,
     leaseCommand,
     memberCommand,
     snapshotCommand,
@@ -79,10 +79,9 @@ export const rootCommand: Command<Session> = {
     roleCommand,
     checkCommand,
     ...ownCommands.map((command) => withSingleFlags({ ignoredFlags: ["hex"], ...command })),
-    completionCommand,
     downgradeCommand,
     optionsCommand,
-    helpCommand,
+    ...builtinCommands<Session>("etcdctl").map((command) => ({ ...command, group: helpTitles.utility })),
   ],
 };
 

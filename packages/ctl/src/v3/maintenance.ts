@@ -69,6 +69,7 @@ export const defragCommand: Command<Session> = {
   short: "Defragments the storage of the etcd members with given endpoints",
   group: helpTitles.cluster,
   commonFlags: [clusterFlag],
+  elsewhere: { command: "etcdutl defrag", words: "--data-dir" },
   async run(session) {
     const { shell } = session;
     const client = await session.client();

@@ -1,6 +1,7 @@
 /** `etcdctl member`: adds, removes, changes, promotes and lists members. */
+
 import { services } from "@etcd-ts/client";
-import { type Command, type Flag, refuseArguments, switchFlag, textFlag } from "../cli/index.ts";
+import { type Command, type Flag, onlyArgument, refuseArguments, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
 import { memberAddView, memberChangeView, memberListView } from "../print/index.ts";
 import { goQuote, parseInteger } from "../text/index.ts";
@@ -12,9 +13,9 @@ import type { Session } from "./session.ts";
 const peerUrlsFlag = (which: string): Flag =>
   textFlag("peer-urls", `comma separated peer URLs for the ${which} member.`);
 
-function memberOf(args: readonly string[]): bigint {
-  if (args.length !== 1) throw usageError("member ID is not provided");
-  const read = parseInteger(args[0]!, { base: 16, signed: false });
+function memberOf(session: Session): bigint {
+  const text = onlyArgument(session, "member ID is not provided");
+  const read = parseInteger(text, { base: 16, signed: false });
   if (!read.ok) throw usageError(`bad member ID arg (${read.error}), expecting ID in Hex`);
   return read.value;
 }
@@ -59,7 +60,7 @@ async function removeMember(session: Session, id: bigint): Promise<void> {
 const removeCommand: Command<Session> = {
   use: "remove <memberID>",
   short: "Removes a member from the cluster",
-  run: async (session) => removeMember(session, memberOf(session.args)),
+  run: async (session) => removeMember(session, memberOf(session)),
 };
 
 const leaveCommand: Command<Session> = {
@@ -86,7 +87,7 @@ const updateCommand: Command<Session> = {
   short: "Updates a member in the cluster",
   flags: [peerUrlsFlag("updated")],
   async run(session) {
-    const id = memberOf(session.args);
+    const id = memberOf(session);
     const urls = session.flags.text("peer-urls");
     if (urls === "") throw usageError("member peer urls not provided");
     const method = services.Cluster.MemberUpdate;
@@ -112,7 +113,7 @@ const promoteCommand: Command<Session> = {
   use: "promote <memberID>",
   short: "Promotes a non-voting member in the cluster",
   async run(session) {
-    const id = memberOf(session.args);
+    const id = memberOf(session);
     const method = services.Cluster.MemberPromote;
     const response = await session.call(method, { id });
     session.show(memberChangeView(method.response, response, `Member ${wide(id)} promoted in`));

@@ -156,7 +156,5 @@ export const snapshotCommand: Command<Session> = {
   example,
   group: helpTitles.cluster,
   commands: [saveCommand, backupStatusCommand, forwarded("restore", restoreFlags), forwarded("status", [])],
-  insteadOf: new Map(
-    ["list", "verify", "export", "set-default", "prune"].map((name) => [name, `etcdutl snapshot ${name}`]),
-  ),
+  elsewhere: { command: "etcdutl snapshot", words: "list verify export set-default prune" },
 };

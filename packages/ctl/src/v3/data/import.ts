@@ -2,8 +2,9 @@
  * `etcdctl import`: checks the arguments and the whole source, and then passes its differences from the cluster to
  * `ImportRun`.
  */
+
 import { type ImportPolicy, leasePolicies, pairKeys } from "@etcd-ts/data";
-import { type Command, switchFlag, textFlag } from "../../cli/index.ts";
+import { type Command, onlyArgument, switchFlag, textFlag } from "../../cli/index.ts";
 import { usageError } from "../../ports/index.ts";
 import { warnOfKeysOnly } from "../left-out.ts";
 import type { Session } from "../session.ts";
@@ -48,12 +49,12 @@ ${sourceHelp}`,
     ...sourceFlags,
   ],
   async run(session) {
-    const { args, flags } = session;
-    if (args.length !== 1) throw usageError("import command needs one argument as file, or - for standard input");
+    const { flags } = session;
+    const name = onlyArgument(session, "import command needs one argument as file, or - for standard input");
     const policy = policyOf(session);
     const move = moveOf(flags);
 
-    await withSource(session, { ...parseSourceName(args[0]!), readableKey: move.from }, async (source) => {
+    await withSource(session, { ...parseSourceName(name), readableKey: move.from }, async (source) => {
       const { targets, readableKey, keyCount, largest } = await scopeOf(source, move, flags);
       const cluster = await openCluster(session, { readableKey });
       const pairs = policy.prunes
