@@ -116,6 +116,7 @@ export const Member = MemberClass;
 export { describeHistory } from "./features/joining/index.ts";
 export { revisionBump as defaultRevisionBump } from "./features/recovery/index.ts";
 export { parseSize } from "./lib/parse-size.ts";
+export { redactQuotedDatabaseUrls } from "./lib/redact-url.ts";
 export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";
 export { similarNames, suggestFlags } from "./lib/similar-names.ts";

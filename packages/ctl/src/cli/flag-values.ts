@@ -3,7 +3,7 @@
  * when it is set, so a command sees only valid values.
  */
 import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
-import { inUnit } from "@etcd-ts/server";
+import { inUnit, redactQuotedDatabaseUrls } from "@etcd-ts/server";
 import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
 
@@ -53,7 +53,9 @@ export class FlagValues {
 
     const before = this.#values.get(flag.name);
     if (flag.isSingle && before !== undefined && before !== read.value)
-      return `--${flag.name} is given twice, as ${goQuote(String(before))} and ${goQuote(text)}: choose one`;
+      return redactQuotedDatabaseUrls(
+        `--${flag.name} is given twice, as ${goQuote(String(before))} and ${goQuote(text)}: choose one`,
+      );
 
     const isMore = Array.isArray(read.value) && Array.isArray(before);
     this.#values.set(flag.name, isMore ? [...before, ...read.value] : read.value);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Command, nameOf, runProgram, warnOfSurplus } from "../cli/index.ts";
+import { runInProcess } from "../testing/index.ts";
 import { etcdctlCommand } from "../v3/index.ts";
 import { rootCommand as etcdutlCommand } from "./etcdutl.ts";
 
@@ -68,19 +69,75 @@ for (const [line, surplus] of [
   });
 }
 
-test("no command drops the first of two timelines, restore points or prefixes", async () => {
-  let count = 0;
-  for (const [words, { flags = [] }] of commands) {
-    // Go's `make-mirror` and `check` take the last prefix.
-    if (words[1] === "make-mirror" || words[1] === "check") continue;
+const restoreFlags =
+  "data-dir wal-dir name initial-cluster initial-cluster-token initial-advertise-peer-urls bump-revision";
 
-    for (const { name, kind } of flags) {
-      if (!/^(timeline|to-.*|prefix)$/.test(name) || kind === "bool" || kind === "stringSlice") continue;
-      assert.match(await refusalOf([...words, `--${name}=1`, `--${name}=2`]), /is given twice/);
+/** The flags that come from Go's tools, by command. As there, their last value counts, and so does a global flag's. */
+const goFlags: Readonly<Record<string, string>> = {
+  "etcdctl get": "consistency order sort-by limit rev min-create-rev max-create-rev min-mod-rev max-mod-rev",
+  "etcdctl put": "lease",
+  "etcdctl endpoint hashkv": "rev",
+  "etcdctl watch": "rev",
+  "etcdctl member add": "peer-urls",
+  "etcdctl member update": "peer-urls",
+  "etcdctl member list": "consistency",
+  "etcdctl snapshot restore": restoreFlags,
+  "etcdctl make-mirror": "prefix rev max-txn-ops dest-prefix dest-cert dest-key dest-cacert dest-user dest-password",
+  "etcdctl lock": "ttl",
+  "etcdctl user add": "new-user-password",
+  "etcdctl check perf": "load prefix",
+  "etcdctl check datascale": "load prefix",
+  "etcdutl defrag": "data-dir",
+  "etcdutl snapshot restore": `${restoreFlags} initial-memory-map-size`,
+  "etcdutl hashkv": "rev",
+  "etcdutl migrate": "data-dir target-version",
+  "etcdutl backup": "data-dir wal-dir backup-dir backup-wal-dir",
+};
+
+test("every flag that Go's tools lack refuses a second value, unless it is a list or a switch", async () => {
+  let count = 0;
+  for (const [words, { flags = [], commonFlags = [] }] of commands.filter(([path]) => path.length > 1)) {
+    const fromGo = goFlags[words.join(" ")]?.split(" ") ?? [];
+
+    for (const { name, kind } of [...flags, ...commonFlags]) {
+      if (fromGo.includes(name) || kind === "bool" || kind === "stringSlice") continue;
+
+      const unit = kind === "duration" ? "s" : "";
+      assert.match(await refusalOf([...words, `--${name}=1${unit}`, `--${name}=2${unit}`]), /is given twice/);
       count++;
     }
   }
   assert.ok(count > 10);
+});
+
+test("the refusal of a second database URL shows no password", async () => {
+  const flags = ["a", "b"].map((host) => `--journal-url=postgres://app:hunter2@${host}/db`);
+  const refusal = await refusalOf(["etcdutl", "snapshot", "restore", ...flags]);
+
+  assert.match(refusal, /--journal-url is given twice/);
+  assert.doesNotMatch(refusal, /hunter2/);
+});
+
+/** Runs a command line of the v2 `etcdctl`, and returns its exit code and output. */
+async function runV2(...args: string[]) {
+  const { code, stdout } = await runInProcess({ args, env: { ETCDCTL_API: "2" } });
+  return { code, text: Buffer.from(stdout).toString() };
+}
+
+test("every v2 command in the help refuses an unknown flag, and every group an unknown subcommand", async () => {
+  const paths: string[][] = [[]];
+  for (const words of paths) {
+    const refusal = await runV2(...words, "--nonsense");
+    assert.equal(refusal.code, 1, words.join(" "));
+    assert.match(refusal.text, /flag provided but not defined/);
+
+    const [, listing] = /COMMANDS:\n((?:.+\n)+)/.exec(refusal.text) ?? [];
+    if (listing === undefined) continue;
+
+    assert.equal((await runV2(...words, "nonsense")).code, 3, words.join(" "));
+    for (const [, name] of listing.matchAll(/^ +(\S+)/gm)) paths.push([...words, name!]);
+  }
+  assert.ok(paths.some((words) => words.join(" ") === "role grant"));
 });
 
 test("a mistyped flag gets a suggestion", async () => {

@@ -2,7 +2,7 @@
  * Adds `--journal-url` to `snapshot restore`: the restore goes to a temporary directory, and from there into a new
  * journal.
  */
-import { type Command, textFlag } from "../cli/index.ts";
+import { type Command, singleFlag, textFlag } from "../cli/index.ts";
 import { commandError, ExitError, usageError } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -18,7 +18,7 @@ export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSess
   const usage = "Restore to a new journal in this PostgreSQL database; --data-dir then only holds temporary files";
   return {
     ...restore,
-    flags: [...(restore.flags ?? []), textFlag("journal-url", usage)],
+    flags: [...(restore.flags ?? []), singleFlag(textFlag("journal-url", usage))],
     async run(session) {
       const { flags, files, shell } = session;
       if (!flags.isSet("journal-url")) return restore.run!(session);

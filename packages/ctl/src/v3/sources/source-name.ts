@@ -25,7 +25,7 @@ export const sourceFlags: readonly Flag[] = [
 export const fromFlags: readonly Flag[] = [
   textFlag("from", "Read a snapshot, an export or a backup (URL, URL@REVISION or URL@TIME) instead of the cluster"),
   ...sourceFlags,
-];
+].map(singleFlag);
 
 /** A parsed source argument: the kind of source, its location, and an optional revision or time. */
 export interface SourceName {
