@@ -13,6 +13,7 @@ import {
   tooManyConnections,
 } from "../net/connection-limit.ts";
 import { EvictingLimit } from "../net/evicting-limit.ts";
+import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
 import type { IoThreads } from "../threads/io-threads.ts";
 import type { HttpTargets } from "../threads/main-side/io-thread.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
@@ -43,8 +44,8 @@ export interface ClientListenerOptions {
   readonly log: Logger;
 }
 
-/** Options for accepted sockets. As in etcd, TCP keepalive detects clients whose host or network has failed. */
-const socketOptions = { highWaterMark: 256 * 1024, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
+/** Options for accepted sockets. */
+const socketOptions = { highWaterMark: 256 * 1024, noDelay: true };
 
 /** A listening socket for client connections. */
 export class ClientListener {
@@ -63,6 +64,7 @@ export class ClientListener {
     // Pause new sockets if there are I/O threads, because only a socket that has not begun to read can be transferred
     // to another thread.
     this.#server = createServer({ ...socketOptions, pauseOnConnect: options.ioThreads !== undefined }, (socket) => {
+      enableTcpKeepalive(socket);
       if (this.#transfer(socket)) return;
       if (options.limit.admit(socket)) this.#router.accept(socket);
       else rejections.warn(tooManyConnections, { source: "", reason: "" }, {});

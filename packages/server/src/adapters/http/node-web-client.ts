@@ -7,9 +7,9 @@ import { request as httpsRequest, type RequestOptions } from "node:https";
 import { TlsDialer } from "@etcd-ts/wire/node";
 import type { WebClient, WebRequest, WebResponse } from "../../ports/index.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
+import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
 import { openTunnel, parseProxy } from "./proxy-tunnel.ts";
 
-const keepAliveMs = 30_000;
 const redirectsMax = 10;
 const responseBytesMax = 16 * 1024 * 1024;
 
@@ -49,7 +49,7 @@ export class NodeWebClient implements WebClient {
     return new Promise((resolve, reject) => {
       const outgoing = send();
       // A watch can be idle indefinitely, so rely on TCP keepalive to detect a dead server.
-      outgoing.setSocketKeepAlive(true, keepAliveMs);
+      outgoing.on("socket", enableTcpKeepalive);
       outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${timeoutMs} ms`)));
       outgoing.on("error", reject);
       outgoing.on("response", (incoming) => void collect(incoming).then(resolve, reject));

@@ -14,6 +14,7 @@ import type { ArrivedRequest, Clock, LinkHeaders, LinkResponse, Logger, PeerEndp
 import { boundAddress, listenOn } from "../net/bound-address.ts";
 import { connectionShares, descriptorLimit } from "../net/connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "../net/evicting-limit.ts";
+import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 import type { TlsMaterial } from "../tls/tls-material.ts";
 import { readBody } from "./http1-body.ts";
@@ -89,6 +90,7 @@ export class PeerListener {
     const tls = material && new TlsAcceptor({ ...acceptor, material });
     this.#server = createServer({ noDelay: true }, (socket) => {
       if (!this.#limit.admit(socket)) return;
+      enableTcpKeepalive(socket);
       this.#sockets.add(socket);
       socket.on("error", () => {});
       socket.once("close", () => this.#sockets.delete(socket));

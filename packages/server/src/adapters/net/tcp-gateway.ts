@@ -9,6 +9,7 @@ import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
 import { boundAddress, type ListenAddress, listenOn } from "./bound-address.ts";
 import { ConnectionLimit, descriptorLimit, tooManyConnections } from "./connection-limit.ts";
+import { enableTcpKeepalive } from "./tcp-keepalive.ts";
 
 /** Timeout for connecting to an endpoint. */
 const connectTimeoutMs = 10_000;
@@ -131,7 +132,7 @@ export class TcpGateway {
 
   #track(socket: Socket): void {
     this.#sockets.add(socket);
-    socket.setKeepAlive(true, 30_000);
+    enableTcpKeepalive(socket);
     socket.on("error", () => {});
     socket.once("close", () => this.#sockets.delete(socket));
   }

@@ -1,0 +1,55 @@
+/**
+ * TCP keepalive that outlasts a network outage. Node's default gives up after ten probes a second apart. The other end
+ * misses the reset during the outage, so its idle watch would stay open and never get another event.
+ *
+ * Only recent versions of Node can set the interval and the number of probes. On the others, setsockopt() is called
+ * through koffi, and only shortly before the first probe, so that no new connection waits for that library to load.
+ */
+import type { Socket } from "node:net";
+import { nativeLibrary } from "../os/native-libraries.ts";
+
+const idleMs = 30_000;
+const intervalMs = 30_000;
+const probeCount = 9;
+/** The idle time if the interval cannot be set. Probes that are this rare seldom meet an outage. */
+const fallbackIdleMs = 2 * 3_600_000;
+
+const tcpLevel = 6;
+/** TCP_KEEPINTVL and TCP_KEEPCNT. */
+const optionsByPlatform: Partial<Record<NodeJS.Platform, { interval: number; count: number }>> = {
+  linux: { interval: 5, count: 6 },
+  darwin: { interval: 0x101, count: 0x102 },
+};
+
+let setsockopt: ((...values: (number | Int32Array)[]) => number) | undefined;
+
+/** Makes the kernel close a connection whose other end has been unreachable for five minutes. Never throws. */
+export function enableTcpKeepalive(socket: Socket): void {
+  if (socket.connecting) return void socket.once("connect", () => enableTcpKeepalive(socket));
+
+  const setKeepAlive: (enable: boolean, ...settings: number[]) => void = socket.setKeepAlive.bind(socket);
+  setKeepAlive(true, idleMs, intervalMs, probeCount);
+  const takesInterval = setKeepAlive.length >= 4;
+  if (takesInterval) return;
+
+  const timer = setTimeout(() => {
+    if (!setProbes(socket)) socket.setKeepAlive(true, fallbackIdleMs);
+  }, idleMs / 2).unref();
+  socket.once("close", () => clearTimeout(timer));
+}
+
+/** Sets the interval and the number of probes, and returns whether that succeeded. */
+function setProbes(socket: Socket): boolean {
+  const options = optionsByPlatform[process.platform];
+  const descriptor = (socket as { _handle?: { fd?: number } | null })._handle?.fd;
+  if (options === undefined || descriptor === undefined) return false;
+
+  try {
+    setsockopt ??= nativeLibrary("koffi").load(null).func("int setsockopt(int, int, int, const int *, uint32_t)");
+  } catch {
+    return false;
+  }
+
+  const set = (option: number, value: number) => setsockopt!(descriptor, tcpLevel, option, Int32Array.of(value), 4);
+  return set(options.interval, intervalMs / 1000) === 0 && set(options.count, probeCount) === 0;
+}
