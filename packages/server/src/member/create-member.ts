@@ -19,6 +19,7 @@ import type { LogConsumer } from "./replicated-log.ts";
 import type { CreateReplication, Replication } from "./replication.ts";
 import { ApplyMonitor } from "./requests/apply-monitor.ts";
 import { CommitMonitor } from "./requests/commit-monitor.ts";
+import { HiddenLag } from "./requests/hidden-lag.ts";
 import { RequestPath } from "./requests/request-path.ts";
 import { SpaceManager } from "./space/space-manager.ts";
 import { spaceSection } from "./space/space-report.ts";
@@ -36,6 +37,7 @@ export function createMember(start: MemberStart, createReplication: CreateReplic
   const core: MemberCore = { local, log, requests, state: local.state, leader: log.replicatedLog.leader };
 
   const applyMonitor = new ApplyMonitor(ports.log, 3 * electionTicks(options));
+  const hiddenLag = new HiddenLag(requests.reads, electionTicks(options));
   const space = new SpaceManager(core);
   const report = new PeerReport(local);
   report.provide(spaceSection, () => space.report);
@@ -56,7 +58,7 @@ export function createMember(start: MemberStart, createReplication: CreateReplic
   ]);
 
   const { lock, onFatal } = start;
-  const lifecycle = new Lifecycle({ core, replication, applyMonitor, lock, onFatal });
+  const lifecycle = new Lifecycle({ core, replication, applyMonitor, hiddenLag, lock, onFatal });
 
   events.leaderElected.subscribe(() => cluster.leaders.elected());
   // Resume the proposals that stayed queued while there was no leader or while backend commits lagged.

@@ -6,12 +6,14 @@ import type { MemberStart } from "./local-state.ts";
 import type { MemberCore } from "./member-core.ts";
 import type { Replication } from "./replication.ts";
 import type { ApplyMonitor } from "./requests/apply-monitor.ts";
+import type { HiddenLag } from "./requests/hidden-lag.ts";
 
 /** The parts that `Lifecycle` drives, and the resources that it releases. */
 export interface LifecycleParts extends Pick<MemberStart, "lock" | "onFatal"> {
   readonly core: MemberCore;
   readonly replication: Replication;
   readonly applyMonitor: ApplyMonitor;
+  readonly hiddenLag: HiddenLag;
 }
 
 /** Runs a member, and shuts it down gracefully or after a fatal error. */
@@ -117,7 +119,7 @@ export class Lifecycle {
   }
 
   #tick(): void {
-    const { core, replication, applyMonitor } = this.#parts;
+    const { core, replication, applyMonitor, hiddenLag } = this.#parts;
     const { local, leader, requests } = core;
     const { replicatedLog } = core.log;
     const { leaders } = replication.cluster;
@@ -125,8 +127,11 @@ export class Lifecycle {
     replicatedLog.tick();
     requests.reads.tick();
     leaders.tick();
+
+    const isWritingLog = replication.cluster.isWritingLog?.() === true;
+    const lag = Math.max(replicatedLog.applyLag, hiddenLag.tick(requests.appliedIndex, isWritingLog));
     // While a large entry is applied in slices, the entries queued behind it do not count as apply lag.
-    applyMonitor.tick(requests.appliedIndex, local.state.store.isWriteSuspended ? 0 : replicatedLog.applyLag);
+    applyMonitor.tick(requests.appliedIndex, local.state.store.isWriteSuspended ? 0 : lag);
     replication.tick();
 
     if (leader.id !== 0n) requests.shareIndexMarker();

@@ -45,6 +45,7 @@ export class ReadRounds {
   readonly #parts: ReadRoundsParts;
   readonly #queue: ReadQueue;
   readonly #urgent = new WeakSet<ReadDone>();
+  #confirmedIndex = 0;
   #scheduled = false;
   #lastRequestMs = 0;
   /** Arrival time of the oldest read that is not in a round yet. */
@@ -53,6 +54,11 @@ export class ReadRounds {
   constructor(parts: ReadRoundsParts, options: { timeoutMs: number; countMax: number }) {
     this.#parts = parts;
     this.#queue = new ReadQueue(options);
+  }
+
+  /** The highest read index so far. The cluster has committed it, even if this member lacks the entry. */
+  get confirmedIndex(): number {
+    return this.#confirmedIndex;
   }
 
   /** Calls `done` once the state reflects every write acknowledged before this call, or with an error. */
@@ -95,7 +101,10 @@ export class ReadRounds {
     for (const { context, index } of states) {
       if (context.length !== scratch.length) continue;
       scratch.set(context);
-      if (scratchView.getBigUint64(0) === this.#parts.nonce) this.#queue.confirm(scratchView.getFloat64(8), index);
+      if (scratchView.getBigUint64(0) !== this.#parts.nonce) continue;
+
+      this.#confirmedIndex = Math.max(this.#confirmedIndex, index);
+      this.#queue.confirm(scratchView.getFloat64(8), index);
     }
     this.#begin();
   }
