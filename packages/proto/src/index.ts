@@ -65,6 +65,7 @@ export {
   type ServiceName,
 } from "./method-table.ts";
 export { prefixEnd } from "./prefix-end.ts";
+export { isQuorumProbe, quorumProbe } from "./quorum-probe.ts";
 export {
   type InternalRequestField,
   type InternalRequestParts,

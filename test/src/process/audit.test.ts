@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
-import { RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
+import { quorumProbe, RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
 import { bin, type ClusterMember, eventually, ProcessCluster, ServerProcess, skipWithout } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { runPage } from "./run-page.ts";
@@ -89,6 +89,8 @@ test("gRPC, JSON and v2 writes and denied requests are written to the audit log,
   await ctl(endpoint, "--user eve:WRONGSECRET get k");
   await http("PUT", "/v2/keys/k", "value=SECRET");
   const eve = new EtcdClient({ endpoints: endpoint, auth: { username: "eve", password: "SECRET" } });
+  using detector = eve.as(undefined);
+  await assert.rejects(detector.call(services.KV.Range, RangeRequest.decode(quorumProbe)), /user name is empty/);
   const watch = eve.stream(services.Watch.Watch);
   await watch.send({ createRequest: WatchCreateRequest.create({ key: Buffer.from("k") }) });
   await watch[Symbol.asyncIterator]().next();

@@ -4,12 +4,11 @@
  * A probe is a linearizable count of one key. It needs no token, because etcd confirms its quorum before it authorizes
  * a read. Bounds: one probe in flight for each member, and none once the connection has no calls.
  */
-import { errorCodeOfText, grpcCodes, needsQuorum, services } from "@etcd-ts/proto";
+import { errorCodeOfText, grpcCodes, needsQuorum, quorumProbe, services } from "@etcd-ts/proto";
 import { type ClientCall, type GrpcClient, Metadata, type UnaryResult, type WireClock } from "@etcd-ts/wire";
 import { FailureDetector, type ProbeResult, stepMs } from "./failure-detector.ts";
 
 const { Range } = services.KV;
-const probeMessage = Range.request.encode(Range.request.create({ key: Uint8Array.of(0), countOnly: true }));
 const probeOptions = { metadata: Metadata.of([["hasleader", "true"]]) };
 /** The traffic from which a probe uses a second connection, because on a slow network it would queue behind that. */
 const backlogBytes = 8 * 1024;
@@ -153,7 +152,7 @@ export class LinkMonitor {
     };
     const send = (link: GrpcClient): void => {
       if (this.#probes.get(route) !== probe) return;
-      probe.call = link.unary(Range.path, probeMessage, probeOptions, (result) => end(classify(result)));
+      probe.call = link.unary(Range.path, quorumProbe, probeOptions, (result) => end(classify(result)));
     };
     route.open().then(send, () => end("failed"));
   }

@@ -2,7 +2,7 @@
  * Decides which requests get an audit line, and formats the lines. Only the member that responds to a request logs it,
  * so no request is logged by two members, regardless of which member is the leader.
  */
-import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
+import { grpcCodes, isQuorumProbe, methodRulesOf, services } from "@etcd-ts/proto";
 import type {
   Admission,
   AutomaticAction,
@@ -71,7 +71,7 @@ export class AuditLog {
     const isDenied = http === undefined ? isDeniedCall(result) : isDeniedHttp(result);
     if (!isDenied && !this.#isAudited(request)) return undefined;
     if (result.code !== grpcCodes.ok && result.message === this.#parts.writer.refusal?.message) return undefined;
-    if (isRecordedInParts(method, result)) return undefined;
+    if (isRecordedInParts(method, result) || isQuorumProbe(method, request.message)) return undefined;
 
     const event = http === undefined ? describeCall(request, result) : describeHttp({ ...request, http }, result);
     // A login request carries no identity yet, so after a successful login the user name is taken from its arguments.

@@ -4,6 +4,7 @@ import {
   DeleteRangeRequest,
   DeleteRangeResponse,
   PutRequest,
+  quorumProbe,
   quotapb,
   RangeRequest,
   type RequestKind,
@@ -264,6 +265,20 @@ test("reads of a health check key bypass an exhausted limit, unless they are ran
   limiter.observe(get("health"), { code: 0, message: "", responseBytes: 1_000_000 });
   clock.advance(1000);
   assert.ok(check(get("health")));
+});
+
+test("the probes of failure detectors neither use up a limit nor wait for it", () => {
+  const { limiter, check, set, passing } = fixture();
+  const probe = { ...requestOf("read", alice), method: services.KV.Range.path, message: quorumProbe };
+  set("alice", { reads: 1, readBytes: 100 });
+
+  for (const readsLeft of [1, 0]) {
+    for (let count = 0; count < 200; count++) {
+      assert.equal(check(probe), undefined);
+      limiter.observe(probe, { code: 0, message: "", responseBytes: 30 });
+    }
+    assert.equal(passing("read", alice), readsLeft);
+  }
 });
 
 test("deletes, lease revokes, unlocks and resignations bypass an exhausted limit, but deletes that match no key bypass it only 50 times", () => {

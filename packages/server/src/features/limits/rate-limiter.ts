@@ -9,7 +9,7 @@
  * abuse of this exemption, probes, and releases that release nothing, are charged to a fixed allowance. While the
  * allowance is used up, they are limited like ordinary requests.
  */
-import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
+import { grpcCodes, isQuorumProbe, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
 import {
   type Client,
   type ClientRequest,
@@ -344,10 +344,10 @@ export class RateLimiter {
 
 /**
  * Returns whether a request is rate-limited as a read. An HTTP watch counts as a read, because some routes ignore
- * `wait` and respond at once.
+ * `wait` and respond at once. A failure detector's probe does not, because a delay would make the member look frozen.
  */
-function isRead({ kind, api }: ClientRequest): boolean {
-  return kind === "read" || (kind === "watch" && api === "http");
+function isRead({ kind, api, method, message }: ClientRequest): boolean {
+  return kind === "read" ? !isQuorumProbe(method, message) : kind === "watch" && api === "http";
 }
 
 function refusalOf({ name }: quotapb.RateLimit, allowance: string, retryAfterMs: number): Refusal {
