@@ -26,7 +26,14 @@ const noWatch = -1;
 /** How long the proxy looks for a member with a leader, before it ends the streams that require one. */
 const leaderSearchMs = 2_000;
 /** How much may be queued for a client that reads slowly, before its watches stop receiving events. */
-const backlogBytesMax = 4 * 1024 * 1024;
+const anonymousBacklogBytesMax = 4 * 1024 * 1024;
+/**
+ * The same limit for a client with a token. Pausing its watches is a last resort: they catch up on new upstream
+ * watches, which a member refuses once the token has expired.
+ */
+const tokenBacklogBytesMax = 64 * 1024 * 1024;
+/** The send queue that a watch stream needs: its backlog, and the events that each watch sends before it pauses. */
+export const watchQueueBytesMax = 2 * tokenBacklogBytesMax;
 
 /** Dependencies of the proxy's Watch service. */
 export interface WatchProxyParts extends ForwardParts {
@@ -39,6 +46,7 @@ interface Upstream {
   readonly client: EtcdClient;
   readonly broadcasts: Broadcasts;
   readonly progress: ProgressRounds;
+  readonly backlogBytesMax: number;
 }
 
 /** Serves the watches of all clients. */
@@ -72,12 +80,13 @@ export class WatchProxy {
   #upstreamOf(call: StreamCall): Upstream {
     const { identities, counts, clock } = this.#parts;
     const identity = identities.of(call.metadata);
-    const { client } = identity;
+    const { client, token } = identity;
 
     const upstream = this.#upstreams.get(identity) ?? {
       client,
       broadcasts: new Broadcasts(client.watches, counts),
       progress: new ProgressRounds(client.watches, clock),
+      backlogBytesMax: token === "" ? anonymousBacklogBytesMax : tokenBacklogBytesMax,
     };
     this.#upstreams.set(identity, upstream);
     return upstream;
@@ -91,8 +100,6 @@ class ProxiedStream implements ProgressWaiter {
   readonly #listeners = new Map<number, Listener>();
   /** The watches that have left their broadcasts until the client has read its backlog. */
   readonly #paused = new Set<Listener>();
-  /** The bytes that were sent since the stream last had room. */
-  #backlogBytes = 0;
   readonly #needsLeader: boolean;
   /** The header of the latest read, for the cluster ID, member ID and term of responses. */
   #header = emptyHeader;
@@ -137,7 +144,6 @@ class ProxiedStream implements ProgressWaiter {
 
   /** Lets the paused watches catch up from the cluster's history. Call it when the client has read its backlog. */
   resume(): void {
-    this.#backlogBytes = 0;
     if (this.#parts.client.isClosed) return;
 
     for (const listener of this.#paused) this.#parts.broadcasts.add(listener);
@@ -223,7 +229,7 @@ class ProxiedStream implements ProgressWaiter {
         const pieces = request.fragment ? fragmentsOf(own) : [own];
         for (const piece of pieces) report(revision, { events: piece, fragment: piece !== pieces.at(-1) });
 
-        if (this.#backlogBytes <= backlogBytesMax || this.#isClosed) return;
+        if ((this.#call.queuedBytes ?? 0) <= this.#parts.backlogBytesMax || this.#isClosed) return;
         this.#parts.broadcasts.remove(listener);
         this.#paused.add(listener);
       },
@@ -295,8 +301,7 @@ class ProxiedStream implements ProgressWaiter {
 
   #send(response: Partial<WatchResponse>): void {
     if (this.#isClosed) return;
-    const message = WatchResponse.encode(WatchResponse.create(response));
-    this.#backlogBytes = this.#call.send(message) ? 0 : this.#backlogBytes + message.length;
+    this.#call.send(WatchResponse.encode(WatchResponse.create(response)));
   }
 }
 

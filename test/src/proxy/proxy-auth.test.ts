@@ -1,8 +1,11 @@
 /** Tests the proxy's cache and shared watches under authentication. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
 import { EtcdClient } from "@etcd-ts/client";
-import { authpb, services } from "@etcd-ts/proto";
+import { authpb, services, WatchCreateRequest } from "@etcd-ts/proto";
 import { bin, eventually, ServerProcess } from "../harness/index.ts";
 import { startProxy } from "./proxy-process.ts";
 
@@ -57,4 +60,56 @@ test("the proxy serves cached values and watch events only to clients that are c
   }
   await root.call(Auth.UserRevokeRole, { name: "alice", role: "alice" });
   await assert.rejects(read(alice), /permission denied/);
+});
+
+/** Starts a member and a proxy. The user `app` watches the keys `a` and `b` on a stream that is never reopened. */
+async function watchThroughProxy(t: TestContext, flags: readonly string[] = []) {
+  const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4", ...flags] });
+  t.after(() => server.stop());
+  const proxy = await startProxy(["--endpoints", server.endpoint]);
+  t.after(() => proxy.stop());
+
+  using setup = new EtcdClient({ endpoints: server.endpoint });
+  for (const name of ["root", "app"]) await setup.call(Auth.UserAdd, { name, password: name });
+  for (const name of ["a", "b"]) {
+    const perm = { permType: authpb.PermissionType.READ, key: Buffer.from(name), rangeEnd };
+    await setup.call(Auth.RoleAdd, { name });
+    await setup.call(Auth.RoleGrantPermission, { name, perm });
+    await setup.call(Auth.UserGrantRole, { user: "app", role: name });
+  }
+  await setup.call(Auth.UserGrantRole, { user: "root", role: "root" });
+  await setup.call(Auth.AuthEnable, {});
+
+  const root = new EtcdClient({ endpoints: server.endpoint, auth: { username: "root", password: "root" } });
+  const app = new EtcdClient({ endpoints: proxy.endpoint, auth: { username: "app", password: "app" } });
+  t.after(() => Promise.all([root.close(), app.close()]));
+
+  const stream = app.stream(services.Watch.Watch, { timeoutMs: 120_000 });
+  const next = async () => (await stream.next()).value!;
+  for (const name of ["a", "b"]) {
+    await stream.send({ createRequest: WatchCreateRequest.create({ key: Buffer.from(name) }) });
+    await next();
+    await root.put(name, "first");
+    assert.equal((await next()).events.length, 1);
+  }
+  return { root, app, next };
+}
+
+test("a watcher whose token has expired gets every event after a pause", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-proxy-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, "key"), "k".repeat(32));
+  const tokens = `jwt,sign-method=HS256,priv-key=${join(folder, "key")},ttl=6s`;
+  const { root, next } = await watchThroughProxy(t, ["--auth-token", tokens]);
+
+  const { token } = await root.call(Auth.Authenticate, { name: "app", password: "app" });
+  using later = root.as({ token });
+  await eventually("a later token has expired", () =>
+    assert.rejects(later.get("a"), /invalid auth token/).then(() => true),
+  );
+
+  for (let count = 0; count < 400; count++) await root.put("a", "x".repeat(100_000));
+  let received = 0;
+  while (received < 400) received += (await next()).events.length;
+  assert.equal(received, 400);
 });

@@ -25,6 +25,7 @@ import { SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
 import { register } from "../cluster-proxy.ts";
 import { createProxy } from "../create-proxy.ts";
 import { type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
+import { watchQueueBytesMax } from "../watch-proxy.ts";
 import { withCallLog } from "./call-log.ts";
 import { proxyPages } from "./http-pages.ts";
 import { declareProxyMetrics } from "./proxy-metrics.ts";
@@ -149,6 +150,7 @@ function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0
   return {
     messageSizeMax: Math.min(int32Max, ...sizeLimits),
     streamCountMax: Math.min(int32Max, flags["max-concurrent-streams"] || int32Max),
+    sendQueueSizeMax: watchQueueBytesMax,
     pingIntervalMinMs: flags["grpc-keepalive-min-time"],
     keepaliveIntervalMs: Math.max(1_000, orNever(flags["grpc-keepalive-interval"])),
     keepaliveTimeoutMs: orNever(flags["grpc-keepalive-timeout"]),

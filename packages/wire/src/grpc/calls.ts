@@ -100,6 +100,8 @@ export interface StreamCall extends ServerCall {
    * hold resources on the client's behalf.
    */
   limitStalls(): void;
+  /** The bytes that wait for the client to read. Absent if the call is not served directly on a connection. */
+  readonly queuedBytes?: number;
   /** Ends the call after the queued messages. The default status is OK. */
   end(status?: GrpcStatus): void;
   /** Pauses message delivery. Per-stream flow control then slows the client without affecting other calls. */
