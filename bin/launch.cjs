@@ -8,9 +8,9 @@ const { setFlagsFromString } = require("node:v8");
 
 /**
  * Runs the command `name`. Unless `isShortLived` is set, the command is a server, and V8 is tuned when the server emits
- * the `settled` event on `process`.
+ * the `settled` event on `process`. Other options go to the command's `main`.
  */
-module.exports = function launch(name, { isShortLived = false } = {}) {
+module.exports = function launch(name, { isShortLived = false, ...options } = {}) {
   require("./check-system.cjs")({ isServer: name === "etcd" });
 
   const bundle = join(__dirname, "../dist", `${name}.cjs`);
@@ -32,7 +32,7 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
   }
 
   // The server's bundle is also a library, so it exports `main` instead of running it.
-  require(bundle).main?.();
+  require(bundle).main?.(options);
 };
 
 /**

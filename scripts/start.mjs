@@ -12,4 +12,4 @@ install();
 build();
 
 process.argv.splice(1, 1, join(root, "bin/etcd"));
-createRequire(import.meta.url)("../bin/launch.cjs")("etcd");
+createRequire(import.meta.url)("../bin/launch.cjs")("etcd", { isNpmStart: true });

@@ -75,16 +75,19 @@ function readBuild(): { readonly version: string; readonly commit: string } {
 const build = readBuild();
 
 /** Runs the `etcd` command with the arguments of this process. */
-export async function main(): Promise<void> {
+export async function main({ isNpmStart = false } = {}): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
-  if (process.argv[2] !== "statefulset") return runCommandLine(process.argv.slice(2));
+  if (process.argv[2] !== "statefulset") return runCommandLine(process.argv.slice(2), { isNpmStart });
   const pod = readPodConfig(process.env);
-  if (pod.ok) return runCommandLine([...pod.value.flags, ...process.argv.slice(3)], pod.value);
+  if (pod.ok) return runCommandLine([...pod.value.flags, ...process.argv.slice(3)], { pod: pod.value });
   process.stderr.write(`${pod.error}\n`);
   process.exitCode = 2;
 }
 
-async function runCommandLine(words: readonly string[], pod?: PodConfig): Promise<void> {
+async function runCommandLine(
+  words: readonly string[],
+  { pod, isNpmStart = false }: { pod?: PodConfig; isNpmStart?: boolean },
+): Promise<void> {
   const { leaving, argv } = splitLeave(words);
   const { version, commit } = build;
   const parsed = parseConfig({
@@ -94,6 +97,7 @@ async function runCommandLine(words: readonly string[], pod?: PodConfig): Promis
     parseYaml,
     defaultHost: defaultHost(),
     isTerminal: isatty(1) && isatty(2),
+    isNpmStart,
     build: {
       version: releaseVersion,
       ownVersion: version,
@@ -116,7 +120,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   const log = openLog(config.log);
   if (log === undefined) return;
   const greets = config.log.format === "terminal";
-  if (greets) process.stderr.write(startingText(config, build.version));
+  if (greets) log.print(startingText(config, build.version));
   for (const warning of parsed.warnings) log.warn(warning);
   logConfiguration(log, config, { runtime: process.version, os: process.platform, arch: process.arch });
   switchLevelOnSignal(log, config.log.level);
@@ -164,7 +168,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
     if (wasReady) return;
     wasReady = true;
     tell("READY=1");
-    if (greets) process.stderr.write(readyText(config, { addresses: server.clientAddresses, etcdctl: findEtcdctl() }));
+    if (greets) log.print(readyText(config, { addresses: server.clientAddresses, etcdctl: findEtcdctl() }));
     tuneProcess(ports);
   };
 

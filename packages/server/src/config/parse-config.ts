@@ -36,6 +36,8 @@ export interface ConfigInput {
   readonly defaultHost?: string | undefined;
   /** Whether standard output and standard error are both terminals. */
   readonly isTerminal?: boolean;
+  /** Whether `npm start` in a clone of etcd-ts runs this process. */
+  readonly isNpmStart?: boolean;
 }
 
 /** A configuration, an error, or a text to print before exiting with 0. */
@@ -138,10 +140,19 @@ function finish(
   const refusal = checkSettings(settings.value, { isFile: given.some(({ source }) => source === file) });
   if (refusal !== undefined) return refused(refusal);
 
-  const { env, defaultHost, isTerminal = false } = input;
-  const greets = isTerminal && !given.some(({ flag }) => /^(log|debug$|enable-log)/.test(flag.name));
-  const config = buildConfig(settings.value, { warn, env, defaultHost, greets });
+  const { env, defaultHost } = input;
+  const config = buildConfig(settings.value, { warn, env, defaultHost, greets: greets(given, input) });
   return config.ok ? { ok: true, config: config.value, warnings } : refused(config.error);
+}
+
+/**
+ * Returns whether a greeting replaces the routine log. A terminal alone does not show that a person is reading:
+ * container runtimes and test harnesses collect the log of a configured member from one.
+ */
+function greets(given: readonly SourcedFlag[], { argv, isTerminal, isNpmStart }: ConfigInput): boolean {
+  if (!isTerminal) return false;
+  if (isNpmStart) return !given.some(({ flag }) => /^(log|debug$|enable-log)/.test(flag.name));
+  return argv.length === 0 && given.length === 0;
 }
 
 function lastOf(typed: readonly TypedFlag[], name: string): string | undefined {

@@ -36,7 +36,7 @@ export type AutoCompaction =
 /** The logging settings: level, format and outputs. */
 export interface LogConfig {
   readonly level: LogLevel;
-  /** `terminal` is chosen when a person watches the output and has set no log flag. */
+  /** `terminal` accompanies the greeting of `npm start` and of an `etcd` without settings. */
   readonly format: "json" | "console" | "terminal";
   /**
    * The log destinations: `stderr`, `stdout`, `systemd/journal` or file paths. `default` is already resolved to

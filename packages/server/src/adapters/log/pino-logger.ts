@@ -35,6 +35,7 @@ export interface PinoLoggerOptions {
 /** The production implementation of `Logger`, backed by pino. */
 export class PinoLogger implements Logger {
   readonly #pino: pino.Logger;
+  readonly #targets: readonly LogTarget[];
   readonly #files: readonly { end(): void }[];
 
   /** Opens the outputs; throws when a file cannot be opened. */
@@ -42,13 +43,10 @@ export class PinoLogger implements Logger {
     const onFailure = (error: unknown) => this.warn("failed to rotate the log file", { error });
     const onDropped = (count: number) => this.warn("dropped log lines, because the log was not being read", { count });
     const targets = outputs.map((output) => openOutput(output, onDropped, rotation && { rotation, onFailure }));
+    this.#targets = targets;
     this.#files = targets.filter((_, i) => outputs[i] !== "stderr" && outputs[i] !== "stdout");
 
-    const write = (line: string) => {
-      const text = format === "json" ? line : textLine(line, format);
-      for (const target of targets) target.write(text);
-    };
-
+    const write = (line: string) => this.print(format === "json" ? line : textLine(line, format));
     const stream = targets.length === 1 && format === "json" ? targets[0]! : { write };
     this.#pino = loadPino()({ ...shape, level: pinoLevel(level) }, stream);
   }
@@ -67,6 +65,11 @@ export class PinoLogger implements Logger {
 
   error(message: string, fields?: LogFields): void {
     if (this.#pino.isLevelEnabled("error")) this.#pino.error({ caller: callerOf(this.error), ...fields }, message);
+  }
+
+  /** Writes text unchanged, at any log level. Like a log line, it is discarded if its reader is gone. */
+  print(text: string): void {
+    for (const target of this.#targets) target.write(text);
   }
 
   /** Sets the log level, effective from the next line. */

@@ -1,8 +1,8 @@
 /**
- * Handles SIGQUIT and SIGHUP in a process that runs a member, a proxy or a gateway. An embedded member installs no such
- * handlers.
+ * Handles SIGQUIT, SIGHUP and a closed terminal in a process that runs a member, a proxy or a gateway. An embedded
+ * member installs no such handlers.
  */
-import { readdirSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readdirSync, writeSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { isatty } from "node:tty";
 import { readOrEmpty } from "./container-limits.ts";
@@ -18,6 +18,7 @@ export function handleDaemonSignals(describe: () => object = () => ({})): void {
   // Node resets signals that it inherits as ignored, which defeats `nohup`. So assume `nohup` if no standard stream is
   // a terminal.
   if (![0, 1, 2].some(isatty)) process.on("SIGHUP", () => {});
+  process.on("exit", detachFromClosedTerminal);
 
   process.on("SIGQUIT", () => {
     const heading = { level: "error", ts: new Date().toISOString(), msg: "received SIGQUIT; exiting" };
@@ -27,6 +28,20 @@ export function handleDaemonSignals(describe: () => object = () => ({})): void {
       process.exit(quitExitCode);
     }
   });
+}
+
+/**
+ * Replaces each standard stream on a closed terminal with `/dev/null`. Node restores the terminal's settings when it
+ * exits, and aborts if that fails.
+ */
+function detachFromClosedTerminal(): void {
+  for (const descriptor of [0, 1, 2]) {
+    if (isatty(descriptor) || !fstatSync(descriptor).isCharacterDevice()) continue;
+
+    closeSync(descriptor);
+    // This takes the number just freed, so that no late output can reach a data file.
+    ifAvailable(() => openSync("/dev/null", "r+"));
+  }
 }
 
 /**

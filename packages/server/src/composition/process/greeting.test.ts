@@ -1,23 +1,39 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseYaml } from "../../adapters/index.ts";
 import { parseConfig } from "../../config/index.ts";
 import { readyText } from "./greeting.ts";
 
 const build = { version: "3.7.1", gitSha: "abc", nodeVersion: "v20.19.0", os: "linux", arch: "x64" };
 
-function parse(argv: string[], { isTerminal = true, env = {} } = {}) {
-  const result = parseConfig({ argv, env, isTerminal, build, readFile: assert.fail, parseYaml: assert.fail });
+function parse(argv: string[], input: Partial<Parameters<typeof parseConfig>[0]> = {}) {
+  const readFile = () => Buffer.from("name: m");
+  const result = parseConfig({ argv, env: {}, isTerminal: true, build, readFile, parseYaml, ...input });
   assert.ok("config" in result, JSON.stringify(result));
   return result;
 }
 
-test("only a terminal without log settings gets the greeting, and no warning about defaults", () => {
+test("only a terminal without settings gets the greeting, and no warning about defaults", () => {
   assert.equal(parse([]).config.log.format, "terminal");
   assert.deepEqual(parse([]).warnings, []);
 
   assert.equal(parse([], { isTerminal: false }).config.log.format, "json");
   assert.equal(parse(["--log-level=info"]).config.log.format, "json");
   assert.equal(parse([], { env: { ETCD_LOG_OUTPUTS: "stdout" } }).config.log.format, "json");
+});
+
+test("a member that is configured by a flag, a variable or a file keeps its log on a terminal", () => {
+  const { log } = parse([], { isTerminal: false }).config;
+
+  assert.deepEqual(parse(["--name=m"]).config.log, log);
+  assert.deepEqual(parse([], { env: { ETCD_NAME: "m" } }).config.log, log);
+  assert.deepEqual(parse([], { env: { ETCD_CONFIG_FILE: "etcd.yaml" } }).config.log, log);
+});
+
+test("npm start greets on a terminal with any settings but those of the log", () => {
+  assert.equal(parse(["--name=m"], { isNpmStart: true }).config.log.format, "terminal");
+  assert.equal(parse(["--log-level=info"], { isNpmStart: true }).config.log.format, "json");
+  assert.equal(parse([], { isNpmStart: true, isTerminal: false }).config.log.format, "json");
 });
 
 test("the greeting names a dashboard and a command that fit the listener", () => {

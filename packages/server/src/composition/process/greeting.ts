@@ -33,7 +33,7 @@ export function readyText(
     ...(config.enableDashboard && !isUnix(httpUrl ?? first) ? [`  Dashboard  ${pages}/dashboard/`] : []),
     `  Try        ${command}`,
     "",
-    // Programs that run etcd on a pseudo-terminal, such as etcd's own tests, wait for these words of its log.
+    // Programs that run etcd on a pseudo-terminal wait for these words of its log.
     "The member is ready to serve client requests.",
     "Press Ctrl-C to stop. For the full log, start with --log-level info.\n",
   ].join("\n");
