@@ -26,6 +26,9 @@ const chosen = named === undefined ? members : [named];
 const names = chosen.map(({ name }) => name);
 const extraFlags = process.argv.slice(named === undefined ? 2 : 3);
 
+// Keep supervising the members after the terminal has closed.
+process.stdout.on("error", () => {});
+
 const setsLog = [...extraFlags, ...Object.keys(process.env)].some((word) => /^(--?|ETCD_)(log|debug)/i.test(word));
 const greets = process.stdout.isTTY && !setsLog;
 const folder = join("cluster", usesJournal ? "journal" : "");
