@@ -4,39 +4,49 @@
  */
 import { KeyFileError, type MapMember, quotedName, readText, readYamlTree } from "../formats/index.ts";
 import { compareBytes } from "../keys/index.ts";
-import { strictText } from "../lines/index.ts";
+import { escapeJsonControls, strictText } from "../lines/index.ts";
 import {
   type Access,
   type AccessUser,
   accessNames,
   endOfPrefix,
+  isEffective,
   type Permission,
   permissionText,
   rootName,
   zeroKey,
 } from "./access.ts";
 
-/** Maximum number of users, of roles, and of the items in one list. It also bounds what aliases expand to. */
-const membersMax = 10_000;
+/** Maximum number of permissions and granted roles in a file. It bounds what aliases expand to. */
+const itemsMax = 1_000_000;
+const implicitKeyCharsMax = 1_000;
 const rangeFields = ["key", "prefix", "fromKey", "allKeys"] as const;
 
-/** Returns the YAML text of users and roles, without passwords. */
+/** Returns the YAML text of users and roles, without passwords or permissions that allow nothing. */
 export function writeAccessFile({ roles, users }: Access): string {
   const lines = [roles.size === 0 ? "roles: {}" : "roles:"];
-  for (const [name, permissions] of roles) {
-    lines.push(`  ${nameText(name)}:${permissions.length === 0 ? " []" : ""}`);
+  for (const [name, stored] of roles) {
+    const permissions = stored.filter(isEffective);
+    lines.push(`${headingOf(name)}${permissions.length === 0 ? " []" : ""}`);
     for (const permission of permissions) lines.push(`    - ${permissionText(permission)}`);
   }
 
   lines.push(users.size === 0 ? "users: {}" : "users:");
-  for (const [name, user] of users)
-    lines.push(`  ${nameText(name)}:`, `    roles: [${user.roles.map(nameText).join(", ")}]`);
+  for (const [name, user] of users) lines.push(headingOf(name), `    roles: [${user.roles.map(nameText).join(", ")}]`);
   return `${lines.join("\n")}\n`;
 }
 
 /** Quotes a name unless every YAML parser, including Helm's, reads it as text. */
 function nameText(name: string): string {
-  return /^(?!(y|n|yes|no|on|off|true|false|null)$)[a-z][\w.-]*$/i.test(name) ? name : JSON.stringify(name);
+  return /^(?!(y|n|yes|no|on|off|true|false|null)$)[a-z][\w.-]*$/i.test(name)
+    ? name
+    : escapeJsonControls(JSON.stringify(name));
+}
+
+/** Returns the start of a user's or role's entry. YAML needs the explicit form for a long name. */
+function headingOf(name: string): string {
+  const text = nameText(name);
+  return text.length < implicitKeyCharsMax ? `  ${text}:` : `  ? ${text}\n  :`;
 }
 
 /** Parses an access file in YAML or JSON. Rejects with `KeyFileError`. */
@@ -44,23 +54,33 @@ export async function readAccessFile(bytes: Uint8Array): Promise<Access> {
   const root = await readYamlTree(await readText(bytes), 'a map with "roles" and "users"');
   const fields = fieldsOf(root, ["roles", "users"]);
 
+  let itemCount = 0;
+  const itemsOf = (list: MapMember | undefined) => {
+    const items = membersOf(list, "list");
+    itemCount += items.length;
+    if (list && itemCount > itemsMax) throw refuse(list, `brings the file to more than ${itemsMax} list items`);
+    return items;
+  };
+
   const roles = new Map<string, Permission[]>();
   for (const role of membersOf(fields.roles, "map")) {
-    const permissions = membersOf(role, "list").map(readPermission);
+    const permissions = itemsOf(role).map(readPermission);
     if (nameOf(role) !== rootName) roles.set(nameOf(role), permissions);
     else if (permissions.length > 0) throw refuse(role, "always has all permissions; remove it from the roles");
   }
 
-  return { roles, users: new Map(membersOf(fields.users, "map").map((user) => [nameOf(user), readUser(user)])) };
+  return {
+    roles,
+    users: new Map(membersOf(fields.users, "map").map((user) => [nameOf(user), readUser(user, itemsOf)])),
+  };
 }
 
-function readUser(user: MapMember): AccessUser {
+function readUser(user: MapMember, itemsOf: (list: MapMember | undefined) => readonly MapMember[]): AccessUser {
   const fields = fieldsOf(membersOf(user, "map"), ["roles", "passwordFile", "passwordEnv"]);
   const { passwordFile, passwordEnv } = fields;
   if (passwordFile && passwordEnv) throw refuse(user, "has both passwordFile and passwordEnv; keep one");
 
-  const roles = [...new Set(membersOf(fields.roles, "list").map(textOf))];
-  if (nameOf(user) === rootName && !roles.includes(rootName)) throw refuse(user, "must have the role root");
+  const roles = [...new Set(itemsOf(fields.roles).map(textOf))];
   return { roles, passwordFile: passwordFile && textOf(passwordFile), passwordEnv: passwordEnv && textOf(passwordEnv) };
 }
 
@@ -109,8 +129,7 @@ function membersOf(member: MapMember | undefined, kind: "map" | "list"): readonl
 
   if (node instanceof Uint8Array) {
     if (/^(|~|null)$/i.test(strictText(node) ?? "binary")) return [];
-  } else if (node.length > membersMax) throw refuse(member, `has more than ${membersMax} entries`);
-  else if (node.every(({ isItem = false }) => isItem === (kind === "list"))) return node;
+  } else if (node.every(({ isItem = false }) => isItem === (kind === "list"))) return node;
 
   throw refuse(member, kind === "list" ? "must be a list, such as [a, b]" : "must be a map, such as { name: value }");
 }

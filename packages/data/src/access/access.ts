@@ -7,6 +7,9 @@ export const rootName = "root";
 /** The kinds of access, indexed by etcd's `permType`. */
 export const accessNames = ["read", "write", "readwrite"];
 
+/** The `permType` that allows both reads and writes. */
+export const readWrite = 2;
+
 /** The smallest key. As the end of a range, it means that the range has no end. */
 export const zeroKey: Uint8Array = Uint8Array.of(0);
 
@@ -36,15 +39,21 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   return last < 0 ? zeroKey : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => byte + Number(at === last));
 }
 
+/**
+ * Returns whether a permission allows anything. etcd stores unknown kinds of access, and old releases also an empty
+ * start or an end that is not after the start.
+ */
+export function isEffective({ permType, key, rangeEnd }: Permission): boolean {
+  if (accessNames[permType] === undefined || key.length === 0) return false;
+  return compareBytes(rangeEnd, zeroKey) <= 0 || compareBytes(key, rangeEnd) < 0;
+}
+
 /** Returns a permission as one line of YAML. */
 export function permissionText(permission: Permission): string {
   return `{ access: ${accessNames[permission.permType]}, ${rangeText(permission)} }`;
 }
 
-function rangeText({ key, rangeEnd }: Permission): string {
-  // etcd 3.4 can store an empty start, which covers the same keys as the smallest key.
-  const start = key.length === 0 ? zeroKey : key;
-
+function rangeText({ key: start, rangeEnd }: Permission): string {
   if (rangeEnd.length === 0) return `key: ${keyText(start)}`;
   if (compareBytes(rangeEnd, zeroKey) === 0)
     return compareBytes(start, zeroKey) === 0 ? "allKeys: true" : `fromKey: ${keyText(start)}`;

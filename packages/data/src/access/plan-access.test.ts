@@ -50,19 +50,25 @@ function rightsOf({ roles, users }: Access): Set<string> {
   return rights;
 }
 
-test("a plan reaches the file's access, grants nothing else on the way, and is empty the second time", () => {
+test("a plan reaches the file's access, neither adds nor interrupts any on the way, and is empty the second time", () => {
   const small = fc.integer({ min: 1, max: 2 });
   const permission = fc.tuple(fc.constantFrom(0, 1, 2), small, small).map((parts) => permissionOf(...parts));
   const roles = fc.dictionary(fc.constantFrom("r", "s"), fc.array(permission, { maxLength: 3 }));
   const users = fc.dictionary(fc.constantFrom("u", "v"), fc.subarray(["r", "s"]));
   const access = fc.tuple(roles, users).map((parts) => accessOf(...parts));
 
-  const property = fc.property(access, access, (current, wanted) => {
+  const property = fc.property(access, access, fc.nat(12), (current, wanted, interruptedAfter) => {
     const allowed = new Set([...rightsOf(current), ...rightsOf(wanted)]);
+    const kept = [...rightsOf(current)].filter((right) => rightsOf(wanted).has(right));
+
     let state = current;
-    for (const change of planAccess(current, wanted, options)) {
-      state = applied(state, change);
-      for (const right of rightsOf(state)) assert.ok(allowed.has(right), right);
+    for (const count of [interruptedAfter, undefined]) {
+      for (const change of planAccess(state, wanted, options).slice(0, count)) {
+        state = applied(state, change);
+        const rights = rightsOf(state);
+        for (const right of rights) assert.ok(allowed.has(right), `adds ${right}`);
+        for (const right of kept) assert.ok(rights.has(right), `interrupts ${right}`);
+      }
     }
     assert.deepEqual(rightsOf(state), rightsOf(wanted));
     assert.deepEqual(planAccess(state, wanted, options), []);
@@ -70,19 +76,23 @@ test("a plan reaches the file's access, grants nothing else on the way, and is e
   fc.assert(property, { numRuns: 2_000 });
 });
 
-test("a narrower range, a narrower kind of access and a renamed role do not interrupt the access that remains", () => {
+test("a narrower range or kind of access, and a renamed or split role, need no temporary role", () => {
   const current = accessOf({ r: [permissionOf(2, 1, 2)] }, { u: ["r"] });
-  for (const roles of [
-    { r: [permissionOf(2, 1, 1)] },
-    { r: [permissionOf(0, 1, 2)] },
-    { s: [permissionOf(2, 1, 2)] },
-  ]) {
-    let state = current;
-    for (const change of planAccess(current, accessOf(roles, { u: ["r", "s"] }), options)) {
-      state = applied(state, change);
-      assert.ok(rightsOf(state).has("u 0 1"));
-    }
-  }
+  for (const wanted of [
+    accessOf({ r: [permissionOf(2, 1, 1)] }, { u: ["r"] }),
+    accessOf({ r: [permissionOf(0, 1, 2)] }, { u: ["r"] }),
+    accessOf({ s: [permissionOf(2, 1, 2)] }, { u: ["s"] }),
+    accessOf({ r: [permissionOf(2, 1, 3)], s: [permissionOf(2, 1, 2)] }, { u: ["s"] }),
+  ])
+    assert.doesNotMatch(JSON.stringify(planAccess(current, wanted, options)), /temporary/);
+});
+
+test("a temporary role of an interrupted run is deleted, even without pruning", () => {
+  const role = "auth-apply-temporary-1";
+  const current = accessOf({ [role]: [permissionOf(2, 1, 2)], r: [] }, { u: [role] });
+  assert.deepEqual(planAccess(current, accessOf({}, {}), { ...options, prunes: false }), [
+    { action: "delete role", role },
+  ]);
 });
 
 test("pruning keeps root, and refuses to lock out the caller", () => {
@@ -91,4 +101,5 @@ test("pruning keeps root, and refuses to lock out the caller", () => {
 
   for (const users of [{}, { admin: [] }])
     assert.throws(() => planAccess(current, accessOf({}, users), { ...options, callers: ["admin"] }), /would lose/);
+  assert.throws(() => planAccess(current, accessOf({}, { root: [] }), options), /must have the role root/);
 });

@@ -70,11 +70,12 @@ async function apply(session: Session): Promise<void> {
   const { wanted, passwords } = await readWanted(shell, path).catch((error: Error) => {
     throw new ExitError(exitCodes.invalidInput, `${path}: ${fileErrorText(error)}`);
   });
-  const prunes = flags.isOn("prune");
-  if (prunes && wanted.users.size === 0 && !flags.isOn("allow-empty"))
-    throw usageError(`${path} has no users: to delete all users except root, add --allow-empty`);
 
   const current = await fetchAccess(session);
+  const prunes = flags.isOn("prune");
+  if (prunes && wanted.users.size === 0 && current.users.size > 0 && !flags.isOn("allow-empty"))
+    throw usageError(`${path} has no users: to delete all users except root, add --allow-empty`);
+
   const addsRoot = wanted.users.has(rootName) && !current.users.has(rootName);
   if (addsRoot && !passwords.has(rootName) && (await session.cluster()).cert === "")
     throw commandError(
@@ -159,8 +160,8 @@ async function fetchAccess(session: Session): Promise<Access> {
 }
 
 /**
- * Returns a function that tries a password, because setting an unchanged one would end its user's logins. It has its
- * own client, which still works after the caller's password has changed.
+ * Returns a function that tries a password, because on Go etcd, setting an unchanged one ends its user's logins. It has
+ * its own client, which still works after the caller's password has changed.
  */
 async function openLogins(session: Session) {
   const client = await session.connect({ ...(await session.cluster()), auth: undefined });
