@@ -16,10 +16,11 @@ export type RequestKind = "write" | "read" | "watch" | "keepAlive" | "login" | "
 /** The rules for how one gRPC method is authorized, classified and retried. */
 export interface MethodRules {
   /**
-   * The permission that the method requires. `open`: no authentication. `user`: any authenticated user. `root`: the
-   * root role. `handler`: each request is authorized separately, when it is read or applied.
+   * The permission that the method requires. `open`: no authentication. `name`: any valid token or certificate, even
+   * one that names no user, as monitoring often has. `user`: any authenticated user. `root`: the root role. `handler`:
+   * each request is authorized separately, when it is read or applied.
    */
-  readonly permission: "open" | "user" | "root" | "handler";
+  readonly permission: "open" | "name" | "user" | "root" | "handler";
   /** The class of the method for admission and the audit log. */
   readonly kind: RequestKind;
   /** Whether the method never changes state, apart from creating a token. */
@@ -132,7 +133,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     MemberAdd: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
     MemberRemove: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
     MemberUpdate: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
-    MemberList: { permission: "user", kind: "status", ...reads, allowsLocalLogin: true },
+    MemberList: { permission: "name", kind: "status", ...reads, allowsLocalLogin: true },
     MemberPromote: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Maintenance: {
@@ -145,7 +146,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       ...forwarded,
     },
     Status: {
-      permission: "user",
+      permission: "name",
       kind: "status",
       ...reads,
       allowsLocalLogin: true,
@@ -228,7 +229,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     RateLimitList: { permission: "root", kind: "admin", ...reads, ...forwarded, ...local },
   },
   Replica: {
-    Status: { permission: "user", kind: "status", ...reads, ...local, ...forwarded },
+    Status: { permission: "name", kind: "status", ...reads, ...local, ...forwarded },
     Promote: { permission: "root", kind: "admin", ...writes, ...forwarded },
   },
   Requests: {

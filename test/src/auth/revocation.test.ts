@@ -20,16 +20,25 @@ const tokenKinds = { simple: "simple", JWT: `jwt,sign-method=HS256,priv-key=${jo
 const range = { key: btoa("app/"), range_end: btoa("app0") };
 const everyStream = ["gRPC", "election", "JSON", "dashboard", "proxy", "certificate"];
 
+type Request = [path: string, body: object];
+const grant = (permType: string): Request => ["auth/role/grant", { name: "app", perm: { permType, ...range } }];
+const revoke: Request = ["auth/role/revoke", { role: "app", ...range }];
+const leaveRole: Request = ["auth/user/revoke", { name: "alice", role: "app" }];
+const joinRole: Request = ["auth/user/grant", { user: "alice", role: "app" }];
+
 /** Changes of access, each with the streams of `alice` that outlast it. */
-const changes: [path: string, body: object, survivors: string[]][] = [
-  ["auth/role/add", { name: "unrelated" }, everyStream],
-  ["auth/user/changepw", { name: "admin", password: "another" }, everyStream],
-  ["auth/user/changepw", { name: "alice", password: "another" }, ["certificate"]],
-  ["auth/role/grant", { name: "app", perm: { permType: "WRITE", ...range } }, []],
-  ["auth/role/revoke", { role: "app", ...range }, []],
-  ["auth/role/delete", { role: "app" }, []],
-  ["auth/user/revoke", { name: "alice", role: "app" }, []],
-  ["auth/user/delete", { name: "alice" }, []],
+const changes: [requests: Request[], survivors: string[]][] = [
+  [[["auth/role/add", { name: "unrelated" }]], everyStream],
+  [[["auth/user/changepw", { name: "admin", password: "another" }]], everyStream],
+  [[["auth/user/changepw", { name: "alice", password: "alice-v3" }]], everyStream],
+  [[revoke, grant("READWRITE")], everyStream],
+  [[leaveRole, joinRole], everyStream],
+  [[["auth/user/changepw", { name: "alice", password: "another" }]], ["certificate"]],
+  [[grant("WRITE")], []],
+  [[revoke], []],
+  [[["auth/role/delete", { role: "app" }]], []],
+  [[leaveRole], []],
+  [[["auth/user/delete", { name: "alice" }]], []],
 ];
 
 /** Collects the text of a stream in the background. */
@@ -68,11 +77,11 @@ for (const [kind, flag] of Object.entries(tokenKinds)) {
       httpCall(member.address, `POST /v3/${path}`, { ...(await member.token("root")), body });
     const put = (value: string) => asRoot("kv/put", { key: btoa("app/db"), value: btoa(value) });
 
-    for (const [path, body, survivors] of changes) {
+    for (const [requests, survivors] of changes) {
       await asRoot("auth/user/changepw", { name: "alice", password: "alice-v3" });
       await asRoot("auth/role/add", { name: "app" });
-      await asRoot("auth/role/grant", { name: "app", perm: { permType: "READ", ...range } });
-      await asRoot("auth/user/grant", { user: "alice", role: "app" });
+      await asRoot(...grant("READ"));
+      await asRoot(...joinRole);
       await put("before");
 
       const headers = await member.token("alice");
@@ -98,20 +107,29 @@ for (const [kind, flag] of Object.entries(tokenKinds)) {
         return streams.every(({ text }) => text.includes(btoa("public"))) || undefined;
       });
 
-      assert.equal((await asRoot(path, body)).status, 200);
+      // An event that is still due would meet the gap between two requests.
+      await put("latest");
+      await eventually(
+        "no event is due",
+        async () => streams.every(({ text }) => text.includes(btoa("latest"))) || undefined,
+      );
+
+      const change = JSON.stringify(requests);
+      for (const request of requests) assert.equal((await asRoot(...request)).status, 200);
       await put("secret");
       const hasSecret = ({ text }: { text: string }) => text.includes(btoa("secret"));
-      await eventually(path, async () => streams.every((one) => one.hasEnded || hasSecret(one)) || undefined);
+      const isOver = ({ text, hasEnded }: (typeof streams)[0]) => hasEnded || text.includes('"canceled":true');
+      await eventually(change, async () => streams.every((one) => isOver(one) || hasSecret(one)) || undefined);
       assert.deepEqual(
         everyStream.filter((_name, index) => hasSecret(streams[index]!)),
         survivors,
-        path,
+        change,
       );
     }
   });
 }
 
-test("a JWT administers until its user's password changes, and a deleted user's credentials do nothing", async () => {
+test("a JWT administers until its user's password changes, and a deleted user's certificate can only monitor", async () => {
   const member = await SecuredMember.start(dir, [`--auth-token=${tokenKinds.JWT}`]);
   await member.v3("auth/enable");
   const root = await member.token("root");
@@ -130,12 +148,32 @@ test("a JWT administers until its user's password changes, and a deleted user's 
   using certified = new EtcdClient({ endpoints: `https://${member.listeners.at(-1)!.secure}`, ...certificates.alice });
   const isDenied = ({ code }: EtcdError) => code === "permissionDenied";
   await assert.rejects(certified.call(services.Lease.LeaseGrant, { ttl: 60 }), isDenied);
-  await assert.rejects(certified.call(services.Cluster.MemberList, {}), isDenied);
+  assert.equal((await certified.call(services.Cluster.MemberList, {})).members.length, 1);
+  assert.notEqual((await certified.call(services.Maintenance.Status, {})).leader, 0n);
   assert.deepEqual((await certified.call(services.Maintenance.Alarm, {})).alarms, [], "health probes keep working");
 
   await member.v3("auth/user/add", { name: "alice", password: "somebody else" }, root);
   await member.v3("auth/user/grant", { user: "alice", role: "root" }, root);
   assert.equal(await statusOf("auth/user/list", alice), 401);
+});
+
+test("a v2 watch with a JWT outlasts a change of other users, but not one of its password", async () => {
+  const member = await SecuredMember.start(dir, [`--auth-token=${tokenKinds.JWT}`]);
+  await member.v3("auth/enable");
+  const url = `http://${member.address}/v2/keys/a?wait=true&stream=true`;
+  const seen = collect(overHttp(url, { headers: await member.token("admin") }));
+  const receives = (value: string) =>
+    eventually(value, async () => {
+      await member.v2(`PUT /v2/keys/a?value=${value}`, await member.token("root"));
+      return seen.text.includes(value) ? "yes" : seen.hasEnded ? "no" : undefined;
+    });
+  assert.equal(await receives("first"), "yes");
+
+  await member.v3("auth/user/delete", { name: "alice" }, await member.token("root"));
+  assert.equal(await receives("second"), "yes");
+
+  await member.v3("auth/user/changepw", { name: "admin", password: "another" }, await member.token("root"));
+  assert.equal(await receives("third"), "no");
 });
 
 test("the watches of a deleted v2 user deliver nothing, in any dialect", async () => {

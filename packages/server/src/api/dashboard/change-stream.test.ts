@@ -5,13 +5,14 @@ import { ChangeStreams } from "./change-stream.ts";
 
 const pauseMs = 1_000;
 const login = { username: "" };
+const openReads = { add() {}, delete() {}, allows: () => true };
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), fromRevision: 0 };
 
 function follow(t: TestContext, store: WatchFixture, fromRevision = 0) {
   const gone = new AbortController();
   t.after(() => gone.abort());
   const keys = { key: new TextEncoder().encode("a"), rangeEnd: new TextEncoder().encode("b") };
-  const streams = new ChangeStreams(store, new Set());
+  const streams = new ChangeStreams(store, openReads);
   const news = streams.follow({ ...keys, fromRevision, login, signal: gone.signal });
   const hasBegun = news.next();
   const next = async () => {

@@ -30,7 +30,7 @@ const valueBytesMax = 120;
 const deletion = 1;
 
 type Hub = FullMember["watchHub"];
-type OpenReads = Pick<Auth["openReads"], "add" | "delete">;
+type OpenReads = Pick<Auth["openReads"], "add" | "delete" | "allows">;
 
 /** The keys whose changes to stream, and when to stop. */
 export interface FollowRequest extends KeyRange {
@@ -63,13 +63,13 @@ export class ChangeStreams {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
     const close = () => follower.close();
-    const read = { login, ranges: () => [wanted], end: close };
+    const read = { login, end: close };
     this.#reads.add(read);
     this.#open.add(follower);
     signal.addEventListener("abort", close, { once: true });
     try {
       yield follower.take();
-      while (await follower.hasNews()) {
+      while ((await follower.hasNews()) && this.#reads.allows(read, wanted)) {
         const news = follower.take();
         yield news;
         const wantedMs = news.changes.length * pauseMs.perChange;

@@ -24,6 +24,8 @@ const passwordBytesMax = 72;
  */
 const passwordCharsSafe = 8;
 
+type Credentials = Pick<AuthUserAddRequest, "name" | "password">;
+
 /** The dependencies of the Auth service. */
 export interface AuthServiceParts {
   readonly member: V3Member;
@@ -34,6 +36,7 @@ export interface AuthServiceParts {
 
 /** Returns the handlers of the Auth service. */
 export function authHandlers(router: V3Router, parts: AuthServiceParts): Handlers<"Auth"> {
+  const { member } = parts;
   const service = new AuthService(router, parts);
   return {
     AuthEnable: service.passOn("authEnable"),
@@ -49,12 +52,15 @@ export function authHandlers(router: V3Router, parts: AuthServiceParts): Handler
     RoleList: service.passOn("authRoleList"),
     RoleDelete: service.passOn("authRoleDelete"),
     RoleGrantPermission: service.serve(async (request, call) =>
-      grantPermission(parts.member, request, { by: router.callers.of(call), isAwaited: clientWaitOf(call) }),
+      grantPermission(member, request, { by: router.callers.of(call), isAwaited: clientWaitOf(call) }),
     ),
     RoleRevokePermission: service.passOn("authRoleRevokePermission"),
     UserAdd: service.serve(async (request, call) => {
-      const { name, options, password } = request;
-      const hashedPassword = options?.noPassword === true ? "" : await service.hash(call, { name, password });
+      const { options, password } = request;
+      const hasPassword = options?.noPassword !== true;
+      if (hasPassword) await service.checkNewPassword(call, request);
+
+      const hashedPassword = hasPassword ? await service.hash(password) : "";
       return service.propose(
         call,
         "authUserAdd",
@@ -63,7 +69,13 @@ export function authHandlers(router: V3Router, parts: AuthServiceParts): Handler
     }),
     UserChangePassword: service.serve(async (request, call) => {
       const { name, password } = request;
-      const hashedPassword = password === "" ? request.hashedPassword : await service.hash(call, { name, password });
+      if (password !== "") {
+        await service.checkNewPassword(call, request);
+        // Configuration management sets the same password on every run. A new hash would end the user's logins.
+        if (await service.isCurrentPassword(request)) return { header: member.header(member.store.currentRevision) };
+      }
+
+      const hashedPassword = password === "" ? request.hashedPassword : await service.hash(password);
       const hashed = AuthUserChangePasswordRequest.encode({ name, password: "", hashedPassword });
       return service.propose(call, "authUserChangePassword", hashed);
     }),
@@ -119,8 +131,8 @@ class AuthService {
     });
   }
 
-  /** Returns the base64 hash of a new password. Hashing is expensive, so the caller is authorized first. */
-  async hash(call: UnaryCall, { name, password }: { name: string; password: string }): Promise<string> {
+  /** Rejects unless the caller may set this password. Call it before any hashing, which is expensive. */
+  async checkNewPassword(call: UnaryCall, { name, password }: Credentials): Promise<void> {
     await caughtUp(this.#member);
     this.#router.callers.mustBeRoot(call);
     if (this.#member.cluster.hasEtcdBefore("3.5.0")) {
@@ -132,6 +144,16 @@ class AuthService {
     if (new TextEncoder().encode(password).length > passwordBytesMax) throw etcdError("passwordTooLong");
     if (password.length < passwordCharsSafe)
       this.#log.warn("weak password: it is short enough to guess", { "user-name": name });
+  }
+
+  /** Resolves to whether the user already has this password, by the state that this member has applied. */
+  async isCurrentPassword({ name, password }: Credentials): Promise<boolean> {
+    const hash = this.#member.auth.store.user(name)?.password;
+    return hash !== undefined && hash.length > 0 && this.#passwords.matches(password, new TextDecoder().decode(hash));
+  }
+
+  /** Returns the base64 hash of a password. */
+  async hash(password: string): Promise<string> {
     return btoa(await this.#passwords.hash(password));
   }
 }

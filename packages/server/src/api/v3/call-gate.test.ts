@@ -33,6 +33,7 @@ function fixture() {
     isEnabled: false,
     clientOf: () => client,
     learn: () => undefined,
+    mustHaveName() {},
     mustBeKnown() {},
     mustBeRoot() {},
   };

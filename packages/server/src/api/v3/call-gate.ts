@@ -60,7 +60,10 @@ export interface GateMember {
 }
 
 /** The part of `Callers` that authorizes a call before its handler runs. */
-export type GateCallers = Pick<Callers, "isEnabled" | "clientOf" | "learn" | "mustBeKnown" | "mustBeRoot">;
+export type GateCallers = Pick<
+  Callers,
+  "isEnabled" | "clientOf" | "learn" | "mustHaveName" | "mustBeKnown" | "mustBeRoot"
+>;
 
 /** Dependencies of the gate. The logger records unexpected exceptions from handlers. */
 export interface CallGateParts {
@@ -243,6 +246,7 @@ export class CallGate implements V3Methods {
   /** Applies the method's authorization rule to a caller whose token needs no further lookup. */
   #authorizeKnown<Call extends ServerCall>(call: Call, { rule, handler, refuse }: Route<Call>): void {
     try {
+      if (rule === "name") this.#callers.mustHaveName(call);
       if (rule === "user") this.#callers.mustBeKnown(call);
       if (rule === "root") this.#callers.mustBeRoot(call);
     } catch (error) {

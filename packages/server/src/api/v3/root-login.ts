@@ -5,7 +5,7 @@
  */
 
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
-import type { Auth } from "../../state/auth/index.ts";
+import { type Auth, isLoginValid, type Login } from "../../state/auth/index.ts";
 import { type BasicCredentials, certificateNameOf, parseBasicCredentials } from "../http/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 
@@ -31,6 +31,8 @@ export class RootLogin {
   readonly #parts: RootLoginParts;
   /** The password that was last verified for each user, with the hash that it matched. */
   readonly #verified = new Map<string, { readonly hash: string; readonly password: string }>();
+  /** The logins of requests whose token was accepted. A watch is authorized repeatedly, and outlasts its token. */
+  readonly #logins = new WeakMap<HttpRequest, Login>();
 
   constructor(parts: RootLoginParts) {
     this.#parts = parts;
@@ -60,7 +62,7 @@ export class RootLogin {
     if (header === undefined) return this.#hasRootRole(this.#certifiedUserOf(request));
     const basic = parseBasicCredentials(header);
     return basic === undefined
-      ? this.#isRootToken(header.replace(/^Bearer /i, ""))
+      ? this.#isRootToken(header.replace(/^Bearer /i, ""), request)
       : this.#isRootPassword(basic, request);
   }
 
@@ -82,12 +84,19 @@ export class RootLogin {
     return trustsCertificates ? certificateNameOf(request, usesSpiffe) : "";
   }
 
-  async #isRootToken(token: string): Promise<boolean> {
-    const { tokens } = this.#parts;
+  async #isRootToken(token: string, request: HttpRequest): Promise<boolean> {
+    const { auth, tokens } = this.#parts;
+    const login = this.#logins.get(request);
+    if (login !== undefined) return isLoginValid(auth.store, login) && this.#hasRootRole(login.username);
+
     await tokens.learn(token);
     const requester = tokens.requesterOf(token);
     // A JWT from another issuer stays valid after a password change, so its auth revision must be the current one.
-    return requester?.authRevision === this.revision && this.#hasRootRole(requester.username);
+    if (requester?.authRevision !== this.revision) return false;
+
+    const { username } = requester;
+    this.#logins.set(request, { username, passwordStamp: auth.store.passwordStampOf(username) });
+    return this.#hasRootRole(username);
   }
 
   async #isRootPassword({ name, password }: BasicCredentials, request: HttpRequest): Promise<boolean> {

@@ -16,7 +16,7 @@ import {
 import type { StreamCall } from "@etcd-ts/wire";
 import type { Client } from "../../member/index.ts";
 import type { OpenRead } from "../../state/auth/index.ts";
-import type { WatchSink, WatchStream } from "../../state/mvcc/watch/index.ts";
+import type { WatchAccess, WatchSink, WatchStream } from "../../state/mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
 import { streaming } from "./stream.ts";
@@ -33,72 +33,128 @@ const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revisi
 export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Watch"> {
   return {
     Watch: streaming((call) => {
-      const { memory } = member.overload;
-      const stream = member.watchHub.openStream(
-        sinkOf(call, member.overload, { readOn: () => readOn(), close: () => close() }),
-      );
-      const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
-      const client = () => router.callers.clientOf(call);
-      const allowance = watchAllowanceOf(router, member, call);
-      const access = watchAccessOf(router, member, { call, stream, close: () => close() });
-      // Limit unread data, so that events for a slow reader are batched into fewer responses.
-      call.limitUnread();
-      /**
-       * A function that cancels the wait of a watch creation for memory; set only during that wait. Later requests on
-       * the stream wait too, to keep responses in order.
-       */
-      let abandonWait: (() => boolean) | undefined;
-      const readOn = (): void => {
-        if (!stream.paused && abandonWait === undefined) call.resumeReading();
-      };
-      call.onWritable(() => {
-        stream.writable();
-        readOn();
-      });
-      const serve = (request: WatchRequest, lackOfMemory?: string) => {
-        if (request.createRequest !== undefined) {
-          const refusal = refusalOf(router, call, request.createRequest) ?? lackOfMemory ?? allowance.refusal();
-          member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
-          if (refusal === undefined) stream.create(request.createRequest);
-          else stream.refuse(refusal);
-          if (stream.size > 0) access.track();
-        } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
-        else if (request.progressRequest !== undefined) stream.progress();
-        allowance.hold(stream.size);
-        // Stop reading requests from a client that does not read its responses.
-        if (stream.paused) call.pauseReading();
-      };
-      const close = () => {
-        abandonWait?.();
-        stream.close();
-        allowance.hold(0);
-        access.release();
-      };
-      return {
-        onRequest(request) {
-          const delay = request.createRequest && memory.delayOf("watch", "large");
-          if (delay === undefined) return serve(request);
-          let isOver = false;
-          const abandon = delay.start(call.deadlineMs, (refusal) => {
-            // If the member is stopping, end the stream instead of refusing the watch: clients give up on a refused
-            // watch, but resume a stream that has ended.
-            if (refusal?.code === grpcCodes.unavailable) {
-              call.end(refusal);
-              return close();
-            }
-            const wasPaused = abandonWait !== undefined;
-            [isOver, abandonWait] = [true, undefined];
-            serve(request, refusal && formatStatus(etcdError("memoryLimit")));
-            if (wasPaused && !stream.paused) call.resumeReading();
-          });
-          if (isOver) return;
-          abandonWait = abandon;
-          call.pauseReading();
-        },
-        onCancel: close,
-      };
+      const watches = new WatchCall(router, member, call);
+      return { onRequest: (request) => watches.receive(request), onCancel: () => watches.close() };
     }),
   };
+}
+
+/** Serves the requests of one Watch call, in their order. */
+class WatchCall {
+  readonly #router: V3Router;
+  readonly #member: V3Member;
+  readonly #call: StreamCall;
+  readonly #stream: WatchStream;
+  readonly #allowance: WatchAllowance;
+  /** The caller's login, which outlasts their token. It is set before the first watch is created. */
+  #read: OpenRead | undefined;
+  /** Cancels the wait of a new watch for memory; set only during that wait. Later requests wait too. */
+  #abandonWait: (() => boolean) | undefined;
+
+  constructor(router: V3Router, member: V3Member, call: StreamCall) {
+    this.#router = router;
+    this.#member = member;
+    this.#call = call;
+    this.#allowance = watchAllowanceOf(router, member, call);
+    this.#stream = member.watchHub.openStream(sinkOf(call, member.overload, this), this.#createAccess());
+
+    // An anonymous stream ends with `auth enable` even if it has no watch, because it could never create one.
+    if (!router.callers.isEnabled) this.#trackLogin();
+
+    // Limit unread data, so that events for a slow reader are batched into fewer responses.
+    call.limitUnread();
+    call.onWritable(() => {
+      this.#stream.writable();
+      this.readOn();
+    });
+  }
+
+  /** Serves a request. Under memory pressure, a new watch waits first. */
+  receive(request: WatchRequest): void {
+    const delay = request.createRequest && this.#member.overload.memory.delayOf("watch", "large");
+    if (delay === undefined) return this.#serve(request);
+
+    let isOver = false;
+    const abandon = delay.start(this.#call.deadlineMs, (refusal) => {
+      isOver = true;
+      // If the member is stopping, end the stream instead of refusing the watch: clients give up on a refused watch,
+      // but resume a stream that has ended.
+      if (refusal?.code === grpcCodes.unavailable) return this.#end(refusal);
+
+      const wasPaused = this.#abandonWait !== undefined;
+      this.#abandonWait = undefined;
+      this.#serve(request, refusal && formatStatus(etcdError("memoryLimit")));
+      if (wasPaused) this.readOn();
+    });
+    if (isOver) return;
+
+    this.#abandonWait = abandon;
+    this.#call.pauseReading();
+  }
+
+  /** Resumes reading requests, unless they still have to wait. */
+  readOn(): void {
+    if (!this.#stream.paused && this.#abandonWait === undefined) this.#call.resumeReading();
+  }
+
+  /** Ends all watches without a response, and releases what they hold. */
+  close(): void {
+    this.#abandonWait?.();
+    this.#stream.close();
+    this.#allowance.hold(0);
+    if (this.#read !== undefined) this.#member.auth.openReads.delete(this.#read);
+  }
+
+  #serve({ createRequest, cancelRequest, progressRequest }: WatchRequest, lackOfMemory?: string): void {
+    if (createRequest !== undefined) this.#create(createRequest, lackOfMemory);
+    else if (cancelRequest !== undefined) this.#stream.cancel(cancelRequest.watchId);
+    else if (progressRequest !== undefined) this.#stream.progress();
+
+    this.#allowance.hold(this.#stream.size);
+    // Stop reading requests from a client that does not read its responses.
+    if (this.#stream.paused) this.#call.pauseReading();
+  }
+
+  #create(request: WatchCreateRequest, lackOfMemory: string | undefined): void {
+    const call = this.#call;
+    const refusal = refusalOf(this.#router, call, request) ?? lackOfMemory ?? this.#allowance.refusal();
+    this.#member.admission.watchCreated({
+      api: (call.peer as CallPeer).gateway === undefined ? "grpc" : "json",
+      client: () => this.#router.callers.clientOf(call),
+      keys: request,
+      denial: refusal,
+    });
+    if (refusal !== undefined) return this.#stream.refuse(refusal);
+
+    this.#trackLogin();
+    this.#stream.create(request);
+  }
+
+  /** Makes the stream end with its login. The status is `unavailable`, so that the client logs in again and resumes. */
+  #trackLogin(): void {
+    if (this.#read !== undefined) return;
+
+    const login = this.#router.callers.loginOf(this.#call);
+    const reason = login.username === "" ? "authentication was enabled" : "access was revoked";
+    const message = `etcdserver: ${reason}, log in and watch again`;
+    this.#read = { login, end: () => this.#end({ code: grpcCodes.unavailable, message }) };
+    this.#member.auth.openReads.add(this.#read);
+  }
+
+  #createAccess(): WatchAccess {
+    const { openReads } = this.#member.auth;
+    return {
+      version: () => openReads.version,
+      refusalOf: (keys) =>
+        this.#read && openReads.allows(this.#read, keys) ? undefined : formatStatus(etcdError("permissionDenied")),
+      onCancelled: () => this.#allowance.hold(this.#stream.size),
+    };
+  }
+
+  #end(status: Parameters<StreamCall["end"]>[0]): void {
+    this.close();
+    this.#call.end(status);
+  }
 }
 
 /**
@@ -146,34 +202,6 @@ function refusalOf({ callers }: V3Router, call: StreamCall, { key, rangeEnd }: W
   const keys = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
   const refusal = refusalIn(() => callers.mustRead(call, keys));
   return refusal && formatStatus(refusal instanceof EtcdError ? refusal : etcdError("permissionDenied"));
-}
-
-/**
- * Ends a stream when its caller may no longer read one of its watches. The status is `unavailable`, so that the client
- * logs in again and resumes the others. Call `track` once the stream has a watch, and `release` when it ends.
- */
-function watchAccessOf(
-  { callers }: V3Router,
-  { auth }: V3Member,
-  { call, stream, close }: { call: StreamCall; stream: WatchStream; close(): void },
-): { track(): void; release(): void } {
-  let read: OpenRead | undefined;
-
-  const end = () => {
-    const reason = read?.login.username === "" ? "authentication was enabled" : "access was revoked";
-    close();
-    call.end({ code: grpcCodes.unavailable, message: `etcdserver: ${reason}, log in and watch again` });
-  };
-
-  const track = () => {
-    if (read !== undefined) return;
-    read = { login: callers.loginOf(call), ranges: () => stream.ranges(), end };
-    auth.openReads.add(read);
-  };
-
-  // An anonymous stream ends with `auth enable` even if it has no watch, because it could never create one.
-  if (!callers.isEnabled) track();
-  return { track, release: () => read && auth.openReads.delete(read) };
 }
 
 /** Counts the watches of one stream toward its client's limit of open watches. */

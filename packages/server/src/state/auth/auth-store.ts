@@ -96,7 +96,7 @@ export class AuthStore {
   }
 
   /**
-   * Returns a text that changes whenever a user's password is set. It is a digest of the salted hash, and does not help
+   * Returns a text that changes together with a user's password. It is a digest of the salted hash, and does not help
    * to guess the password.
    */
   passwordStampOf(name: string): string {

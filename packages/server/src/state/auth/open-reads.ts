@@ -1,8 +1,9 @@
 /**
- * Ends long-running reads, such as watches, whose users have lost their access. It decides locally, and changes no
- * replicated state.
+ * Authorizes long-running reads, such as watches, after their start. It decides locally, and changes no replicated
+ * state.
  *
- * Invariant: a read that is no longer allowed ends before the next log entry is applied.
+ * Invariant: a read whose login is no longer valid ends before the next log entry is applied. Permissions are checked
+ * only when something is delivered, because they are routinely replaced by a revocation and a grant.
  */
 import type { AuthStore } from "./auth-store.ts";
 import type { NamedKeys } from "./authorizer.ts";
@@ -18,8 +19,6 @@ export interface Login {
 /** A read that goes on delivering keys after it was authorized. */
 export interface OpenRead {
   readonly login: Login;
-  /** Returns the keys that it currently covers. */
-  ranges(): Iterable<NamedKeys>;
   /** Ends the read, which must then deliver nothing more. */
   end(): void;
 }
@@ -30,41 +29,44 @@ export function isLoginValid(store: AuthStore, { username, passwordStamp }: Logi
   return passwordStamp === undefined || passwordStamp === store.passwordStampOf(username);
 }
 
-/** Authorizes a member's open reads again after each change of users, roles or passwords, and after `auth enable`. */
+/** Ends the open reads of a deleted user, of a replaced password, and the anonymous ones at `auth enable`. */
 export class OpenReads {
   readonly #store: AuthStore;
   readonly #reads = new Set<OpenRead>();
+  #version = 0;
 
   constructor(store: AuthStore) {
     this.#store = store;
     store.onChange(() => {
-      for (const read of this.#reads) this.#authorize(read);
+      this.#version++;
+      for (const read of this.#reads) this.#checkLogin(read);
     });
   }
 
-  /** Tracks a read until `delete`. Ends it at once if it is not allowed. */
+  /** A number that changes whenever a result of `allows` may change. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Tracks a read until `delete`. Ends it at once if its login is not valid. */
   add(read: OpenRead): void {
     this.#reads.add(read);
-    this.#authorize(read);
+    this.#checkLogin(read);
   }
 
   delete(read: OpenRead): void {
     this.#reads.delete(read);
   }
 
-  #authorize(read: OpenRead): void {
-    if (this.#allows(read)) return;
-    this.#reads.delete(read);
-    read.end();
+  /** Returns whether a read is still open, and may deliver these keys now. */
+  allows(read: OpenRead, keys: NamedKeys): boolean {
+    if (!this.#reads.has(read)) return false;
+    return !this.#store.isEnabled || this.#store.permissionsOf(read.login.username)?.allows("read", keys) === true;
   }
 
-  #allows(read: OpenRead): boolean {
-    if (!this.#store.isEnabled) return true;
-    if (!isLoginValid(this.#store, read.login)) return false;
-
-    const permissions = this.#store.permissionsOf(read.login.username)!;
-    if (permissions.isRoot) return true;
-    for (const keys of read.ranges()) if (!permissions.allows("read", keys)) return false;
-    return true;
+  #checkLogin(read: OpenRead): void {
+    if (!this.#store.isEnabled || isLoginValid(this.#store, read.login)) return;
+    this.#reads.delete(read);
+    read.end();
   }
 }

@@ -18,7 +18,7 @@ import { type EventChunks, RevisionSender } from "./revision-sender.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import type { WatchMetrics } from "./watch-metrics.ts";
-import { type WatchRequest, type WatchStream, watchRefusals } from "./watch-stream.ts";
+import { type WatchAccess, type WatchRequest, type WatchStream, watchRefusals } from "./watch-stream.ts";
 import { requestedKeysOf, watchedRangeOf } from "./watched-range.ts";
 import type { RevisionShare } from "./watcher.ts";
 import { Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
@@ -69,6 +69,7 @@ const filterNoDelete = 1;
 export class HubStream implements WatchStream, WatcherStream {
   readonly #parts: StreamParts;
   readonly #outbox: Outbox;
+  readonly #access: WatchAccess | undefined;
   readonly #watchers = new Map<number, Watcher>();
   /** Watchers with pending events, each once, in the order they will be served. */
   #queue: Watcher[] = [];
@@ -89,7 +90,8 @@ export class HubStream implements WatchStream, WatcherStream {
   /** Number of events that are queued for this stream's watchers. */
   pendingEvents = 0;
 
-  constructor(sink: WatchSink, parts: StreamParts) {
+  constructor(sink: WatchSink, parts: StreamParts, access?: WatchAccess) {
+    this.#access = access;
     this.#parts = parts;
     this.#outbox = new Outbox(sink, parts.writer);
     this.queueReplay = sink.queueReplay;
@@ -113,11 +115,6 @@ export class HubStream implements WatchStream, WatcherStream {
 
   get size(): number {
     return this.#watchers.size;
-  }
-
-  *ranges(): ReturnType<WatchStream["ranges"]> {
-    for (const { state, range } of this.#watchers.values())
-      if (state !== watcherStates.ended) yield requestedKeysOf(range);
   }
 
   takeSentBytes(): number {
@@ -171,6 +168,22 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#drop(watcher);
     this.#control({ header: this.#header(), watchId: watcher.id, canceled: true, cancelReason });
     this.sendRequestedProgress();
+  }
+
+  /** Returns whether a watcher may receive events now, and otherwise cancels it. */
+  #authorize(watcher: Watcher): boolean {
+    const access = this.#access;
+    if (access === undefined || watcher.authorizedAt === access.version()) return true;
+
+    const refusal = access.refusalOf(requestedKeysOf(watcher.range));
+    if (refusal === undefined) {
+      watcher.authorizedAt = access.version();
+      return true;
+    }
+
+    this.#cancel(watcher, refusal);
+    access.onCancelled();
+    return false;
   }
 
   progress(): void {
@@ -235,6 +248,7 @@ export class HubStream implements WatchStream, WatcherStream {
 
   sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number {
     if (this.#sender === undefined) {
+      if (!this.#authorize(watcher)) return 1;
       if (share.responseBytes[0]! > messageBytesMax - headBytesMax) {
         this.#cancel(watcher, watchRefusals.revisionTooLarge);
         return 1;
@@ -281,7 +295,7 @@ export class HubStream implements WatchStream, WatcherStream {
     for (; at < this.#queue.length && this.ready; at++) {
       const watcher = this.#queue[at]!;
       if (watcher.pending[0]?.evicted) this.#parts.fallBehind(watcher);
-      else if (watcher.pending.length > 0) {
+      else if (watcher.pending.length > 0 && this.#authorize(watcher)) {
         const count = deliver(watcher, this.#outbox, this.#parts);
         watcher.busy = true;
         this.#settle(count);

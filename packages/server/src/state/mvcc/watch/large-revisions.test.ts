@@ -234,3 +234,28 @@ test("a watch stream that closes while a large revision is being sent to it does
   await member.pass(500);
   assert.equal(member.store.isCompacting, false);
 });
+
+for (const [kind, keys] of Object.entries({ small: 2, large: 2_000 })) {
+  test(`a paused watch that has lost its access is cancelled in place of a ${kind} revision`, () => {
+    const member = new Member({ keys, valueBytes: 1_000 });
+    let version = 0;
+    const refusalOf = ({ rangeEnd }: { rangeEnd: Uint8Array }) =>
+      version > 0 && rangeEnd.length > 0 ? "denied" : undefined;
+    const access = { version: () => version, refusalOf, onCancelled() {} };
+    const client = new WatchClient(member.hub, { framed: true, access });
+    client.room = 0;
+    client.create("k", { ...prefix, startRevision: 1 });
+    client.create(keyOf(1), { startRevision: 1 });
+    client.take();
+
+    version++;
+    client.resume(Number.POSITIVE_INFINITY);
+    member.clock.advance(1_000);
+
+    const seen = client.take().map(({ watchId, events, cancelReason }) => [watchId, events.length, cancelReason]);
+    assert.deepEqual(seen.sort(), [
+      [0, 0, "denied"],
+      [1, 1, ""],
+    ]);
+  });
+}

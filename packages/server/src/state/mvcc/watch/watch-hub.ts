@@ -8,7 +8,7 @@
  *
  * Guarantee: each watcher gets every event that matches its range and filters from its start revision on, exactly once,
  * in order, and grouped by revision. Otherwise, it gets an explicit cancellation, with the compacted revision or
- * `revisionTooLarge`.
+ * a reason.
  */
 import { assert } from "../../../lib/assert.ts";
 import { keyString } from "../../../lib/key-string.ts";
@@ -24,7 +24,7 @@ import { EventChunks } from "./revision-sender.ts";
 import { SharedEvent } from "./shared-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import { declareWatchMetrics } from "./watch-metrics.ts";
-import type { WatchStream } from "./watch-stream.ts";
+import type { WatchAccess, WatchStream } from "./watch-stream.ts";
 import type { WatchedRange } from "./watched-range.ts";
 import { type Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 import { type WatchedKeys, WatcherIndex } from "./watcher-index.ts";
@@ -168,9 +168,9 @@ export class WatchHub {
     return this.#synced.ranges();
   }
 
-  /** Opens a stream of watches, whose responses go to the sink. */
-  openStream(sink: WatchSink): WatchStream {
-    const stream = new HubStream(sink, this.#streamParts);
+  /** Opens a stream of watches, whose responses go to the sink. Without `access`, every event is allowed. */
+  openStream(sink: WatchSink, access?: WatchAccess): WatchStream {
+    const stream = new HubStream(sink, this.#streamParts, access);
     this.#streams.add(stream);
     return stream;
   }

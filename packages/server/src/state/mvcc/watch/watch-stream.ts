@@ -26,6 +26,16 @@ export const watchRefusals = {
   revisionTooLarge: "mvcc: the events of one revision exceed 2 GiB; watch with fragment enabled",
 } as const;
 
+/** Authorizes the events of a stream's watches, just before they are sent. */
+export interface WatchAccess {
+  /** Returns a number that changes whenever a result of `refusalOf` may change. It is never negative. */
+  version(): number;
+  /** Returns the reason for cancelling a watch on these keys, or undefined if it may receive events. */
+  refusalOf(keys: Pick<WatchRequest, "key" | "rangeEnd">): string | undefined;
+  /** Reports that a watch was cancelled for such a reason. */
+  onCancelled(): void;
+}
+
 /** One client's stream of watches, as returned by `WatchHub.openStream`. After `close`, its methods do nothing. */
 export interface WatchStream {
   /** Starts a watch, or sends the reason for rejecting it. */
@@ -43,8 +53,6 @@ export interface WatchStream {
    * missed nothing.
    */
   progress(): void;
-  /** Returns the key or range of each watch that can still receive events. */
-  ranges(): Iterable<Pick<WatchRequest, "key" | "rangeEnd">>;
   /** Notifies the stream that its sink can accept more data. */
   writable(): void;
   /** Closes the stream and ends all its watches, without sending any response. */

@@ -112,6 +112,8 @@ export class Watcher {
   queued = false;
   /** Whether the watcher was sent an event since the last check for periodic progress notifications. */
   busy = false;
+  /** The version of the stream's `WatchAccess` at which the watcher was last authorized; -1 before that. */
+  authorizedAt = -1;
 
   constructor(options: WatcherOptions) {
     this.stream = options.stream;

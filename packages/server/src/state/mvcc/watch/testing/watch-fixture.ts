@@ -8,7 +8,14 @@ import { joined } from "../../../../lib/bytes.ts";
 import { silentLogger } from "../../../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../../../ports/testing/index.ts";
 import { eventTypes } from "../../stored-event.ts";
-import { WatchHub, type WatchHubOptions, type WatchRequest, type WatchSink, type WatchStream } from "../index.ts";
+import {
+  type WatchAccess,
+  WatchHub,
+  type WatchHubOptions,
+  type WatchRequest,
+  type WatchSink,
+  type WatchStream,
+} from "../index.ts";
 import type { PieceSink } from "../outbox.ts";
 import { messagesOf } from "../response-writer.ts";
 import { type Change, NaiveHistory } from "./naive-history.ts";
@@ -33,12 +40,15 @@ export class WatchClient implements WatchSink {
   missingBytes = 0;
   #received: WatchResponse[] = [];
 
-  constructor(hub: WatchHub, { framed, queueReplay }: { framed: boolean } & Pick<WatchSink, "queueReplay">) {
+  constructor(
+    hub: WatchHub,
+    { framed, queueReplay, access }: { framed: boolean; access?: WatchAccess } & Pick<WatchSink, "queueReplay">,
+  ) {
     this.framed = framed;
     const sink: WatchSink = { send: (message) => this.send(message), ...(framed && { pieces: this.#pieceSink() }) };
     if (framed) sink.sendFramed = (frames) => this.sendFramed(frames);
     if (framed) sink.sendWith = (sizeBytes, encode) => this.sendWith(sizeBytes, encode);
-    this.stream = hub.openStream({ ...sink, ...(queueReplay && { queueReplay }) });
+    this.stream = hub.openStream({ ...sink, ...(queueReplay && { queueReplay }) }, access);
   }
 
   send(message: Uint8Array): boolean {
