@@ -36,10 +36,11 @@ export class PeerStatus {
   streamOpened(): void {
     this.#openStreams++;
     this.#lastFailure = undefined;
-    if (this.#activeSinceMs !== undefined) return;
     const { clock, log, metrics, remote } = this.#parts;
-    this.#activeSinceMs = clock.nowMs();
     metrics.active.set(1);
+    if (this.#activeSinceMs !== undefined) return;
+
+    this.#activeSinceMs = clock.nowMs();
     log.info("peer became active", { "peer-id": formatId(remote) });
   }
 
@@ -52,6 +53,15 @@ export class PeerStatus {
     metrics.active.set(0);
     metrics.disconnected.inc();
     log.warn("peer became inactive (message send to peer failed)", { "peer-id": formatId(remote), error: reason });
+  }
+
+  /**
+   * Records that this member could not open a stream. As in etcd, the metric then shows the peer as inactive, which
+   * reveals a one-way failure. `activeSinceMs` stays, because replication can go on over the peer's own connections.
+   */
+  dialFailed(kind: string, reason: string): void {
+    this.#parts.metrics.active.set(0);
+    this.failed(`open stream ${kind}`, reason);
   }
 
   /** Records a failed attempt to reach the peer. It is logged if the reason differs from the previous one. */

@@ -56,7 +56,7 @@ function fixture(connector = nobody) {
     network.flush();
     clock.runTurn();
   };
-  return { network, clock, lost, connect, send };
+  return { network, clock, lost, connect, send, metrics: parts.metrics };
 }
 
 const entry = (digits: string): Entry => ({ term: 1, index: 1, type: EntryType.normal, data: fromHex(digits) });
@@ -222,4 +222,22 @@ test("an unreachable peer is dialled again immediately when it requests a stream
   assert.equal(asked.length, 4);
   connect({ "x-server-version": "3.7.1" });
   assert.equal(asked.length, 4, "what is under way is not asked for twice");
+});
+
+test("the metric shows a peer as inactive while it cannot be dialed, although its own stream is open", () => {
+  const dials: StreamEvents[] = [];
+  const openStream: PeerConnector["openStream"] = (_url, _request, events) => {
+    dials.push(events);
+    return { close() {} };
+  };
+  const { connect, metrics } = fixture({ ...nobody, openStream });
+  const active = () => metrics.value("etcd_network_active_peers", { Local: "1", Remote: "2" });
+  connect({ "x-server-version": "3.7.4" });
+  assert.equal(active(), 1);
+
+  dials[0]!.onEnd({ error: new Error("read timeout") });
+  assert.equal(active(), 0);
+
+  dials[1]!.onOpen({});
+  assert.equal(active(), 1);
 });

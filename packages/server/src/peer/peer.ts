@@ -273,7 +273,7 @@ export class Peer {
           // The peer opens new streams when it is back.
           if (reason === silenceReason) for (const one of streamKinds) this.#writers[one].close(reason);
         },
-        onFailed: (reason) => this.status.failed(`open stream ${kind}`, reason),
+        onFailed: (reason) => this.status.dialFailed(kind, reason),
         onBroken: (reason) => {
           this.metrics.receivedFailures.inc();
           this.status.failed(`read stream ${kind}`, reason);
