@@ -81,6 +81,9 @@ const commands = await build({
   external: Object.keys(dependencies),
   conditions: ["etcd-ts-workspace"],
   outdir: folder,
+  // The maps refer to the sources of a clone, so the package leaves them out.
+  sourcemap: true,
+  sourcesContent: false,
   plugins: [followLazyLoads, splitArchiveReader, useVendored],
   banner: { js: banner },
   define: { "import.meta.url": "importMetaUrl" },

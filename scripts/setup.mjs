@@ -1,7 +1,7 @@
 // Makes a fresh clone runnable: installs the dependencies in package-lock.json, then compiles.
 // Uses only Node's own modules, because it runs before anything is installed.
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { bundle } from "./bundle.mjs";
@@ -72,19 +72,14 @@ export function describeBuild() {
   return { version, commit: described || "unknown" };
 }
 
-/** Lists the compiled test files below the given folders; stale output of deleted sources is left out. */
+/** Returns the path of each compiled test file below the given `dist` folders, whether or not it is built yet. */
 export function testFiles(folders) {
-  const found = [];
-  const walk = (folder) => {
-    for (const name of readdirSync(folder)) {
-      const path = join(folder, name);
-      if (statSync(path).isDirectory()) walk(path);
-      else if (name.endsWith(".test.js") && existsSync(sourceOf(path))) found.push(path);
-    }
-  };
+  const below = (folder) =>
+    readdirSync(join(root, folder, "../src"), { recursive: true })
+      .filter((name) => name.endsWith(".test.ts"))
+      .map((name) => join(root, folder, name.replace(/ts$/, "js")));
 
-  for (const folder of folders) if (existsSync(join(root, folder))) walk(join(root, folder));
-  return found.sort();
+  return folders.flatMap(below).sort();
 }
 
 /** Returns the TypeScript source of a compiled test file. */

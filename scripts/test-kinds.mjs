@@ -45,6 +45,6 @@ export function kindOf(file) {
   if (unitPath.test(path) || /^\/\/ A unit test: /m.test(source)) return "unit";
   if (!path.startsWith("packages/") || path.includes("/adapters/")) return "integration";
 
-  const imports = [...readFileSync(file, "utf8").matchAll(/^import [^;]*?"([^"]+)";/gm)];
+  const imports = [...source.matchAll(/^import (?!type )[^;]*?"([^"]+)";/gm)];
   return imports.some(([, specifier]) => systemImport.test(specifier)) ? "integration" : "unit";
 }

@@ -2,7 +2,7 @@
 // With CI=true, a skipped test fails the run, because CI installs everything that tests need.
 import { existsSync, readFileSync } from "node:fs";
 import { SourceMap } from "node:module";
-import { basename, relative } from "node:path";
+import { basename, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 import { root, sourceOf } from "./setup.mjs";
@@ -14,7 +14,8 @@ const slowFilesMax = 5;
 /** Returns the source path of an event's test file, in the form that `npm test -- NAME` accepts. */
 function pathOf({ file = "" }) {
   const path = file.startsWith("file:") ? fileURLToPath(file) : file;
-  return path.startsWith(root) && path.endsWith(".js") ? relative(root, sourceOf(path)) : basename(path);
+  if (!path.startsWith(root)) return basename(path);
+  return relative(root, path.endsWith(".js") ? sourceOf(path) : path);
 }
 
 /** Rewrites stack frames to point to the TypeScript sources. `--enable-source-maps` would slow down passing tests. */
@@ -43,6 +44,8 @@ class Results {
   #progressAtMs = performance.now();
 
   pass(test) {
+    // For the tests that a name pattern leaves out, Node 20 reports each as skipped, and Node 26 their file as passed.
+    if (test.skip === "test name does not match pattern" || resolve(test.name) === test.file) return "";
     this.#addDuration(test);
 
     const excuse = test.skip ?? test.todo;
@@ -113,6 +116,10 @@ export default async function* report(events) {
 
   // Set the exit code here, because Node itself exits with 0 if the only failed tests are marked as `todo`.
   if (results.failed.length > 0) process.exitCode = 1;
+  else if (results.passedCount + results.skipped.length === 0) {
+    process.exitCode = 1;
+    yield "FAILED: no test ran.\n";
+  }
   if (results.skipped.length > 0 && process.env.CI === "true") {
     process.exitCode = 1;
     yield "FAILED: no test may be skipped with CI=true. Install what the skipped tests need.\n";

@@ -1,22 +1,20 @@
-// Installs, compiles and runs test files.
-//
-//   npm test                        the unit and smoke tests
-//   npm run test:all                every file
-//   npm test -- NAME…               the files of any kind whose path contains one of the names
-//   npm test -- --kind KIND         the files of one kind (see test-kinds.mjs); can be repeated
-//   npm test -- --verbose           also prints the title of every test
-//   npm test -- --list              prints the selected files instead of running them
+// `npm test`: installs, builds what the selected test files need, and runs them. test/README.md lists the options.
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { build, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
+import { build, compiler, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
 import { allKinds, kindOf, quickKinds } from "./test-kinds.mjs";
+import { runOnChange } from "./test-watch.mjs";
 import { testTimeoutMs } from "./test-watchdog.mjs";
 import { groupUnitTests } from "./unit-groups.mjs";
 
-const usage = `usage: npm test -- [--all] [--kind ${allKinds.join("|")}] [--verbose] [--list] [NAME…]
+const usage = `usage: npm test -- [--all] [--kind ${allKinds.join("|")}] [--verbose] [--list]
+  [--test-name-pattern REGEX] [--watch] [--inspect-brk[=PORT]] [NAME…]
 See test/README.md.`;
+
+/** Whether this Node runs the sources as they are, which needs both type stripping and `using`. */
+const runsSources = Boolean(process.features.typescript) && Number.parseInt(process.versions.node, 10) >= 24;
 
 function refuse(message) {
   console.error(message);
@@ -30,10 +28,14 @@ function parseCommandLine() {
     all: flag,
     verbose: flag,
     list: flag,
+    watch: flag,
+    "inspect-brk": { type: "string" },
+    "test-name-pattern": { type: "string", multiple: true, default: [] },
     kind: { type: "string", multiple: true },
   };
+  const args = process.argv.slice(2).map((word) => (word === "--inspect-brk" ? `${word}=${process.debugPort}` : word));
   try {
-    return parseArgs({ options, allowPositionals: true });
+    return parseArgs({ args, options, allowPositionals: true });
   } catch (error) {
     return refuse(`${error.message}\n${usage}`);
   }
@@ -47,15 +49,36 @@ function selectFiles(kinds, names) {
   const unknownKind = kinds.find((kind) => !allKinds.includes(kind));
   if (unknownKind !== undefined) refuse(`unknown kind "${unknownKind}": use one of ${allKinds.join(", ")}`);
 
-  const candidates = testFiles(testFolders()).filter((file) => kinds.includes(kindOf(file)));
-  if (candidates.length === 0) refuse(`there is no test file of kind ${kinds.join(", ")}`);
-  if (names.length === 0) return candidates;
-
   const matches = (file, name) => [file, sourceOf(file)].some((path) => relative(root, path).includes(name));
-  const unmatched = names.filter((name) => !candidates.some((file) => matches(file, name)));
-  if (unmatched.length > 0) refuse(`no test file of kind ${kinds.join(", ")} matches ${unmatched.join(" ")}`);
+  const files = testFiles(testFolders())
+    .filter((file) => names.length === 0 || names.some((name) => matches(file, name)))
+    .filter((file) => kinds.includes(kindOf(file)));
 
-  return candidates.filter((file) => names.some((name) => matches(file, name)));
+  const unmatched = names.filter((name) => !files.some((file) => matches(file, name)));
+  if (unmatched.length > 0) refuse(`no test file of kind ${kinds.join(", ")} matches ${unmatched.join(" ")}`);
+  if (files.length === 0) refuse(`there is no test file of kind ${kinds.join(", ")}`);
+  return files;
+}
+
+/**
+ * Builds what the files need: unit tests need no bundle, and on a recent Node no compiler. Returns Node's options, and
+ * the function that maps a compiled test file to the file to run.
+ */
+function prepare(files) {
+  if (files.some((file) => kindOf(file) !== "unit")) {
+    build();
+    return { options: [], pathOf: (file) => file };
+  }
+
+  if (runsSources) {
+    // The cache also holds the sources without their types.
+    process.env.NODE_COMPILE_CACHE ??= join(root, "node_modules/.cache/tests");
+    return { options: ["--conditions=etcd-ts-source"], pathOf: sourceOf };
+  }
+
+  const folders = testFolders().filter((folder) => files.some((file) => file.startsWith(join(root, folder))));
+  run(process.execPath, [compiler, "-b", ...folders.map((folder) => join(folder, ".."))]);
+  return { options: ["--conditions=etcd-ts-workspace"], pathOf: (file) => file };
 }
 
 /** Returns the options of Node that shorten a run of `files`. */
@@ -68,7 +91,17 @@ function tuningFor(files) {
   return [`--test-concurrency=${availableParallelism()}`, "--no-turbo-inlining"];
 }
 
-function runFiles(files, { verbose }) {
+/** Runs one file in the process that the debugger attaches to, without a time limit. */
+function debugFile(files, { address, filters }) {
+  if (files.length > 1) refuse(`--inspect-brk needs one test file, but ${files.length} match: see them with --list`);
+
+  const { options, pathOf } = prepare(files);
+  const debugging = [`--inspect-brk=${address}`, "--enable-source-maps"];
+  run(process.execPath, [...seeded, ...options, ...filters, ...debugging, pathOf(files[0])]);
+}
+
+function runFiles(files, { verbose, filters }) {
+  const { options, pathOf } = prepare(files);
   const unitTests = files.filter((file) => kindOf(file) === "unit");
   const otherTests = files.filter((file) => !unitTests.includes(file));
   const reporters = [...(verbose ? ["spec"] : []), new URL("test-reporter.mjs", import.meta.url).href];
@@ -76,13 +109,15 @@ function runFiles(files, { verbose }) {
   console.log(`running ${files.length} test ${files.length === 1 ? "file" : "files"} on Node ${process.version}`);
   run(process.execPath, [
     ...seeded,
+    ...options,
+    ...filters,
     "--import",
     new URL("test-watchdog.mjs", import.meta.url).href,
     "--test",
     `--test-timeout=${testTimeoutMs}`,
     ...tuningFor(files),
     ...reporters.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),
-    ...groupUnitTests(unitTests),
+    ...groupUnitTests(unitTests.map(pathOf)),
     ...otherTests,
   ]);
 }
@@ -100,9 +135,12 @@ if (values.help) {
   process.exit(0);
 }
 
-install();
-build();
-
 const files = selectFiles(values.kind ?? (values.all || names.length > 0 ? allKinds : quickKinds), names);
+const filters = values["test-name-pattern"].map((pattern) => `--test-name-pattern=${pattern}`);
+const address = values["inspect-brk"];
+install();
+
 if (values.list) for (const file of files) console.log(`${kindOf(file)}\t${relative(root, sourceOf(file))}`);
-else runFiles(files, values);
+else if (values.watch) await runOnChange(process.argv.slice(1).filter((word) => word !== "--watch"));
+else if (address !== undefined) debugFile(files, { address, filters });
+else runFiles(files, { verbose: values.verbose, filters });
