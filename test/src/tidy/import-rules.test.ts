@@ -213,7 +213,7 @@ testSamples("importRule() accepts", importRule, [
   },
   {
     name: "imports of test libraries in a contract suite",
-    path: `${server}/ports/backend-contract.ts`,
+    path: `${server}/ports/testing/backend-contract.ts`,
     text: 'import { test } from "node:test";\nimport assert from "node:assert/strict";\nimport fc from "fast-check";',
     expected: [],
   },

@@ -65,7 +65,7 @@ export function isBelow(path: string, folder: string): boolean {
   return path.split("/").slice(0, -1).includes(folder);
 }
 
-/** True for material that only tests use: `testing/` folders, and contract suites (`backend-contract.ts`). */
+/** True for material that only tests use, which is in `testing/` folders. */
 export function isTestMaterial(path: string): boolean {
-  return isBelow(path, "testing") || path.endsWith("-contract.ts");
+  return isBelow(path, "testing");
 }

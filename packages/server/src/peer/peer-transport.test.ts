@@ -8,11 +8,10 @@ import {
   type LogFields,
   type PeerConnector,
   pooledIdleMs,
-  recordingReceiver,
   type StreamEvents,
   silentLogger,
 } from "../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../ports/testing/index.ts";
+import { FakeClock, RecordedMetrics, recordingReceiver } from "../ports/testing/index.ts";
 import { entriesForRelease } from "../state/apply/index.ts";
 import { fromHex, recordedEntries, toHex } from "../state/apply/testing/index.ts";
 import { AppendDecoder } from "./append-codec.ts";

@@ -13,15 +13,11 @@ export type {
   VisitEntry,
 } from "./backend.ts";
 export { backendKeyBytesMax, buckets, isCutSlice, StoreCorruptionError } from "./backend.ts";
-export type { BackendCase, BackendUnderTest, ContractAssert } from "./backend-contract.ts";
-export { backendContract } from "./backend-contract.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { ClusterDiscovery, DiscoveringMember } from "./cluster-discovery.ts";
 export type { Digest, OpenDigest } from "./digest.ts";
 export type { DirectoryLock, Disk, DiskDone, DiskErrorCode, DiskFile, DiskStat, OpenMode } from "./disk.ts";
 export { DiskError, diskErrorCodes } from "./disk.ts";
-export type { DiskCase, DiskUnderTest } from "./disk-contract.ts";
-export { diskContract } from "./disk-contract.ts";
 export type { DnsResolver, HostDirectory, HostLookup, ServiceRecord } from "./dns.ts";
 export { forwardTypes, ignoresRequestIds, isForward } from "./forward-types.ts";
 export type { ClientSignal, HttpHandler, HttpRequest, HttpResponse, HttpRoute, HttpTls } from "./http.ts";
@@ -40,7 +36,6 @@ export type {
 export { unreadMetrics } from "./metrics.ts";
 export type { ListOptions, ObjectInfo, ObjectStore, ObjectStoreFailure } from "./object-store.ts";
 export { ObjectStoreError } from "./object-store.ts";
-export { type ObjectStoreCase, objectStoreContract } from "./object-store-contract.ts";
 export type { PageFile, PageFiles } from "./page-files.ts";
 export { type Passwords, PasswordsBusyError } from "./passwords.ts";
 export type {
@@ -66,8 +61,6 @@ export type {
   PeerResponse,
 } from "./peer-network.ts";
 export { releaseHeader } from "./peer-network.ts";
-export type { NetworkUnderTest, PeerNetworkCase, RecordedPeer } from "./peer-network-contract.ts";
-export { peerNetworkContract, recordingReceiver } from "./peer-network-contract.ts";
 export type { AppendCounts, AppendRates, FollowerStats } from "./peer-stats.ts";
 export type { MemoryUse, ProcessMemory } from "./process-memory.ts";
 export type { ProfileKind, Profiler } from "./profiler.ts";
@@ -88,4 +81,3 @@ export {
 export type { SignedUser, SigningConfig, TokenSigner, VerifiedToken } from "./token-signer.ts";
 export type { WebClient, WebRequest, WebResponse } from "./web-client.ts";
 export { type Swap, type VersionedObject, type WitnessStore, witnessObjectBytesMax } from "./witness-store.ts";
-export { witnessStoreContract } from "./witness-store-contract.ts";

@@ -89,10 +89,8 @@ export {
   forwardTypes,
   isForward,
   ObjectStoreError,
-  objectStoreContract,
   type PeerRelease,
   silenceReason,
-  witnessStoreContract,
 } from "../ports/index.ts";
 export type { DiskFault, DiskOperation, FakeDiskOptions, Survival } from "../ports/testing/index.ts";
 export {
@@ -101,10 +99,12 @@ export {
   LifeClock,
   LonelyNetwork,
   MemoryWitnessStore,
+  objectStoreContract,
   PowerCutError,
   RecordedMetrics,
   survivals,
   type WitnessOperation,
+  witnessStoreContract,
 } from "../ports/testing/index.ts";
 export { fromHex, recordedEntries, toHex } from "../state/apply/testing/index.ts";
 export { nobody } from "../state/auth/index.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { MemoryObjectStore } from "../../features/backup/testing/index.ts";
-import { objectStoreContract } from "../../ports/index.ts";
+import { objectStoreContract } from "../../ports/testing/index.ts";
 import { openArchive } from "./open-archive.ts";
 import { readKeyFile } from "./read-key-file.ts";
 import { SealedStore } from "./sealed-store.ts";

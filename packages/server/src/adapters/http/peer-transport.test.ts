@@ -2,17 +2,14 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { MessageEncoder, PeerTransport } from "../../peer/index.ts";
+import { type LinkHeaders, type LinkResponse, type OpenedStream, silentLogger } from "../../ports/index.ts";
 import {
-  type LinkHeaders,
-  type LinkResponse,
   type NetworkUnderTest,
-  type OpenedStream,
   peerNetworkContract,
+  RecordedMetrics,
   type RecordedPeer,
   recordingReceiver,
-  silentLogger,
-} from "../../ports/index.ts";
-import { RecordedMetrics } from "../../ports/testing/index.ts";
+} from "../../ports/testing/index.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import { HttpPeerConnector } from "./http-peer-connector.ts";
 import { PeerListener } from "./peer-listener.ts";

@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import type { RootDatabase } from "lmdb";
-import { backendContract, buckets } from "../../ports/index.ts";
+import { buckets } from "../../ports/index.ts";
+import { backendContract } from "../../ports/testing/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 
 const root = mkdtempSync(join(tmpdir(), "lmdb-backend-"));

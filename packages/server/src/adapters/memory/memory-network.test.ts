@@ -1,14 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import type { NetworkFaults } from "../../ports/index.ts";
 import {
-  type NetworkFaults,
+  FakeClock,
   type NetworkUnderTest,
   peerNetworkContract,
   type RecordedPeer,
   recordingReceiver,
-} from "../../ports/index.ts";
-import { FakeClock, SeededRandom } from "../../ports/testing/index.ts";
+  SeededRandom,
+} from "../../ports/testing/index.ts";
 import { MemoryNetwork } from "./memory-network.ts";
 
 const urlOf = (id: bigint) => `http://m${id}:2380`;

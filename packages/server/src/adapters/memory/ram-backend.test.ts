@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { backendContract, buckets } from "../../ports/index.ts";
+import { buckets } from "../../ports/index.ts";
+import { backendContract } from "../../ports/testing/index.ts";
 import { RamBackend } from "./ram-backend.ts";
 
 async function open() {

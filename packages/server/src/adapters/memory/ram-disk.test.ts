@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { diskContract } from "../../ports/index.ts";
+import { diskContract } from "../../ports/testing/index.ts";
 import { RamDisk } from "./ram-disk.ts";
 
 for (const { name, run } of diskContract) {

@@ -5,7 +5,7 @@ import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { diskContract } from "../../ports/index.ts";
+import { diskContract } from "../../ports/testing/index.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 for (const { name, run } of diskContract) {

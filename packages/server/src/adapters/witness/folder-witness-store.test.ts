@@ -4,7 +4,7 @@ import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { witnessStoreContract } from "../../ports/index.ts";
+import { witnessStoreContract } from "../../ports/testing/index.ts";
 import { guardingOwners } from "../os/owner-guard.ts";
 import { openWitnessStore } from "./open-witness-store.ts";
 

@@ -1,14 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  type Disk,
-  ObjectStoreError,
-  readTextFile,
-  replaceTextFile,
-  type Swap,
-  witnessStoreContract,
-} from "../../ports/index.ts";
-import { FakeDisk, MemoryWitnessStore, SeededRandom } from "../../ports/testing/index.ts";
+import { type Disk, ObjectStoreError, readTextFile, replaceTextFile, type Swap } from "../../ports/index.ts";
+import { FakeDisk, MemoryWitnessStore, SeededRandom, witnessStoreContract } from "../../ports/testing/index.ts";
 import { WitnessClient } from "./witness-client.ts";
 import { objectName, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";

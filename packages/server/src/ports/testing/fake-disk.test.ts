@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@etcd-ts/raft/testing";
 import { ended } from "../../lib/ended.ts";
-import { DiskError, diskContract } from "../index.ts";
+import { DiskError } from "../index.ts";
 import { FakeClock } from "./fake-clock.ts";
 import { FakeDisk } from "./fake-disk.ts";
+import { diskContract } from "./index.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
 const text = (value: Uint8Array): string => String.fromCharCode(...value);

@@ -2,8 +2,9 @@
  * Contract tests that every disk must pass. A test file runs them against its implementation with `for (const c of
  * diskContract) test(c.name, () => c.run(await open(), assert))`.
  */
+
+import { type Disk, DiskError, type DiskErrorCode, type DiskFile, diskErrorCodes } from "../index.ts";
 import type { ContractAssert } from "./backend-contract.ts";
-import { type Disk, DiskError, type DiskErrorCode, type DiskFile, diskErrorCodes } from "./disk.ts";
 
 /** One disk under test and an empty directory on it. */
 export interface DiskUnderTest {

@@ -3,8 +3,8 @@
  * implementation with `for (const c of peerNetworkContract) test(c.name, () => c.run(await open(), assert))`.
  */
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
+import type { PeerNetwork, PeerReceiver, PeerRequest } from "../index.ts";
 import type { ContractAssert } from "./backend-contract.ts";
-import type { PeerNetwork, PeerReceiver, PeerRequest } from "./peer-network.ts";
 
 /** Everything that one member of the network under test has received. */
 export interface RecordedPeer {

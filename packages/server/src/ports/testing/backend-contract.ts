@@ -2,7 +2,7 @@
  * Contract tests that every backend must pass. A test file runs them against its implementation with `for (const c of
  * backendContract) test(c.name, () => c.run(open, assert))`.
  */
-import { type Backend, type BackendEntry, type BackendPair, buckets } from "./backend.ts";
+import { type Backend, type BackendEntry, type BackendPair, buckets } from "../index.ts";
 
 /** A backend under test, and a way to simulate a restart that keeps only durable data. */
 export interface BackendUnderTest {

@@ -1,7 +1,8 @@
 /** The behaviour that every `WitnessStore` must have, as cases for a test runner. */
+
+import type { ObjectStoreError } from "../index.ts";
+import { type WitnessStore, witnessObjectBytesMax } from "../index.ts";
 import type { ContractAssert } from "./backend-contract.ts";
-import type { ObjectStoreError } from "./object-store.ts";
-import { type WitnessStore, witnessObjectBytesMax } from "./witness-store.ts";
 
 const failureOf = (operation: Promise<unknown>) =>
   operation.then(

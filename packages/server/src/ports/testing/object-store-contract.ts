@@ -1,6 +1,7 @@
 /** Contract tests that every object store must pass. Each case needs an empty store. */
+
+import { type ObjectStore, ObjectStoreError } from "../index.ts";
 import type { ContractAssert } from "./backend-contract.ts";
-import { type ObjectStore, ObjectStoreError } from "./object-store.ts";
 
 /** One named test case of the object store contract. */
 export interface ObjectStoreCase {
