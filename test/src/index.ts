@@ -34,6 +34,7 @@ export {
   SeededRandom,
   type ServerOptions,
   ServerProcess,
+  sendAuthSetup,
   startJournalServer,
   type TlsFiles,
   textOption,

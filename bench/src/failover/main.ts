@@ -15,6 +15,7 @@ import {
   openArena,
   ProcessCluster,
   parseOptions,
+  sendAuthSetup,
   startProxy,
   textOption,
   type WriteCounts,
@@ -99,7 +100,7 @@ async function measureOurs(binary: string, settings: Settings): Promise<Row[]> {
   };
 
   try {
-    if (password !== "") await enableAuth(proxied, password);
+    if (password !== "") await sendAuthSetup(proxied, [{ name: "root", password }]);
     await logIn();
 
     const kinds = kindsOf(settings, proxy.endpoint);
@@ -109,12 +110,6 @@ async function measureOurs(binary: string, settings: Settings): Promise<Row[]> {
     await proxy.stop();
     await cluster.stop();
   }
-}
-
-async function enableAuth(client: EtcdClient, password: string): Promise<void> {
-  await client.call("Auth.UserAdd", { name: "root", password });
-  await client.call("Auth.UserGrantRole", { user: "root", role: "root" });
-  await client.call("Auth.AuthEnable", {});
 }
 
 /** Returns the clients that write to etcd-ts. `proxy` is the endpoint of its gRPC proxy. */

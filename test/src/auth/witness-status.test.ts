@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { diagnosticLogin } from "@etcd-ts/server";
-import { bin, type ClusterMember, ProcessCluster, runProgram } from "../harness/index.ts";
+import { bin, type ClusterMember, etcdctl, ProcessCluster, runProgram } from "../harness/index.ts";
 
 test("without a quorum, root can read the witness's status with a password, but cannot change the witness", async (t) => {
   const cluster = await ProcessCluster.plan(2, { flags: ["--bcrypt-cost=4"] });
@@ -11,10 +11,9 @@ test("without a quorum, root can read the witness's status with a password, but 
   await cluster.runAll();
 
   const [lost, survivor] = cluster.members as [ClusterMember, ClusterMember];
-  const etcdctl = (command: string) =>
-    runProgram(bin("etcdctl"), [`--endpoints=${lost.endpoint},${survivor.endpoint}`, ...command.split(" ")]);
+  const ctl = etcdctl.at(`${lost.endpoint},${survivor.endpoint}`);
   for (const command of ["user add root:secret", "user add tenant:t", "user grant-role root root", "auth enable"])
-    assert.equal((await etcdctl(command)).code, 0);
+    assert.equal((await ctl.run(command)).code, 0);
 
   const client = new EtcdClient({ endpoints: [survivor.endpoint] });
   t.after(() => client.close());
@@ -25,9 +24,9 @@ test("without a quorum, root can read the witness's status with a password, but 
   await lost.process!.kill();
 
   const [root, tenant, wrong, { token }] = await Promise.all([
-    etcdctl("--user=root:secret witness status"),
-    etcdctl("--user=tenant:t witness status"),
-    etcdctl("--user=root:wrong witness status"),
+    ctl.run("--user=root:secret witness status"),
+    ctl.run("--user=tenant:t witness status"),
+    ctl.run("--user=root:wrong witness status"),
     client.call(services.Auth.Authenticate, login, { metadata: { [diagnosticLogin.key]: "true" } }),
   ]);
   assert.equal(root.stdout, "state: none\n");

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { EtcdClient, type EtcdClientOptions, type Target } from "@etcd-ts/client";
 import { createProxy } from "@etcd-ts/proxy";
 import { type MemberOptions, registerV3, silentLogger } from "@etcd-ts/server";
-import { SeededRandom } from "@etcd-ts/server/testing";
+import { baseOptions, SeededRandom } from "@etcd-ts/server/testing";
 import { type ByteStream, GrpcServer, streamPair, type UnaryCall } from "@etcd-ts/wire";
 import { type Life, Network, SimulatedHost, World } from "../sim/index.ts";
 
@@ -254,33 +254,14 @@ export class SimulatedCluster {
 
 function memberOptions(index: number, ttlMs: number): MemberOptions {
   return {
+    ...baseOptions,
     name: `m${index}`,
-    dataDir: "/data",
-    walDir: undefined,
-    version: "3.7.1",
     initialCluster: indexes.map((each) => `m${each}=${Network.urlOf(each)}`).join(","),
-    initialClusterState: "new",
     initialClusterToken: "client",
-    strictReconfigCheck: true,
     advertisePeerUrls: [Network.urlOf(index)],
     advertiseClientUrls: [`http://m${index}:2379`],
-    heartbeatMs: 100,
-    electionMs: 1000,
-    preVote: true,
     authTokenTtlSeconds: ttlMs / 1000,
-    snapshotCount: 10_000,
-    snapshotCatchupEntries: 5000,
-    maxSnapshots: 3,
-    maxWals: 2,
-    quotaBackendBytes: undefined,
     maxRequestBytes: 1 << 20,
-    maxTxnOps: 128,
-    maxLearners: 1,
-    watchProgressNotifyIntervalMs: 600_000,
-    compactionBatchLimit: 1000,
-    compactionSleepMs: 2,
-    autoCompaction: { mode: "off" },
-    warningApplyMs: 100,
     walTuning: { segmentSizeBytes: 64 * 1024 },
   };
 }

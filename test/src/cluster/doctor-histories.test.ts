@@ -8,18 +8,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { bin, EtcdProcess, endAll, eventually, freePorts, runProgram } from "../harness/index.ts";
+import { bin, EtcdProcess, endAll, etcdctl, eventually, freePorts, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
 after(endAll);
 
 const lostValue = "a write that the survivor lacks";
-
-async function etcdctl(endpoint: string, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runProgram(bin("etcdctl"), ["--endpoints", endpoint, ...args]);
-  assert.equal(code, 0, stderr);
-  return stdout;
-}
 
 /** Returns three members with `--join`, each with a relative `--wal-dir` and a space in its `--data-dir`. */
 async function membersIn(directory: string) {
@@ -49,8 +43,8 @@ async function waitingMajority(t: TestContext) {
   const first = members.map((one) => one.start());
   await Promise.all(first.map((one) => one.serving()));
   await first[0]!.stop();
-  await eventually("the majority commits", () => etcdctl(majority[0]!.clientUrl, "put", "key", lostValue));
-  await eventually("both have the write", () => etcdctl(majority[1]!.clientUrl, "get", "key"));
+  await eventually("the majority commits", () => etcdctl.at(majority[0]!.clientUrl).output("put", "key", lostValue));
+  await eventually("both have the write", () => etcdctl.at(majority[1]!.clientUrl).output("get", "key"));
   await Promise.all(first.slice(1).map((one) => one.kill("SIGKILL")));
 
   await runProgram(bin("etcdutl"), ["recover-quorum", "--data-dir", survivor.dataDir]);
@@ -81,7 +75,7 @@ test("pasting all of doctor's lines saves the history of each waiting member, an
   for (const file of files) assert.ok(readFileSync(join(directory, file)).includes(lostValue));
 
   await Promise.all(waiting.map((one) => one.serving()));
-  assert.equal(await etcdctl(endpoint, "get", "key", "--consistency=s"), "");
+  assert.equal(await etcdctl.at(endpoint).output("get", "key", "--consistency=s"), "");
   await Promise.all([recovered, ...waiting].map((one) => one.stop()));
 });
 
@@ -94,6 +88,6 @@ test("doctor's alternative keeps the history of the waiting members", async (t) 
   await paste(report.match(/(?<=^ {4}# )etcdutl .*/gm)!, directory);
 
   await Promise.all(waiting.map((one) => one.serving()));
-  assert.equal(await etcdctl(endpoint, "get", "key"), `key\n${lostValue}\n`);
+  assert.equal(await etcdctl.at(endpoint).output("get", "key"), `key\n${lostValue}\n`);
   await Promise.all(waiting.map((one) => one.stop()));
 });

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { bin, EtcdProcess, endAll, eventually, freePorts, runProgram } from "../harness/index.ts";
+import { bin, EtcdProcess, endAll, etcdctl, etcdutl, eventually, freePorts, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
 after(endAll);
@@ -29,12 +29,7 @@ async function nodesIn(directory: string, count: number): Promise<Node[]> {
   });
 }
 
-async function etcdctl({ clientUrl }: Node, ...args: string[]): Promise<string> {
-  const flags = ["--endpoints", clientUrl, "--command-timeout=15s"];
-  const { code, stdout, stderr } = await runProgram(bin("etcdctl"), [...flags, ...args]);
-  assert.equal(code, 0, stderr);
-  return stdout;
-}
+const ctl = etcdctl.with("--command-timeout=15s");
 
 /** Resolves once the log of one of the processes contains `text`. */
 function mentions(processes: readonly EtcdProcess[], text: string): Promise<true> {
@@ -47,13 +42,13 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];
   const processes = nodes.map((node) => node.start(...flags));
   await Promise.all(processes.map((one) => one.serving()));
-  await etcdctl(nodes[0], "put", "key", "value");
+  await ctl.at(nodes[0].clientUrl).output("put", "key", "value");
 
   await processes[2]!.stop();
   rmSync(nodes[2].dataDir, { recursive: true });
   processes[2] = nodes[2].start(...flags);
   await processes[2].serving();
-  assert.equal(await etcdctl(nodes[2], "get", "key", "--consistency=s"), "key\nvalue\n");
+  assert.equal(await ctl.at(nodes[2].clientUrl).output("get", "key", "--consistency=s"), "key\nvalue\n");
 
   await Promise.all(processes.map((one) => one.kill("SIGKILL")));
   // Start m1 before the recovery of m0, so that m1 learns of its removal while it is looking for a leader.
@@ -70,7 +65,7 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   const survivor = nodes[0].start(...flags, "--audit-log", audit);
   await returning.serving();
   assert.ok(readdirSync(nodes[1].dataDir).some((name) => name.startsWith("removed-")));
-  assert.equal(await etcdctl(nodes[1], "get", "key", "--consistency=s"), "key\nvalue\n");
+  assert.equal(await ctl.at(nodes[1].clientUrl).output("get", "key", "--consistency=s"), "key\nvalue\n");
   await Promise.all([returning.stop(), survivor.stop()]);
   assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
 });
@@ -78,11 +73,6 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
 test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and rejoin --keep-data stops that cluster instead", async (t) => {
   const directory = freshDirectory(t);
   const [first, second, drill, copy, joiner] = (await nodesIn(directory, 5)) as [Node, Node, Node, Node, Node];
-  const etcdutl = async (command: string, { dataDir }: Node, ...args: string[]) => {
-    const { code, stdout, stderr } = await runProgram(bin("etcdutl"), [command, "--data-dir", dataDir, ...args]);
-    assert.equal(code, 0, stderr);
-    return stdout;
-  };
 
   mkdirSync(join(directory, "witness"));
   const peers = ["--join", `${first.peerUrl},${second.peerUrl}`, "--bootstrap-expect", "2"];
@@ -94,7 +84,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   await kill(pair);
 
   for (const { dataDir } of [drill, copy]) cpSync(first.dataDir, dataDir, { recursive: true });
-  await etcdutl("recover-quorum", drill, "--drill");
+  await etcdutl.output("recover-quorum --data-dir", drill.dataDir, "--drill");
   const practice = drill.start();
   await practice.serving();
   await practice.stop();
@@ -102,37 +92,41 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   pair = startPair();
   await Promise.all(pair.map((one) => one.serving()));
   for (const command of ["put key kept", "user add root:secret", "user grant-role root root", "auth enable"])
-    await etcdctl(first, ...command.split(" "));
+    await ctl.at(first.clientUrl).output(command);
   await kill(pair);
 
-  await etcdutl("recover-quorum", copy);
+  await etcdutl.output("recover-quorum --data-dir", copy.dataDir);
   const survivor = copy.start();
   await survivor.serving();
-  await etcdctl(
-    copy,
-    "member",
-    "update",
-    /^\w+/.exec(await etcdctl(copy, "member", "list"))![0],
-    `--peer-urls=${copy.peerUrl}`,
-  );
+  await ctl
+    .at(copy.clientUrl)
+    .output(
+      "member",
+      "update",
+      /^\w+/.exec(await ctl.at(copy.clientUrl).output("member", "list"))![0],
+      `--peer-urls=${copy.peerUrl}`,
+    );
   const added = joiner.start("--join", copy.peerUrl);
   await mentions([survivor], '"action":"promote"');
-  await etcdctl(joiner, "put", "key", "abandoned");
+  await ctl.at(joiner.clientUrl).output("put", "key", "abandoned");
   await kill([survivor, added]);
 
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
   for (const node of [first, second])
-    assert.match(await etcdutl("rejoin", node, "--keep-data"), /needs a majority.* the same history/);
+    assert.match(
+      await etcdutl.output("rejoin --data-dir", node.dataDir, "--keep-data"),
+      /needs a majority.* the same history/,
+    );
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
-  assert.equal(await etcdctl(first, "--user=root:secret", "get", "key"), "key\nkept\n");
+  assert.equal(await ctl.at(first.clientUrl).output("--user=root:secret", "get", "key"), "key\nkept\n");
   assert.match(await (await fetch(`${first.clientUrl}/readyz`)).text(), /failed: etcdserver: writes are paused/);
   await Promise.all(pair.map((one) => one.logged("writes have resumed")));
 
   const abandoned = [copy.start(), joiner.start("--join", copy.peerUrl)];
   for (const one of abandoned) await mentions([one], '"code":"abandoned"');
-  await etcdctl(second, "--user=root:secret", "put", "key", "later");
+  await ctl.at(second.clientUrl).output("--user=root:secret", "put", "key", "later");
   await kill([...pair, ...abandoned]);
 });
 
@@ -145,7 +139,7 @@ test("with authentication on and no peer mTLS, a member can join only with --joi
   assert.equal((await fetch(`${first.peerUrl}/cluster/join`, fromBrowser)).status, 403);
   assert.equal((await fetch(`${first.peerUrl}/cluster/join`, { method: "POST", body: "[" })).status, 400);
   for (const command of ["user add root:secret", "user grant-role root root", "auth enable"])
-    await etcdctl(first, ...command.split(" "));
+    await ctl.at(first.clientUrl).output(command);
   const refused = second.start("--join", first.peerUrl);
   assert.equal((await refused.exited).code, 1);
   assert.match(refused.stderr, /need peer mTLS or --join-token-file/);
@@ -156,7 +150,7 @@ test("with authentication on and no peer mTLS, a member can join only with --joi
   server = first.start(...token);
   const joiner = second.start("--join", first.peerUrl, ...token);
   await joiner.serving();
-  assert.match(await etcdctl(first, "--user=root:secret", "member", "list"), /started, m1,/);
+  assert.match(await ctl.at(first.clientUrl).output("--user=root:secret", "member", "list"), /started, m1,/);
   await Promise.all([joiner.stop(), server.stop()]);
 });
 
@@ -169,9 +163,9 @@ test("a member restored as its own cluster waits for an operator, and rejoins af
 
   const { dataDir, peerUrl, clientUrl } = nodes[0];
   const snapshot = join(directory, "snapshot.db");
-  await etcdctl(nodes[0], "snapshot", "save", snapshot);
+  await ctl.at(nodes[0].clientUrl).output("snapshot", "save", snapshot);
   await processes[0]!.stop();
-  await etcdctl(nodes[1], "put", "key", "later");
+  await ctl.at(nodes[1].clientUrl).output("put", "key", "later");
   rmSync(dataDir, { recursive: true });
   const alone = ["--name=m0", `--initial-cluster=m0=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`];
   await runProgram(bin("etcdutl"), ["snapshot", "restore", snapshot, "--data-dir", dataDir, ...alone]);
@@ -186,7 +180,7 @@ test("a member restored as its own cluster waits for an operator, and rejoins af
   const [program, ...args] = JSON.parse(await readiness.text()).waiting.command.split(" ");
   assert.match((await runProgram(bin(program), args)).stdout, /joins as a new member/);
   await processes[0].serving();
-  assert.equal(await etcdctl(nodes[0], "get", "key", "--consistency=s"), "key\nlater\n");
+  assert.equal(await ctl.at(nodes[0].clientUrl).output("get", "key", "--consistency=s"), "key\nlater\n");
 
   const pages = await Promise.all(nodes.map(async (node) => (await fetch(`${node.clientUrl}/metrics`)).text()));
   assert.match(pages.join(""), /^etcd_ts_automatic_actions_total\{action="replace",result="ok"\} 1$/m);

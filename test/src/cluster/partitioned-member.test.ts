@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { openArena } from "../chaos/index.ts";
-import { EtcdClient, eventually, ProcessCluster, runProgram, skipWithout } from "../harness/index.ts";
+import { EtcdClient, eventually, goEtcdctl, ProcessCluster, runProgram, skipWithout } from "../harness/index.ts";
 
 const arena = openArena("simulated");
 let cluster: ProcessCluster;
@@ -45,11 +45,11 @@ test("grpc-js with round robin retries each refused write at another member", as
 });
 
 test("Go's etcdctl with all endpoints writes and reads", { skip: skipWithout("etcdctl") }, async () => {
-  const etcdctl = (...args: string[]) => runProgram("etcdctl", ["--endpoints", cluster.endpoints, ...args]);
+  const ctl = goEtcdctl.at(cluster.endpoints);
 
   for (let count = 0; count < 9; count++) {
-    assert.equal((await etcdctl("put", "go", "value")).stdout, "OK\n");
-    assert.equal((await etcdctl("get", "go")).stdout, "go\nvalue\n");
+    assert.equal((await ctl.run("put", "go", "value")).stdout, "OK\n");
+    assert.equal((await ctl.run("get", "go")).stdout, "go\nvalue\n");
   }
   assert.equal(await versionOf("go"), 9);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { bin, type ClusterMember, endAll, eventually, ProcessCluster, runProgram } from "../harness/index.ts";
+import { bin, type ClusterMember, endAll, etcdctl, eventually, ProcessCluster, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
 after(endAll);
@@ -86,14 +86,14 @@ test("doctor prints the one command that replaces a cluster which began empty wi
   const url = `file://${freshDirectory(t)}`;
   const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`] });
   const [member] = members;
-  const etcdctl = (...words: string[]) => runProgram(bin("etcdctl"), ["--endpoints", member.endpoint, ...words]);
+  const ctl = etcdctl.at(member);
   await uploaded(url, 2);
   await member.process!.stop();
   rmSync(member.dataDir, { recursive: true });
   await cluster.run(member);
 
   const advice = /^ +etcdutl recover --data-dir \S+ (--keep backup --timeline \S+)/m;
-  const flags = await eventually("doctor advises it", async () => advice.exec((await etcdctl("doctor")).stdout)?.[1]);
+  const flags = await eventually("doctor advises it", async () => advice.exec((await ctl.run("doctor")).stdout)?.[1]);
   await member.process!.stop();
   const listing = await recover(member);
   assert.match(listing, /in the backup: revision 1,.*in the backup: revision 2,.*HAS ANOTHER HISTORY/s);
@@ -103,7 +103,7 @@ test("doctor prints the one command that replaces a cluster which began empty wi
   await cluster.run(member);
 
   assert.ok(await has(member, "old"));
-  const isDefault = async () => (await etcdctl("snapshot", "backup-status")).code === 0 || undefined;
+  const isDefault = async () => (await ctl.run("snapshot", "backup-status")).code === 0 || undefined;
   await eventually("its timeline is the default", isDefault);
 });
 

@@ -6,22 +6,24 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { runInProcess } from "@etcd-ts/ctl/testing";
-import { bin, eventually, ProcessCluster, type ServerOptions, ServerProcess } from "../harness/index.ts";
+import {
+  bin,
+  eventually,
+  inProcessEtcdctl,
+  ProcessCluster,
+  type ServerOptions,
+  ServerProcess,
+} from "../harness/index.ts";
 import { freshDirectory, runPage } from "../process/index.ts";
 
 const binary = bin("etcd");
 const readOnly = /the cluster is a read-only replica/;
 
-async function ctl(endpoints: string, line: string): Promise<string> {
-  const args = ["--endpoints", endpoints, "--command-timeout=30s", ...line.split(" ")];
-  const { stdout, stderr } = await runInProcess({ args });
-  return Buffer.from(stdout).toString() + stderr;
-}
+const ctl = inProcessEtcdctl.with("--command-timeout=30s");
 
 function printed(endpoints: string, line: string, pattern: RegExp): Promise<boolean> {
   return eventually(`${line} prints ${pattern}`, async () => {
-    assert.match(await ctl(endpoints, line), pattern);
+    assert.match(await ctl.at(endpoints).text(line), pattern);
     return true;
   });
 }
@@ -46,8 +48,8 @@ test("the runbooks for rollback and failover print the documented output, and a 
   const adapt = (command: string) => command.replace("file:///var/backups/etcd", url);
   const at = ({ endpoint }: ServerProcess) => ({ cwd, adapt, env: { ETCDCTL_ENDPOINTS: endpoint } });
   await runPage("data-tools.md", { heading: "Undo a delete", ...at(primary) });
-  assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
-  assert.match(await ctl(replica.endpoint, "snapshot backup-status"), /: failing\n.*until it is promoted/s);
+  assert.match(await ctl.at(primary.endpoint).text("replica promote"), /not a replica/);
+  assert.match(await ctl.at(replica.endpoint).text("snapshot backup-status"), /: failing\n.*until it is promoted/s);
   await primary.stop();
   await printed(replica.endpoint, "replica status", /revision: 7/);
   // This watch resumes from a revision that the primary never archived. After the promotion it must fail as compacted.
@@ -64,8 +66,11 @@ test("the runbooks for rollback and failover print the documented output, and a 
   await printed(replica.endpoint, `rollback /app/ --to-revision 1000000008 --from ${url}`, /Nothing to roll back/);
   const next = await start(t, ["--replica-of", url]);
   await printed(next.endpoint, "get /app/color", /green/);
-  assert.match(await ctl(next.endpoint, "put k v"), readOnly);
-  assert.match(await ctl(replica.endpoint, `rollback /app/ --to-revision 2 --from ${url}`), /1 updated, 1 deleted/);
+  assert.match(await ctl.at(next.endpoint).text("put k v"), readOnly);
+  assert.match(
+    await ctl.at(replica.endpoint).text(`rollback /app/ --to-revision 2 --from ${url}`),
+    /1 updated, 1 deleted/,
+  );
   const restore = ["snapshot", "restore", url, "--to-revision", "2", "--data-dir", join(cwd, "restored")];
   const { stderr } = await promisify(execFile)(`${binary}utl`, restore);
   assert.match(stderr, /warning: the archive reaches revision 10000000\d\d, so the restored cluster reuses revisions/);
@@ -78,7 +83,7 @@ test("a three-member replica follows an encrypted archive, refuses gRPC, JSON an
   const key = ["--backup-key-file", join(folder, "key")];
   const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms", "--bcrypt-cost", "4", ...key]);
   await fetch(`http://${primary.endpoint}/v2/keys/old?value=1`, { method: "PUT" });
-  await ctl(primary.endpoint, "put k 1");
+  await ctl.at(primary.endpoint).text("put k 1");
   const keyless = await spawn(t, { flags: ["--replica-of", url] });
   const cluster = await ProcessCluster.start(3, { flags: ["--replica-of", url, "--modules", ...key] });
   t.after(() => cluster.stop());
@@ -98,7 +103,7 @@ test("a three-member replica follows an encrypted archive, refuses gRPC, JSON an
     "lock l true",
     "quota set p --max-keys 1",
   ])
-    assert.match(await ctl(endpoints, line), readOnly, line);
+    assert.match(await ctl.at(endpoints).text(line), readOnly, line);
   const request = async (method: string, path: string, body: string) =>
     (
       await fetch(`http://${endpoints.split(",")[0]}${path}`, {
@@ -117,7 +122,7 @@ test("a three-member replica follows an encrypted archive, refuses gRPC, JSON an
 
   const leader = await cluster.leader();
   for (const line of ["user add root:secret", "auth enable", "--user root:secret put k 3"])
-    await ctl(primary.endpoint, line);
+    await ctl.at(primary.endpoint).text(line);
   await primary.stop();
   await leader.process?.kill("SIGKILL");
   await printed(endpoints, "replica status", /user name is empty/);
@@ -125,5 +130,5 @@ test("a three-member replica follows an encrypted archive, refuses gRPC, JSON an
   await printed(endpoints, "--user root:secret put k 4", /^OK/);
   await cluster.run(leader);
   await printed(`127.0.0.1:${leader.ports[0]}`, "--user root:secret put k 5", /^OK/);
-  assert.match(await ctl(endpoints, "--user root:secret replica status"), /^state: promoted/);
+  assert.match(await ctl.at(endpoints).text("--user root:secret replica status"), /^state: promoted/);
 });

@@ -1,13 +1,9 @@
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { promisify } from "node:util";
-import { bin, EtcdClient, ServerProcess } from "../harness/index.ts";
-
-const etcdutl = (...args: string[]) => promisify(execFile)(bin("etcdutl"), args);
+import { bin, EtcdClient, etcdutl, ServerProcess } from "../harness/index.ts";
 
 test("etcdutl export --snapshot of a killed member includes the writes that are only in its WAL", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-export-"));
@@ -33,8 +29,8 @@ test("etcdutl export --snapshot of a killed member includes the writes that are 
   cpSync(earlier, store, { recursive: true });
 
   const save = async (...flags: string[]) => {
-    await etcdutl("export", "--data-dir", dataDir, "--snapshot", snapshot, ...flags);
-    const { stdout, stderr } = await etcdutl("snapshot", "status", snapshot, "-w", "json");
+    await etcdutl.output("export", "--data-dir", dataDir, "--snapshot", snapshot, ...flags);
+    const { stdout, stderr } = await etcdutl.run("snapshot", "status", snapshot, "-w", "json");
     const { revision, totalKey } = JSON.parse(stdout);
     return { revision, totalKey, stderr };
   };

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { bin, EtcdProcess, freePorts, runProgram, skipWithout } from "../harness/index.ts";
+import { bin, EtcdProcess, etcdctl, freePorts, runProgram, skipWithout } from "../harness/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 
 const skip = skipWithout("openssl");
@@ -47,9 +47,9 @@ test("the v2 command etcdctl cluster-health presents the client certificate to e
 
 test("top reads the metrics over TLS from an endpoint without a scheme", { skip }, async () => {
   const tls = ["--cacert", pem("ca"), "--cert", pem("client"), "--key", pem("client-key")];
-  const etcdctl = (...args: string[]) => runProgram(bin("etcdctl"), ["--endpoints", endpoint, ...tls, ...args]);
-  for (const key of ["a", "b", "c"]) await etcdctl("put", key, "value");
+  const ctl = etcdctl.at(endpoint).with(...tls);
+  for (const key of ["a", "b", "c"]) await ctl.run("put", key, "value");
 
-  const { stdout } = await etcdctl("top", "--once", "--interval", "50ms");
+  const { stdout } = await ctl.run("top", "--once", "--interval", "50ms");
   assert.match(stdout, new RegExp(`│ ${endpoint} │.* 3 │`));
 });

@@ -3,28 +3,22 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { runInProcess } from "@etcd-ts/ctl/testing";
 import { PutRequest, RangeRequest, RequestOp, WatchCreateRequest, type WatchRequest } from "@etcd-ts/proto";
 import {
   bin,
   type ClusterMember,
+  etcdutl,
   eventually,
+  inProcessEtcdctl,
   ProcessCluster,
-  runProgram,
   ServerProcess,
   skipWithout,
 } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
-const etcdutl = (...args: string[]) => runProgram(process.execPath, [bin("etcdutl"), ...args]);
 const endpointOf = ({ process }: ClusterMember): string => process!.endpoint;
 
-/** Runs a command line, and returns its output followed by its errors. */
-async function etcdctl(endpoint: string, line: string): Promise<string> {
-  const args = ["--endpoints", endpoint, "--command-timeout", "20s", ...line.split(" ")];
-  const { stdout, stderr } = await runInProcess({ args });
-  return new TextDecoder().decode(stdout) + stderr;
-}
+const ctl = inProcessEtcdctl.with("--command-timeout=20s");
 
 test("top counts the watches of all members; a Go etcd learner blocks new quotas, and catches up only once quotas are deleted", {
   skip: skipWithout("etcd"),
@@ -36,30 +30,33 @@ test("top counts the watches of all members; a Go etcd learner blocks new quotas
   const flags = ["--compat", "3.4", "--log-level", "warn"];
   await Promise.all(cluster.members.map((member) => cluster.run(member, "new", { flags })));
   const [first, second] = cluster.members.map(endpointOf) as [string, string];
-  assert.match(await etcdctl(first, "quota set a --max-keys 1"), /MAX KEYS/);
-  assert.equal(await etcdctl(second, "put a1 x"), "OK\n");
-  assert.match(await etcdctl(second, "put a2 x"), /quota exceeded: prefix "a" uses 1 of 1 keys/);
+  assert.match(await ctl.at(first).text("quota set a --max-keys 1"), /MAX KEYS/);
+  assert.equal(await ctl.at(second).text("put a1 x"), "OK\n");
+  assert.match(await ctl.at(second).text("put a2 x"), /quota exceeded: prefix "a" uses 1 of 1 keys/);
   using watcher = new EtcdClient({ endpoints: second });
   const stream = watcher.stream(services.Watch.Watch);
   void stream.send({ createRequest: watchOf("a") });
   await stream.next();
   // Expect two watches: the one that `top` opens on the first member, and the one created above on the second.
   await eventually("top shows both watches", async () =>
-    /address │ 127\.0\.0\.1 │.* 2 │/.test(await etcdctl(first, "top --once")) ? true : undefined,
+    /address │ 127\.0\.0\.1 │.* 2 │/.test(await ctl.at(first).text("top --once")) ? true : undefined,
   );
 
   const go = await cluster.plan("go");
   await eventually("the learner is added", async () =>
-    /added/.test(await etcdctl(first, `member add go --learner --peer-urls ${go.peerUrl}`)) ? true : undefined,
+    /added/.test(await ctl.at(first).text(`member add go --learner --peer-urls ${go.peerUrl}`)) ? true : undefined,
   );
-  assert.match(await etcdctl(first, "quota set b --max-keys 1"), /not capable: member \w+ has not connected yet/);
+  assert.match(await ctl.at(first).text("quota set b --max-keys 1"), /not capable: member \w+ has not connected yet/);
   await cluster.spawn(go, "existing", { binary: "etcd" });
   const leader = (await cluster.leader()).process!;
   await eventually("the leader ignores it", async () => leader.output.includes("cannot enforce quotas") || undefined);
-  assert.match(await etcdctl(leader.endpoint, "rate-limit set x --reads 1"), /not capable: member .* runs Go etcd 3\./);
-  assert.equal(await etcdctl(first, "quota delete a"), "Quota of a deleted\n");
+  assert.match(
+    await ctl.at(leader.endpoint).text("rate-limit set x --reads 1"),
+    /not capable: member .* runs Go etcd 3\./,
+  );
+  assert.equal(await ctl.at(first).text("quota delete a"), "Quota of a deleted\n");
   const keys = await eventually("it catches up", async () => {
-    const found = await etcdctl(endpointOf(go), "get a --prefix --consistency s --command-timeout 1s");
+    const found = await ctl.at(endpointOf(go)).text("get a --prefix --consistency s --command-timeout 1s");
     return found.startsWith("a1") ? found : undefined;
   });
   assert.equal(keys, "a1\nx\n");
@@ -74,10 +71,10 @@ test("only root sets quotas; rate limits apply to gRPC, JSON and v2; both surviv
     return started;
   };
   let server = await start("first");
-  const as = (user: string, line: string) => etcdctl(server.endpoint, `--user ${user}:pw ${line}`);
+  const as = (user: string, line: string) => ctl.at(server.endpoint).text(`--user ${user}:pw ${line}`);
   const setUp = ["user add root:pw", "user add alice:pw", "role add a", "role grant-permission a readwrite a --prefix"];
   for (const line of [...setUp, "user grant-role root root", "user grant-role alice a", "auth enable"])
-    assert.doesNotMatch(await etcdctl(server.endpoint, line), /Error/);
+    assert.doesNotMatch(await ctl.at(server.endpoint).text(line), /Error/);
   for (const line of ["quota set a --max-keys 9", "rate-limit list", "rate-limit delete default", "usage"])
     assert.equal(await as("alice", line), "Error: etcdserver: permission denied\n");
   assert.match(await as("alice", "usage a"), /total of a/);
@@ -105,12 +102,12 @@ test("only root sets quotas; rate limits apply to gRPC, JSON and v2; both surviv
   const file = join(folder, "saved.db");
   const restored = join(folder, "second");
   await as("root", `snapshot save ${file}`);
-  assert.equal((await etcdutl("snapshot", "restore", file, "--data-dir", restored)).code, 0);
+  assert.equal((await etcdutl.run("snapshot", "restore", file, "--data-dir", restored)).code, 0);
   server = await start("second");
   assert.equal(await rules(), before);
   assert.match(await as("root", `put ab ${"x".repeat(50)}`), /uses 2001 of 2048 bytes, and the request adds 52/);
   await server.stop();
-  const { stderr } = await etcdutl("export", "--data-dir", restored);
+  const { stderr } = await etcdutl.run("export", "--data-dir", restored);
   assert.match(
     stderr,
     /dropped the quota of prefix "a"\ndropped the rate limit "default"\ndropped the rate limit "user:root"/,

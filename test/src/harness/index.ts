@@ -1,8 +1,9 @@
 export { SeededRandom } from "@etcd-ts/raft/testing";
 export { createArtifactsFolder } from "./artifacts.ts";
 export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
+export { etcdctl, etcdutl, goEtcdctl, inProcessEtcdctl } from "./command-line.ts";
 export { CountedWriters, type WriteCounts } from "./counted-writers.ts";
-export { enableAuth } from "./enable-auth.ts";
+export { enableAuth, sendAuthSetup } from "./enable-auth.ts";
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
 export { EtcdProcess, type LogLine } from "./etcd-process.ts";
 export { eventually } from "./eventually.ts";

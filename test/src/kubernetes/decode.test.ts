@@ -2,7 +2,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { bin, kubeApiServer, type Message, Program, runProgram, ServerProcess, skipWithout } from "../harness/index.ts";
+import {
+  bin,
+  etcdctl,
+  kubeApiServer,
+  type Message,
+  Program,
+  runProgram,
+  ServerProcess,
+  skipWithout,
+} from "../harness/index.ts";
 import { freshDirectory, makeCa, makeCert } from "../process/index.ts";
 import { ApiServer } from "./api-server.ts";
 import { sampleObjects } from "./sample-objects.ts";
@@ -20,7 +29,6 @@ async function outputOf([program = "", ...args]: readonly string[], input = ""):
 }
 
 const etcdctlLine = (...args: string[]) => [bin("etcdctl"), "--endpoints", server.endpoint, ...args];
-const etcdctl = (...args: string[]) => outputOf(etcdctlLine(...args));
 
 function kubectl(args: string, input = ""): Promise<string> {
   const options = ["--kubeconfig", apiServer.writeKubeconfig(), "--cache-dir", join(dir, "cache")];
@@ -35,7 +43,9 @@ function comparable(object: Message): unknown {
 }
 
 async function storedObjects(): Promise<Message[]> {
-  const output = await etcdctl("get", "/registry/", "--prefix", "--decode", "--show-secrets", "--print-value-only");
+  const output = await etcdctl
+    .at(server)
+    .output("get", "/registry/", "--prefix", "--decode", "--show-secrets", "--print-value-only");
   return JSON.parse(`[${output.replaceAll("\n}\n{", "},{")}]`);
 }
 
@@ -75,11 +85,13 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
   });
 
   test("get --decode prints neither Secret data nor control characters, and kubectl apply rejects a masked Secret", async () => {
-    await etcdctl("put", "plain\x1b[2J", "\x1b]0;title\x07");
-    const output = await etcdctl("get", "", "--prefix", "--decode");
+    await etcdctl.at(server).output("put", "plain\x1b[2J", "\x1b]0;title\x07");
+    const output = await etcdctl.at(server).output("get", "", "--prefix", "--decode");
     assert.doesNotMatch(output, /hunter2|aHVudGVyMg|(?!\n)\p{Cc}/u);
 
-    const masked = await etcdctl("get", "/registry/secrets/default/web", "--decode", "--print-value-only");
+    const masked = await etcdctl
+      .at(server)
+      .output("get", "/registry/secrets/default/web", "--decode", "--print-value-only");
     await assert.rejects(kubectl("apply -f -", masked), /illegal base64/);
   });
 
@@ -87,19 +99,19 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
     const specOf = async () => JSON.parse(await kubectl("get deployment web -o json")).spec;
     const original = await specOf();
     const snapshot = join(dir, "nightly.db");
-    await etcdctl("snapshot", "save", snapshot);
+    await etcdctl.at(server).output("snapshot", "save", snapshot);
     await kubectl("delete deployment web");
     await assert.rejects(specOf(), /NotFound/);
 
     await kubectl(
       "apply -f -",
-      await etcdctl("get", deploymentKey, "--from", snapshot, "--decode", "--print-value-only"),
+      await etcdctl.at(server).output("get", deploymentKey, "--from", snapshot, "--decode", "--print-value-only"),
     );
     assert.deepEqual(await specOf(), original);
   });
 
   test("watch --decode and history --decode show the new replica count of a scaled Deployment", async () => {
-    const { header } = JSON.parse(await etcdctl("get", deploymentKey, "-w", "json"));
+    const { header } = JSON.parse(await etcdctl.at(server).output("get", deploymentKey, "-w", "json"));
     const watch = new Program(etcdctlLine("watch", deploymentKey, "--decode", `--rev=${header.revision + 1}`));
     try {
       await kubectl("scale deployment web --replicas=3");
@@ -108,6 +120,9 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
       await watch.kill();
     }
 
-    assert.match(await etcdctl("history", deploymentKey, "--decode"), /\tPUT\t2\n\{.*"replicas": 3,/s);
+    assert.match(
+      await etcdctl.at(server).output("history", deploymentKey, "--decode"),
+      /\tPUT\t2\n\{.*"replicas": 3,/s,
+    );
   });
 });

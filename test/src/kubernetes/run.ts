@@ -17,6 +17,7 @@ import {
   kubeApiServer,
   ProcessCluster,
   SeededRandom,
+  sendAuthSetup,
 } from "../harness/index.ts";
 import { buildRelease, releasedCommits, workingTree } from "../upgrade/index.ts";
 import { ApiServer } from "./api-server.ts";
@@ -65,7 +66,8 @@ async function upgradeUnderLoad({ dir, defer, print }: CheckContext, random: See
   const etcdctl = etcdctlAsRoot(dir);
   defer(() => cluster.stop());
   await cluster.runAll({ binary: join(release.root, "bin/etcd") });
-  await enableAuth(cluster.member("m1"), etcdctl);
+  // kube-apiserver needs the role root to compact.
+  await sendAuthSetup(cluster.member("m1").client, [{ name: "root" }, { name: "kube-apiserver" }]);
 
   const apiServer = new ApiServer(dir);
   await apiServer.start(cluster.members.map(({ clientUrl }) => clientUrl));
@@ -91,19 +93,6 @@ async function upgradeUnderLoad({ dir, defer, print }: CheckContext, random: See
   await apiServer.waitUntilReady();
   const hash = await compareMembers(cluster, { etcdctl, names: await load.expectNothingLost() });
   return `${load.acknowledged} acknowledged writes, none lost; ${load.failed} failed; hash ${hash} on all members`;
-}
-
-/**
- * Enables authentication with two users that log in by certificate common name. kube-apiserver needs the root role to
- * compact.
- */
-async function enableAuth(member: ClusterMember, etcdctl: Etcdctl): Promise<void> {
-  await etcdctl(member, ["role", "add", "root"]);
-  for (const user of ["root", "kube-apiserver"]) {
-    await etcdctl(member, ["user", "add", user, "--no-password"]);
-    await etcdctl(member, ["user", "grant-role", user, "root"]);
-  }
-  await etcdctl(member, ["auth", "enable"]);
 }
 
 async function corruptAndRebuild(

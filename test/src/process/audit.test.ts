@@ -9,9 +9,16 @@ import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { runInProcess } from "@etcd-ts/ctl/testing";
 import { quorumProbe, RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
-import { bin, type ClusterMember, eventually, ProcessCluster, ServerProcess, skipWithout } from "../harness/index.ts";
+import {
+  bin,
+  type ClusterMember,
+  eventually,
+  inProcessEtcdctl,
+  ProcessCluster,
+  ServerProcess,
+  skipWithout,
+} from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { runPage } from "./run-page.ts";
 import { freshDirectory } from "./start-member.ts";
@@ -34,11 +41,6 @@ const linesOf = (text: string) =>
     .map((line) => JSON.parse(line) as Line);
 const summaryOf = ({ user, api, method, keys = [], result }: Line) =>
   [user || "-", api, method.replace(/^.*\./, ""), ...keys.map(({ op, key }) => `${op}:${key}`), result].join(" ");
-
-async function ctl(endpoint: string, line: string): Promise<string> {
-  const { stdout, stderr } = await runInProcess({ args: ["--endpoints", endpoint, ...line.split(" ")] });
-  return Buffer.from(stdout).toString() + stderr;
-}
 
 async function start(t: TestContext, flags: readonly string[]): Promise<ServerProcess> {
   const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4", ...flags] });
@@ -65,8 +67,8 @@ test("gRPC, JSON and v2 writes and denied requests are written to the audit log,
   await http("PUT", "/v2/keys/caf%C3%A9", "value=SECRET");
   await http("PUT", "/v2/keys/caf%C3%A9?prevValue=SECRET2", "value=SECRET");
   await http("POST", "/v2/keys/queue", "value=SECRET");
-  await ctl(endpoint, "get /config/color");
-  await ctl(endpoint, "lease grant 60");
+  await inProcessEtcdctl.at(endpoint).text("get /config/color");
+  await inProcessEtcdctl.at(endpoint).text("lease grant 60");
   await http("POST", "/v3/lock/lock", JSON.stringify({ name: btoa("l") }));
   assert.deepEqual(
     newLines().map((line) => line.replace(/(queue|:l)\/\w+/, "$1/N")),
@@ -82,11 +84,12 @@ test("gRPC, JSON and v2 writes and denied requests are written to the audit log,
     ],
   );
 
-  for (const line of ["user add root:SECRET", "user add eve:SECRET", "auth enable"]) await ctl(endpoint, line);
+  for (const line of ["user add root:SECRET", "user add eve:SECRET", "auth enable"])
+    await inProcessEtcdctl.at(endpoint).text(line);
   newLines();
-  await ctl(endpoint, "--user root:SECRET put k SECRET");
-  await ctl(endpoint, "--user eve:SECRET get k");
-  await ctl(endpoint, "--user eve:WRONGSECRET get k");
+  await inProcessEtcdctl.at(endpoint).text("--user root:SECRET put k SECRET");
+  await inProcessEtcdctl.at(endpoint).text("--user eve:SECRET get k");
+  await inProcessEtcdctl.at(endpoint).text("--user eve:WRONGSECRET get k");
   await http("PUT", "/v2/keys/k", "value=SECRET");
   const eve = new EtcdClient({ endpoints: endpoint, auth: { username: "eve", password: "SECRET" } });
   using detector = eve.as(undefined);
@@ -105,7 +108,10 @@ test("gRPC, JSON and v2 writes and denied requests are written to the audit log,
     "eve grpc Watch/Watch watch:k denied",
   ]);
   assert.doesNotMatch(textIn(cwd), new RegExp(`SECRET|${btoa("SECRET")}|"password"|hashed|token`));
-  assert.match(await ctl(endpoint, "--user root:SECRET history k --who"), /"SECRET"\t\S+Z\troot\t-\t127\.0\.0\.1\n$/);
+  assert.match(
+    await inProcessEtcdctl.at(endpoint).text("--user root:SECRET history k --who"),
+    /"SECRET"\t\S+Z\troot\t-\t127\.0\.0\.1\n$/,
+  );
 });
 
 test("history --who finds the audit record of a write whose transaction also reads a large range", async (t) => {
@@ -118,7 +124,7 @@ test("history --who finds the audit record of a write whose transaction also rea
   await (await post([range, { request_put: { key: "new", value: "v" } }])).text();
   await (await post([{ request_txn: { success: [range, { request_delete_range: { key: "gone" } }] } }])).text();
   for (const key of ["new", "gone"])
-    assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
+    assert.match(await inProcessEtcdctl.at(endpoint).text(`history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });
 
 test("history --who finds the audit record of a transaction that was applied but whose response was too large", async (t) => {
@@ -133,18 +139,18 @@ test("history --who finds the audit record of a transaction that was applied but
   const response = await fetch(`http://${endpoint}/v3/kv/txn?encoding=utf8`, { method: "POST", body });
   assert.match(await response.text(), /larger than max/);
   for (const key of ["big/first", "big/last"])
-    assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
+    assert.match(await inProcessEtcdctl.at(endpoint).text(`history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });
 
 test("the audit log can go to standard output, and includes reads with --audit-log-reads", async (t) => {
   const server = await start(t, ["--audit-log", "stdout", "--audit-log-reads"]);
-  await ctl(server.endpoint, "get k");
+  await inProcessEtcdctl.at(server.endpoint).text("get k");
   await eventually("the line is printed", async () => server.output.includes('[{"op":"get","key":"k"}]') || undefined);
   using client = new EtcdClient({ endpoints: server.endpoint });
   const stream = client.stream(services.KV.RangeStream);
   await stream.send(RangeRequest.create({ key: Buffer.from("streamed") }));
   await eventually("a stream has its key", async () => server.output.includes('"key":"streamed"') || undefined);
-  assert.match(await ctl(server.endpoint, "history k --who"), /--who needs an audit log/);
+  assert.match(await inProcessEtcdctl.at(server.endpoint).text("history k --who"), /--who needs an audit log/);
 });
 
 test("every acknowledged write has exactly one audit line, while leaders are killed and files are rotated", async (t) => {
@@ -186,17 +192,23 @@ test("every acknowledged write has exactly one audit line, while leaders are kil
   for (const [key, revision] of acknowledged) assert.deepEqual(revisionsOf.get(key), [revision], key.slice(0, 20));
   assert.ok(readdirSync(folder).length > 3, "files were rotated");
   for (const key of [...acknowledged.keys()].slice(0, 6))
-    assert.match(await ctl(cluster.endpoints.split(",")[0]!, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/);
+    assert.match(
+      await inProcessEtcdctl.at(cluster.endpoints.split(",")[0]!).text(`history ${key} --who`),
+      /Z\t-\t-\t127\.0\.0\.1\n$/,
+    );
   // `history --who` through the proxy searches the audit logs of all members, whichever member the proxy is connected
   // to.
   const proxy = await startProxy(["--endpoints", cluster.endpoints.split(",")[0]!, "--namespace", "tenant/"]);
   t.after(() => proxy.stop());
   for (const { client } of cluster.members)
     await eventually("a member responds", () => client.call("KV.Put", { key: Buffer.from("tenant/k") }));
-  assert.match(await ctl(proxy.endpoint, "history k --who"), /^(.*Z\t-\t-\t127\.0\.0\.1\n){3,}$/);
+  assert.match(await inProcessEtcdctl.at(proxy.endpoint).text("history k --who"), /^(.*Z\t-\t-\t127\.0\.0\.1\n){3,}$/);
   await cluster.members[2]!.process?.kill("SIGKILL");
   await cluster.leader();
-  assert.match(await ctl(proxy.endpoint, "history k --who"), /Warning: failed to search the audit log of member m3/);
+  assert.match(
+    await inProcessEtcdctl.at(proxy.endpoint).text("history k --who"),
+    /Warning: failed to search the audit log of member m3/,
+  );
   t.diagnostic(`${acknowledged.size} acknowledged writes`);
 });
 
@@ -225,7 +237,7 @@ for (const recipe of ["create", "nocreate", "copytruncate"])
     }
     isDone = true;
     await Promise.all(writers);
-    assert.match(await ctl(server.endpoint, "history k0 --who"), /Z\t-\t-\t127\.0\.0\.1\n$/);
+    assert.match(await inProcessEtcdctl.at(server.endpoint).text("history k0 --who"), /Z\t-\t-\t127\.0\.0\.1\n$/);
     await server.stop();
     const keys = linesOf(textIn(folder)).flatMap((line) => line.keys?.map(({ key }) => key) ?? []);
     assert.deepEqual([keys.length, new Set(keys).size], [count, count]);
@@ -238,10 +250,13 @@ test(
   async (t) => {
     const { endpoint } = await start(t, ["--audit-log", "/dev/full"]);
     const putV2 = async () => (await fetch(`http://${endpoint}/v2/keys/k?value=1`, { method: "PUT" })).text();
-    for (const output of await Promise.all([ctl(endpoint, "put first 1"), putV2()]))
+    for (const output of await Promise.all([inProcessEtcdctl.at(endpoint).text("put first 1"), putV2()]))
       assert.match(output, /cannot write its audit log/);
-    assert.match(await ctl(endpoint, "put second 1 --command-timeout=1s"), /request refused because/);
-    assert.equal(await ctl(endpoint, "get second"), "");
+    assert.match(
+      await inProcessEtcdctl.at(endpoint).text("put second 1 --command-timeout=1s"),
+      /request refused because/,
+    );
+    assert.equal(await inProcessEtcdctl.at(endpoint).text("get second"), "");
     const get = (path: string) => fetch(`http://${endpoint}${path}`);
     const paths = ["/readyz", "/health", "/readyz?exclude=audit_log", "/livez", "/health?serializable=true"];
     assert.deepEqual(await Promise.all(paths.map(async (path) => (await get(path)).status)), [503, 503, 200, 200, 200]);

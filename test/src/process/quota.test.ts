@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
+import { EtcdClient, endAll, goEtcdctl, runProgram, skipWithout } from "../harness/index.ts";
 import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
@@ -23,8 +23,8 @@ test("exceeding the quota raises NOSPACE, which blocks puts until it is disarmed
   assert.ok(written >= 4, `${written} puts fitted`);
   await assert.rejects(put("small", 1), noSpace);
   await assert.rejects(client.call("Lease.LeaseGrant", { TTL: 60 }), noSpace);
-  const ctl = (...args: string[]) => runProgram("etcdctl", ["--endpoints", endpoint, ...args]);
-  assert.match((await ctl("alarm", "list")).stdout, /^memberID:\d+ alarm:NOSPACE/);
+  const ctl = goEtcdctl.at(endpoint);
+  assert.match((await ctl.run("alarm", "list")).stdout, /^memberID:\d+ alarm:NOSPACE/);
   const health = await runProgram("curl", ["-sS", `http://${endpoint}/health`]);
   assert.equal(health.stdout.trim(), '{"health":"false","reason":"ALARM NOSPACE"}');
   const { header, kvs } = await client.call("KV.Range", { key: Buffer.from("filler") });
@@ -33,7 +33,7 @@ test("exceeding the quota raises NOSPACE, which blocks puts until it is disarmed
   await client.call("KV.Compact", { revision: String(Number(header.revision) + 1), physical: true });
   await client.call("Maintenance.Defragment", {});
   await assert.rejects(put("small", 1), noSpace);
-  assert.match((await ctl("alarm", "disarm")).stdout, /alarm:NOSPACE/);
+  assert.match((await ctl.run("alarm", "disarm")).stdout, /alarm:NOSPACE/);
   await put("small", 1);
   const told = etcd.log.filter(({ alarm }) => alarm === "NOSPACE").map(({ msg }) => msg);
   assert.deepEqual(told, ["alarm raised", "alarm disarmed"]);

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdProcess, endAll, type Finished, runProgram, skipWithout } from "../harness/index.ts";
+import { EtcdProcess, endAll, goEtcdctl, runProgram, skipWithout } from "../harness/index.ts";
 import { makeCa, makeCert, revokeCert } from "./make-certificates.ts";
 import { freshDirectory } from "./start-member.ts";
 
@@ -16,8 +16,7 @@ function tlsMember(dataDir: string, flags: readonly string[]): EtcdProcess {
   return new EtcdProcess(["--data-dir", dataDir, ...listen, "--listen-peer-urls", "http://127.0.0.1:0", ...flags]);
 }
 
-const etcdctl = (endpoint: string, args: readonly string[]): Promise<Finished> =>
-  runProgram("etcdctl", ["--endpoints", `https://${endpoint}`, "--dial-timeout", "3s", ...args]);
+const ctl = goEtcdctl.with("--dial-timeout=3s");
 
 test("with mutual TLS, a member serves gRPC and HTTP to clients with a certificate from the trusted CA, and refuses others", {
   skip: skipWithout("openssl", "curl", "etcdctl"),
@@ -34,10 +33,10 @@ test("with mutual TLS, a member serves gRPC and HTTP to clients with a certifica
   const as = (name: string, ca = "ca") => [
     ...["--cacert", file(`${ca}.pem`), "--cert", file(`${name}.pem`), "--key", file(`${name}-key.pem`)],
   ];
-  assert.equal((await etcdctl(endpoint, [...as("client"), "put", "a", "b"])).stdout, "OK\n");
-  assert.notEqual((await etcdctl(endpoint, [...as("intruder"), "get", "a"])).code, 0);
-  assert.notEqual((await etcdctl(endpoint, ["--cacert", file("ca.pem"), "get", "a"])).code, 0);
-  assert.notEqual((await etcdctl(endpoint, [...as("client", "stranger"), "get", "a"])).code, 0);
+  assert.equal((await ctl.at(`https://${endpoint}`).run(...as("client"), "put", "a", "b")).stdout, "OK\n");
+  assert.notEqual((await ctl.at(`https://${endpoint}`).run(...as("intruder"), "get", "a")).code, 0);
+  assert.notEqual((await ctl.at(`https://${endpoint}`).run("--cacert", file("ca.pem"), "get", "a")).code, 0);
+  assert.notEqual((await ctl.at(`https://${endpoint}`).run(...as("client", "stranger"), "get", "a")).code, 0);
   const health = `https://${endpoint}/health`;
   for (const [flag, version] of [
     ["--http1.1", "1.1"],
@@ -112,8 +111,8 @@ test("--auto-tls encrypts with a self-signed certificate", {
   const etcd = tlsMember(freshDirectory(t), ["--auto-tls"]);
   const endpoint = await etcd.serving();
   const trusting = ["--insecure-transport=false", "--insecure-skip-tls-verify"];
-  const put = await etcdctl(endpoint, [...trusting, "put", "a", "b"]);
+  const put = await ctl.at(`https://${endpoint}`).run(...trusting, "put", "a", "b");
   assert.equal(put.stdout, "OK\n", put.stderr);
-  assert.notEqual((await etcdctl(endpoint, ["get", "a"])).code, 0);
+  assert.notEqual((await ctl.at(`https://${endpoint}`).run("get", "a")).code, 0);
   await etcd.stop();
 });

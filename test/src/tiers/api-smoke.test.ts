@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient, op } from "@etcd-ts/client";
-import { bin, freePorts, EtcdClient as GrpcClient, runProgram, ServerProcess } from "../harness/index.ts";
+import { bin, etcdctl, freePorts, EtcdClient as GrpcClient, ServerProcess } from "../harness/index.ts";
 
 let server: ServerProcess;
 let urls: Record<"current" | "0.4" | "0.2", string>;
@@ -99,8 +99,8 @@ test("the client's watch receives a write that the client makes while holding a 
 });
 
 test("etcdctl puts and gets a key", async () => {
-  const etcdctl = (...args: string[]) => runProgram(bin("etcdctl"), ["--endpoints", urls.current, ...args]);
+  const ctl = etcdctl.at(urls.current);
 
-  assert.equal((await etcdctl("put", "ctl", "seven")).stdout, "OK\n");
-  assert.equal((await etcdctl("get", "ctl")).stdout, "ctl\nseven\n");
+  assert.equal((await ctl.run("put", "ctl", "seven")).stdout, "OK\n");
+  assert.equal((await ctl.run("get", "ctl")).stdout, "ctl\nseven\n");
 });

@@ -15,7 +15,7 @@ import {
   startJournalServer,
 } from "../harness/index.ts";
 import { type Release, workingTree } from "./releases.ts";
-import { compareMembers, enableAuth, logIn } from "./rolling-upgrade.ts";
+import { compareMembers, enableAuthWithRetries, logIn } from "./rolling-upgrade.ts";
 import { WriteLoad } from "./write-load.ts";
 
 /**
@@ -46,7 +46,7 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
   try {
     for (const name of ["s1", "s2", "s3"]) await run(await cluster.plan(name), release.root);
     const [first] = cluster.members as [ClusterMember];
-    await enableAuth(cluster);
+    await enableAuthWithRetries(cluster);
     const { ID: lease } = await first.client.call("Lease.LeaseGrant", { TTL: 3600 });
     load = new WriteLoad(cluster.members, lease);
     await load.expectProgress();

@@ -12,6 +12,7 @@ import {
   isOutage,
   type Message,
   ProcessCluster,
+  sendAuthSetup,
   snapshotsSentBy,
 } from "../harness/index.ts";
 import { type Build, type Release, upgraded } from "./releases.ts";
@@ -54,7 +55,7 @@ export async function checkRollingUpgrade(release: Release, feature: Feature = {
 
   try {
     await Promise.all(cluster.members.map((member) => supervisor.start(member, release)));
-    if (release.hasAuth) await enableAuth(cluster);
+    if (release.hasAuth) await enableAuthWithRetries(cluster);
     const { ID: lease } = await callWithRetries(cluster.members[0]!, "Lease.LeaseGrant", { TTL: 3600 });
 
     load = new WriteLoad(cluster.members, lease);
@@ -93,7 +94,7 @@ async function upgradeAndCompare(stage: Stage, { before, upgrade = upgradeThree,
   await load.stop();
   assert.deepEqual(await memberIds(), idsBefore, "a member was replaced instead of upgraded");
 
-  if (!release.hasAuth) await enableAuth(cluster);
+  if (!release.hasAuth) await enableAuthWithRetries(cluster);
   const summary = await compareMembers(stage);
   await after?.(stage);
   return summary;
@@ -199,12 +200,10 @@ async function callWithRetries({ name, client }: ClusterMember, method: string, 
 }
 
 /** Enables authentication, and logs each member's client in as root. */
-export async function enableAuth({ members }: ProcessCluster): Promise<void> {
+export async function enableAuthWithRetries({ members }: ProcessCluster): Promise<void> {
   const [first] = members as [ClusterMember];
-  await callWithRetries(first, "Auth.RoleAdd", { name: "root" });
-  await callWithRetries(first, "Auth.UserAdd", { name: "root", password: rootPassword });
-  await callWithRetries(first, "Auth.UserGrantRole", { user: "root", role: "root" });
-  await callWithRetries(first, "Auth.AuthEnable", {});
+  const call = (method: string, request: Message) => callWithRetries(first, method, request);
+  await sendAuthSetup({ call }, [{ name: "root", password: rootPassword }]);
 
   for (const member of members) await logIn(member);
 }
