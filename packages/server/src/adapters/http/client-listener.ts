@@ -64,7 +64,7 @@ export class ClientListener {
     // Pause new sockets if there are I/O threads, because only a socket that has not begun to read can be transferred
     // to another thread.
     this.#server = createServer({ ...socketOptions, pauseOnConnect: options.ioThreads !== undefined }, (socket) => {
-      enableTcpKeepalive(socket);
+      enableTcpKeepalive(socket, { mayBeTransferred: options.ioThreads !== undefined });
       if (this.#transfer(socket)) return;
       if (options.limit.admit(socket)) this.#router.accept(socket);
       else rejections.warn(tooManyConnections, { source: "", reason: "" }, {});

@@ -23,8 +23,11 @@ const optionsByPlatform: Partial<Record<NodeJS.Platform, { interval: number; cou
 
 let setsockopt: ((...values: (number | Int32Array)[]) => number) | undefined;
 
-/** Makes the kernel close a connection whose other end has been unreachable for five minutes. Never throws. */
-export function enableTcpKeepalive(socket: Socket): void {
+/**
+ * Makes the kernel close a connection whose other end has been unreachable for five minutes. Set `mayBeTransferred` if
+ * the socket may move to another thread, after which this one cannot configure it. Never throws.
+ */
+export function enableTcpKeepalive(socket: Socket, { mayBeTransferred = false } = {}): void {
   if (socket.connecting) return void socket.once("connect", () => enableTcpKeepalive(socket));
 
   const setKeepAlive: (enable: boolean, ...settings: number[]) => void = socket.setKeepAlive.bind(socket);
@@ -32,9 +35,12 @@ export function enableTcpKeepalive(socket: Socket): void {
   const takesInterval = setKeepAlive.length >= 4;
   if (takesInterval) return;
 
-  const timer = setTimeout(() => {
+  const configure = () => {
     if (!setProbes(socket)) socket.setKeepAlive(true, fallbackIdleMs);
-  }, idleMs / 2).unref();
+  };
+  if (mayBeTransferred) return configure();
+
+  const timer = setTimeout(configure, idleMs / 2).unref();
   socket.once("close", () => clearTimeout(timer));
 }
 
