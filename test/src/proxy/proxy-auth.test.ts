@@ -113,3 +113,29 @@ test("a watcher whose token has expired gets every event after a pause", async (
   while (received < 400) received += (await next()).events.length;
   assert.equal(received, 400);
 });
+
+test("a watch survives routine changes, is cancelled alone at a forbidden event, and ends with its user", async (t) => {
+  const { root, app, next } = await watchThroughProxy(t);
+  await root.call(Auth.UserChangePassword, { name: "app", password: "app" });
+  await root.access.revokeRole("app", { role: "a" });
+  await root.access.grantRole("app", { role: "a" });
+  await root.put("a", "allowed");
+  assert.equal((await next()).events.length, 1);
+
+  using direct = root.as({ username: "app", password: "app" });
+  const watchers = [app.watch("a"), direct.watch("a")];
+  await Promise.all(watchers.map((watcher) => watcher.started()));
+  await root.access.revokeRole("app", { role: "a" });
+  await root.put("a", "forbidden");
+  const { watchId, canceled, cancelReason, events } = await next();
+  assert.deepEqual([watchId, canceled, events], [0, true, []]);
+  assert.match(cancelReason, /PermissionDenied desc = etcdserver: permission denied$/);
+  for (const one of watchers) await assert.rejects(one[Symbol.asyncIterator]().next(), { code: "permissionDenied" });
+
+  await root.put("b", "allowed");
+  assert.equal((await next()).events.length, 1);
+
+  await root.call(Auth.UserDelete, { name: "app" });
+  await root.put("b", "forbidden");
+  await assert.rejects(next(), /cannot resume the watch/);
+});
