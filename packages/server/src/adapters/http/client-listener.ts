@@ -44,7 +44,7 @@ export interface ClientListenerOptions {
   readonly log: Logger;
 }
 
-/** Options for accepted sockets. */
+/** Options for the sockets that a listener accepts. */
 const socketOptions = { highWaterMark: 256 * 1024, noDelay: true };
 
 /** A listening socket for client connections. */

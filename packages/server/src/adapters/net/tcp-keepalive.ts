@@ -15,7 +15,7 @@ const probeCount = 9;
 const fallbackIdleMs = 2 * 3_600_000;
 
 const tcpLevel = 6;
-/** TCP_KEEPINTVL and TCP_KEEPCNT. */
+/** The numbers of the socket options TCP_KEEPINTVL and TCP_KEEPCNT. */
 const optionsByPlatform: Partial<Record<NodeJS.Platform, { interval: number; count: number }>> = {
   linux: { interval: 5, count: 6 },
   darwin: { interval: 0x101, count: 0x102 },
