@@ -31,24 +31,24 @@ interface JournalServerParts extends Pick<JournalStart, "onFatal"> {
   readonly place: JournalPlace | undefined;
 }
 
-/** Starts a member on the configured journal. `ending` reports that the server must be started again. */
+/** Starts a member on the configured journal. `end` reports that the server must be started again. */
 export async function startOnJournal(
   { url, ...settings }: JournalConfig,
   { ports, options, place, onFatal }: JournalServerParts,
-): Promise<{ member: FullMember; ending: { ended: Promise<"restart">; isEnding: boolean } }> {
+): Promise<{ member: FullMember; end: { ended: Promise<"restart">; isEnding: boolean } }> {
   let onStale: (() => void) | undefined;
   const ended = new Promise<"restart">((resolve) => {
     // An archive may already have the lost log indexes, and would miss the entries that reuse them.
     if (ports.backup !== undefined) return;
 
     onStale = () => {
-      ending.isEnding = true;
+      end.isEnding = true;
       resolve("restart");
     };
   });
-  const ending = { ended, isEnding: false };
+  const end = { ended, isEnding: false };
 
   const database = place?.database ?? new PostgresJournal(url, ports);
   const start = { ...settings, ...place, database, openDigest: openSha256, onFatal, onStale };
-  return { member: await startJournalMember(ports, options, start), ending };
+  return { member: await startJournalMember(ports, options, start), end };
 }

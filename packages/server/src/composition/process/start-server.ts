@@ -101,77 +101,110 @@ export interface RunningServer extends Running {
  */
 const v2Line = { runningMax: 2, waitingMax: 64 };
 
-/** Starts a server. If a component fails to start, closes everything and rejects. */
-export async function startServer(parts: ServerParts): Promise<RunningServer | EndedStart> {
-  const audit = openAudit(parts.config, parts.ports);
-  try {
-    return await startWithAudit(parts, audit);
-  } catch (error) {
-    await audit?.close();
-    throw error;
-  }
+/** Reports that a member was removed or needs a restart. `isEnding` is true before `ended` resolves. */
+interface MemberEnd extends Pick<Running, "ended"> {
+  readonly isEnding: boolean;
 }
 
-/** Starts everything but the audit log, which the running server closes when it stops. */
-async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Promise<RunningServer | EndedStart> {
-  const { config, ports, log, metrics } = parts;
+/** A server whose member has started, and whose client listeners are not open yet. */
+interface AssembledServer extends ReturnType<typeof createApis> {
+  readonly member: FullMember;
+  readonly end: MemberEnd;
+  readonly peers: PeerSide;
+  readonly listeners: ListenerOpening;
+  /** Keeps the cluster at its active size; only for etcd 0.4. */
+  readonly machineMonitor: MachineMonitor | undefined;
+  readonly audit: Audit | undefined;
+}
+
+/** Starts a server. If a component fails to start, closes everything and rejects. */
+export async function startServer(parts: ServerParts): Promise<RunningServer | EndedStart> {
+  const { config, ports, log } = parts;
+  const audit = openAudit(config, ports);
+  const server = await assembleServer(parts, audit).catch(async (error: Error) => {
+    await audit?.close();
+    throw error;
+  });
+
+  const { member, end, clients, listeners } = server;
+  const accept = (stream: ByteStream) => clients.accept(stream);
+  const stop = (graceMs: number) => stopServer(server, parts, graceMs);
+  parts.place?.onClientPort?.({ accept, isOpen: () => listeners.isOpen });
+
+  const failure = await openToClients(server, parts).catch((error: Error) => error);
+  if (failure !== undefined || end.isEnding) {
+    await listeners.giveUp();
+    await stop(0);
+    // The start of a member that is ending may fail for that reason alone.
+    if (failure !== undefined && !end.isEnding) throw failure;
+    return { ending: await end.ended, peerUrls: peerUrlsOfOthers(member) };
+  }
+
+  for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
+  log.info("ready to serve client requests", { "client-urls": clients.addresses });
+  return { member, clientAddresses: clients.addresses, accept, ended: end.ended, stop };
+}
+
+/** Opens the peer listeners, starts the member, and creates its APIs. */
+async function assembleServer(parts: ServerParts, audit: Audit | undefined): Promise<AssembledServer> {
+  const { config, ports, metrics } = parts;
   const signer = await openTokenSigner(config, ports);
   const tlsStatus = new TlsStatus(metrics);
+  const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const peers =
     parts.place?.peers ??
     (config.journal === undefined ? await PeerServer.open({ config, tlsStatus, ...ports }) : noPeers);
-  const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
+
   const options = { ...memberOptions(config), ownVersion: parts.ownVersion, walTuning: parts.place?.walTuning ?? {} };
-  const { member, joining, ending = joining } = await startMemberBehind(peers, { ...parts, passwords, options });
+  const { member, end, joining } = await startMemberBehind(peers, { ...parts, passwords, options });
   audit?.observe(member);
   parts.place?.onMember?.(member);
   joining?.run(member);
 
-  const { clients, v2, opsFor } = createApis(member, { ...parts, peers, passwords, signer, tlsStatus, audit });
+  const apis = createApis(member, { ...parts, peers, passwords, signer, tlsStatus, audit });
   member.doctor.addFacts(() => ({ trust: tlsStatus.trust(), lastWriteMs: joining?.lastWriteMs ?? 0 }));
+
   const isReached = (id: bigint) => peers.reaches(id);
-  const keeper = config.compat === "0.4" ? new MachineMonitor({ ...ports, member: v2.member, isReached }) : undefined;
-  const stop = async (graceMs: number): Promise<void> => {
-    const identity = { name: config.name, "data-dir": config.dataDir };
-    log.info("closing etcd server", identity);
-    keeper?.stop();
-    await member.handOver();
-    await listeners.close(graceMs);
-    await member.stop();
-    await peers.close();
-    await audit?.close();
-    log.info("closed etcd server", identity);
-  };
-  const listeners = new ListenerOpening(member, clients, { becomesStandby: isLegacy(config.compat) });
-  const accept = (stream: ByteStream) => clients.accept(stream);
-  parts.place?.onClientPort?.({ accept, isOpen: () => listeners.isOpen });
+  const machineMonitor =
+    config.compat === "0.4" ? new MachineMonitor({ ...ports, member: apis.v2.member, isReached }) : undefined;
+  const listeners = new ListenerOpening(member, apis.clients, { becomesStandby: isLegacy(config.compat) });
+  return { ...apis, member, end, peers, listeners, machineMonitor, audit };
+}
 
-  const ended = ending?.ended ?? new Promise<never>(() => {});
-  const open = async () => {
-    declareVersions(member, parts);
-    await Promise.race([publish(member, parts), ended, listeners.openWhenIsolated()]);
-    if (ending?.isEnding) return;
+/** Publishes the member and opens the client listeners, unless the member ends first. */
+async function openToClients(server: AssembledServer, parts: ServerParts): Promise<void> {
+  const { member, end, clients, listeners } = server;
+  const { config, ports } = parts;
+  declareVersions(member, parts);
+  await Promise.race([publish(member, parts), end.ended, listeners.openWhenIsolated()]);
+  if (end.isEnding) return;
 
-    // An operator may need the client port to end a pause of writes.
-    const recording = recordLegacyMachine(member, { config, ...ports });
-    if (member.writePause === undefined) await recording;
+  // An operator may need the client port to end a pause of writes.
+  const recording = recordLegacyMachine(member, { config, ...ports });
+  if (member.writePause === undefined) await recording;
 
-    const { dashboard, access } = clients;
-    const pages = { ...v2, ops: opsFor(config.compat), release: options.version, dashboard, access };
-    peers.showPages(createPeerPages(config, pages));
-    await listeners.open();
-    keeper?.start();
-  };
-  const failure = await open().catch((error: Error) => error);
-  if (failure !== undefined || ending?.isEnding) {
-    await listeners.giveUp();
-    await stop(0);
-    if (failure !== undefined && !ending?.isEnding) throw failure;
-    return { ending: await ended, peerUrls: peerUrlsOfOthers(member) };
+  const { dashboard, access } = clients;
+  const pages = { ...server.v2, ops: server.opsFor(config.compat), release: member.options.version, dashboard, access };
+  server.peers.showPages(createPeerPages(config, pages));
+  await listeners.open();
+  server.machineMonitor?.start();
+}
+
+/** Shuts down gracefully. In-flight requests get `graceMs` to finish. */
+async function stopServer(server: AssembledServer, { config, log }: ServerParts, graceMs: number): Promise<void> {
+  const identity = { name: config.name, "data-dir": config.dataDir };
+  log.info("closing etcd server", identity);
+
+  try {
+    server.machineMonitor?.stop();
+    await server.member.handOver();
+    await server.listeners.close(graceMs);
+    await server.member.stop();
+    await server.peers.close();
+  } finally {
+    await server.audit?.close();
   }
-  for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
-  log.info("ready to serve client requests", { "client-urls": clients.addresses });
-  return { member, clientAddresses: clients.addresses, accept, ended, stop };
+  log.info("closed etcd server", identity);
 }
 
 interface ApiParts extends ServerParts {
@@ -241,7 +274,7 @@ async function startMemberBehind(
 ): Promise<{
   readonly member: FullMember;
   readonly joining?: Joining<FullMemberPorts, FullMember>;
-  readonly ending?: Pick<Running, "ended"> & { readonly isEnding: boolean };
+  readonly end: MemberEnd;
 }> {
   const { config, ports, passwords, options, onFatal } = parts;
   const memberPorts: FullMemberPorts = {
@@ -271,7 +304,7 @@ async function startMemberBehind(
     listenWhileWaiting(joining.waiting, { config, ...ports });
     peers.serveEarly?.(joining);
     parts.place?.onJoining?.(joining);
-    return { member: await joining.start({ onFatal }), joining };
+    return { member: await joining.start({ onFatal }), joining, end: joining };
   } catch (error) {
     await peers.close();
     throw error;

@@ -83,11 +83,13 @@ type Phase =
   | { readonly kind: "inspected"; readonly inspection: Inspection }
   | { readonly kind: "running"; readonly inspection: Inspection; readonly guarded: GuardedMember };
 
-/** The decisions of a start so far. The member receives them as its `StartTerms`. */
-interface Intent extends Forcing, StartTerms {
-  /** Whether the member got its ID during this start. */
-  readonly isNew?: boolean;
-}
+/** How a start came by the data on which the member is to run. */
+type Origin =
+  | { readonly kind: "stored" }
+  /** The member got its ID during this start. */
+  | { readonly kind: "new" }
+  /** A wait has ended in favour of this data. */
+  | { readonly kind: "kept"; readonly isResumed: boolean; readonly isChosen: boolean };
 
 /** Why a server must stop: to exit with 0, to start again with a new `Joining`, or after a call of `onFatal`. */
 export type Ending = "removed" | "restart" | "failed";
@@ -115,7 +117,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
   #callbacks: Pick<MemberCallbacks, "onFatal"> | undefined;
   #phase: Phase = { kind: "starting" };
-  #intent: Intent = {};
+  #origin: Origin = { kind: "stored" };
+  #forcing: Forcing = {};
   #isEnding = false;
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
@@ -180,7 +183,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     try {
       if (member.options.forceNewCluster === true) await endQuarantine(disk, dataDir);
       await removeJoinRequest(disk, dataDir);
-      await finishRecovery(this.#recovery, this.#intent);
+      await finishRecovery(this.#recovery, this.#forcing);
     } catch (error) {
       await member.stop();
       throw error;
@@ -212,7 +215,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
    */
   async #awaitUsableDirectory(): Promise<Inspection> {
     // Forcing a new cluster counts as the operator's decision on a quarantine.
-    if (this.#intent.forcedBy === undefined) await this.#leaveQuarantine();
+    if (this.#forcing.forcedBy === undefined) await this.#leaveQuarantine();
 
     for (; ; await this.#leaveQuarantine()) {
       const inspection = await inspectDirectory(this.#ports, this.#memberOptions(), await this.#planner());
@@ -237,23 +240,26 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** Checks a quorum recovery that a request or the flag asks for. Resolves with whether a requested one begins. */
   async #prepareRecovery(): Promise<boolean> {
-    const { forcedBy, recovery } = await prepareRecovery(this.#recovery, () => this.#intend({ forcedBy: "request" }));
-    this.#intend({ forcedBy, recovery });
-    return forcedBy === "request";
+    this.#forcing = await prepareRecovery(this.#recovery, () => {
+      this.#forcing = { forcedBy: "request" };
+    });
+    return this.#forcing.forcedBy === "request";
   }
 
-  #intend(decided: Intent): void {
-    this.#intent = { ...this.#intent, ...decided };
+  /** The decisions of this start so far, as the member receives them. */
+  get #terms(): StartTerms {
+    const { isResumed = false, isChosen = false } = this.#origin.kind === "kept" ? this.#origin : {};
+    return { recovery: this.#forcing.recovery, isResumed, isChosen };
   }
 
   /** Gathers the evidence and decides, until the decision no longer depends on what the peers do next. */
   async #decide(inspection: Inspection): Promise<RestartDecision> {
     const ports = this.#ports;
-    const { forcedBy, isResumed, isNew } = this.#intent;
-    const start = forcedBy ? "forced" : isResumed ? "resumed" : "plain";
+    const { forcedBy } = this.#forcing;
+    const start = forcedBy ? "forced" : this.#terms.isResumed ? "resumed" : "plain";
 
     // A new member has just asked its peers, and so has a requested recovery.
-    const join = isNew || forcedBy === "request" ? undefined : this.#options.join;
+    const join = this.#origin.kind === "new" || forcedBy === "request" ? undefined : this.#options.join;
     const gathering = { ports, client: this.#client, callers: this.#callers, join, start } as const;
 
     for (let round = 0; ; await waitMs(ports.clock, pauseMsAfter(round++))) {
@@ -283,7 +289,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const options = this.#options;
     const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
 
-    this.#intend({ isResumed: false, isChosen: false });
+    this.#origin = { kind: "stored" };
     const wait = new QuarantineWait({
       ports,
       options,
@@ -314,7 +320,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (bump !== undefined) await requestBump(ports.disk, dataDir, bump);
     await endQuarantine(ports.disk, dataDir);
 
-    this.#intend({ isResumed: next !== undefined, isChosen });
+    this.#origin = { kind: "kept", isResumed: next !== undefined, isChosen };
     ports.log.warn("going on with this data", { cause: quarantine.reason, reason: outcome.reason });
     if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${quarantine.reason}; ${outcome.reason}` });
   }
@@ -339,7 +345,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       const parts = { options, join, auth: this.#auth, callers: this.#callers, waiting: this.waiting };
       const firstStart = new FirstStart(this.#ports, parts);
       this.#phase = { kind: "empty", firstStart };
-      this.#intend({ isNew: true });
+      this.#origin = { kind: "new" };
       const intent = await firstStart.run();
       assert(intent.hasWal !== true, "an ID is used with at most one WAL");
 
@@ -350,15 +356,15 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   #memberOptions(): JoiningOptions {
-    return { ...this.#options, forceNewCluster: this.#intent.forcedBy !== undefined, terms: this.#intent };
+    return { ...this.#options, forceNewCluster: this.#forcing.forcedBy !== undefined, terms: this.#terms };
   }
 
   #serve(inspection: Inspection): Promise<Started> {
     const { join, initialClusterState } = this.#options;
     const joins = join !== undefined || inspection.placement !== undefined;
-    this.#intend({ resumption: inspection.incarnations.resumption });
     const options = {
       ...this.#memberOptions(),
+      terms: { ...this.#terms, resumption: inspection.incarnations.resumption },
       expectedVoters: join?.replicas ?? join?.bootstrapExpect,
       wantsPromotion: joins,
       // Skip the check of the peers' initial data, because no Go member takes part in a bootstrap with --join.
@@ -366,7 +372,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     };
 
     const parts = { options, inspection, client: this.#client, callers: this.#callers, auth: this.#auth };
-    const isNew = this.#intent.isNew === true;
+    const isNew = this.#origin.kind === "new";
     const guarded = new GuardedMember({ ...parts, ports: this.#ports, isNew, quarantine: (one) => this.restart(one) });
     this.#phase = { kind: "running", inspection, guarded };
 
@@ -408,7 +414,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   async #status(requester: Requester): Promise<PeerStatus | undefined> {
     const phase = this.#phase;
-    const { forcedBy, isChosen = false } = this.#intent;
+    const { forcedBy } = this.#forcing;
+    const { isChosen = false } = this.#terms;
     const waiting = this.waiting.report;
 
     // Report the placeholder ID "1": the real ID is not known before the WAL is open, and no peer needs it.

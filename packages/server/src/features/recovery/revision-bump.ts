@@ -23,6 +23,8 @@ export const bumpNotice =
   "Earlier revisions of keys can no longer be read.";
 
 const retryMs = 1_000;
+/** Number of failed attempts per log line. They have no limit, because clients would miss writes without the bump. */
+const failuresPerWarning = 60;
 
 const requestSchema = v.object({
   /** The highest revision that any other copy is known to have. */
@@ -76,6 +78,7 @@ export class RevisionBump implements Service {
   readonly #member: Member;
   readonly #entry: Uint8Array;
   #retryAtMs = Number.POSITIVE_INFINITY;
+  #failureCount = 0;
 
   constructor(member: Member, { knownRevision, hasRival }: BumpRequest) {
     const seen = Math.max(knownRevision, member.store.currentRevision + (hasRival ? revisionBump : 0));
@@ -107,7 +110,9 @@ export class RevisionBump implements Service {
 
       await disk.remove(paths.revisionBump);
       await disk.syncDirectory(paths.member);
-    } catch {
+    } catch (error) {
+      if (this.#failureCount++ % failuresPerWarning === 0)
+        log.warn("failed to raise the revision; retrying", { error, attempts: this.#failureCount });
       this.#retryAtMs = clock.nowMs() + retryMs;
     }
   }

@@ -163,10 +163,10 @@ export class NamedRequests {
    * negated, and needs no place in the cache. A transaction whose comparison failed gets 0, so that it is never
    * reported as applied.
    */
-  #keep(index: number, [, outcome, field]: AppliedRequest): number {
+  #keep(index: number, { outcome, kind }: AppliedRequest): number {
     const response = outcome.response as KeptResponse | undefined;
     const revision = response?.header.revision ?? 0;
-    if (field === "put" && response !== undefined && response.prevKv === undefined) return -revision;
+    if (kind === "put" && response !== undefined && response.prevKv === undefined) return -revision;
 
     this.#results.add(index, outcome);
     return response?.succeeded === false ? 0 : revision;

@@ -12,7 +12,7 @@ const leader = { term: 2, commit: 10 };
 const header = revisionHeader(6);
 const succeeded = (response: object) => ({ error: undefined, response });
 const failed = (error: Error) => ({ error, response: undefined });
-const applied: AppliedRequest = [1n, succeeded({ header }), "put"];
+const applied: AppliedRequest = { id: 1n, outcome: succeeded({ header }), kind: "put" };
 
 function requestOf(id: number, changes: Partial<NamedWrite> = {}) {
   const write = { id: `${id}`.padStart(32, "0"), position, field: "put", message: Uint8Array.of(1) } as const;
@@ -96,7 +96,7 @@ test("a further attempt gets the first result, or its revision if the cache lack
   ] as const) {
     const outcomes = [fixture(), fixture(0)].map((named) => {
       assert.equal(named.outcomeOf(requestOf(1)), undefined);
-      named.record(11, requestOf(1), [1n, outcome, field]);
+      named.record(11, requestOf(1), { id: 1n, outcome, kind: field });
       return named.outcomeOf(requestOf(1));
     });
 

@@ -84,7 +84,7 @@ export class LogReplay {
       if (this.#assumedIndex !== undefined && isV2ClientWrite(entry)) this.#reportDoubt();
 
       const applied = machine.apply(entry);
-      const isRefused = Array.isArray(applied) && applied[1].error !== undefined;
+      const isRefused = "outcome" in applied && applied.outcome.error !== undefined;
       if (isRefused && entry.type !== EntryType.normal) writeRefused(backend, entry.index);
     }
 

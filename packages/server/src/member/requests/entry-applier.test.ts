@@ -29,11 +29,11 @@ import type { ReadRounds } from "./read-rounds.ts";
 /** The errors of the requests in the entries at these indexes. */
 const errors: Record<number, Error> = { 3: etcdError("compacted"), 4: etcdError("leaseNotFound") };
 
-const beginAtOnce = (entry: Pick<Entry, "index">): AppliedRequest => [
-  1n,
-  { error: errors[entry.index], response: undefined },
-  "put",
-];
+const beginAtOnce = (entry: Pick<Entry, "index">): AppliedRequest => ({
+  id: 1n,
+  outcome: { error: errors[entry.index], response: undefined },
+  kind: "put",
+});
 
 interface ApplierOptions extends Partial<EntryApplierParts> {
   readonly held?: number;
@@ -58,7 +58,7 @@ function applier(
   const apply: StateMachine["apply"] = (entry) => {
     const { id, raft } = decodeCommittedChange(entry);
     const isRefused = refuses.includes(raft.changes[0]!.nodeId);
-    return [id, { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] }, ""];
+    return { id: id, outcome: { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] }, kind: "" };
   };
   const stored: number[] = [];
   const store = { appliedIndex: held, setApplied: (index: number) => void stored.push(index) };

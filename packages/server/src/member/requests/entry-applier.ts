@@ -178,7 +178,7 @@ export class EntryApplier {
         this.#recordReplayed(entry);
       } else {
         const begun = machine.begin(entry, pending);
-        const hasMoreSlices = !Array.isArray(begun);
+        const hasMoreSlices = !("outcome" in begun);
         if (hasMoreSlices) {
           this.#paused = this.#applySlices(entries.slice(at), begun, startMs);
           return;
@@ -232,18 +232,18 @@ export class EntryApplier {
     const { store } = this.#parts.state;
 
     // Record the result first, because the proposal's callback modifies the response.
-    const view = applied?.[3];
+    const view = applied?.view;
     if (view?.name !== undefined) this.#parts.named.record(entry.index, view as NamedHeader, applied);
 
-    const proposedMs = applied && pending.settle(applied[0], applied[1]);
+    const proposedMs = applied && pending.settle(applied.id, applied.outcome);
     if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);
     this.#appliedIndex = entry.index;
 
     const endMs = clock.nowMs();
     if (applied !== undefined) {
-      const [, { error }, request] = applied;
-      applyTimes.observe(request, error === undefined || isCompacted(error), endMs - startMs);
-      if (proposedMs !== undefined) responseTimes.observe(request, true, endMs - proposedMs);
+      const { error } = applied.outcome;
+      applyTimes.observe(applied.kind, error === undefined || isCompacted(error), endMs - startMs);
+      if (proposedMs !== undefined) responseTimes.observe(applied.kind, true, endMs - proposedMs);
     }
 
     if (endMs - startMs > warningApplyMs) this.#reportSlow(entry, endMs - startMs);
@@ -297,7 +297,7 @@ export class EntryApplier {
     const { opened, pending, maxLearners } = this.#parts;
 
     const committed = decodeCommittedChange(entry);
-    const outcome = isReplayed ? undefined : machine.apply(withLearnerLimit(entry, maxLearners))[1];
+    const outcome = isReplayed ? undefined : machine.apply(withLearnerLimit(entry, maxLearners)).outcome;
     if (outcome?.error !== undefined) writeRefused(backend, entry.index);
 
     // A rejected change must not take effect in the Raft core either. The core treats node ID 0 as a no-op.

@@ -51,11 +51,16 @@ export interface Outcome {
   readonly response: unknown;
 }
 
-/**
- * An applied entry: its request ID, its outcome, its request type (the v3 field, the v2 method, or empty if the
- * entry holds no request), and the decoded entry of a v3 request.
- */
-export type AppliedRequest = [id: bigint, outcome: Outcome, request: string, view?: InternalRequestView];
+/** The result of applying an entry. */
+export interface AppliedRequest {
+  /** The ID under which the entry was proposed. */
+  readonly id: bigint;
+  readonly outcome: Outcome;
+  /** The v3 field or the v2 method; empty if the entry holds no request. */
+  readonly kind: string;
+  /** The decoded entry of a v3 request. */
+  readonly view?: InternalRequestView;
+}
 
 /** The outcome of an entry that succeeds without a response. */
 export const noResponse: Outcome = { error: undefined, response: undefined };

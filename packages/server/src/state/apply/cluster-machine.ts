@@ -87,16 +87,16 @@ export class ClusterMachine {
    */
   apply(entry: Entry, known?: KnownRequests): AppliedRequest | InternalRequestView {
     if (entry.type !== EntryType.normal) return this.#applyChange(entry);
-    if (entry.data.length === 0) return [0n, noResponse, ""];
+    if (entry.data.length === 0) return { id: 0n, outcome: noResponse, kind: "" };
 
     const read = readOrRefuse(entry.data, known);
     const kind = "request" in read ? read.request.method : (read.field ?? "");
     try {
       if ("request" in read)
-        return [read.id, { error: undefined, response: this.#applyV2(read.request, entry.index) }, kind];
-      return this.#applyV3(read) ? [read.id, noResponse, kind] : read;
+        return { id: read.id, outcome: { error: undefined, response: this.#applyV2(read.request, entry.index) }, kind };
+      return this.#applyV3(read) ? { id: read.id, outcome: noResponse, kind } : read;
     } catch (error) {
-      return [read.id, refused(error), kind];
+      return { id: read.id, outcome: refused(error), kind };
     }
   }
 
@@ -108,11 +108,11 @@ export class ClusterMachine {
     const refusal = changeMembership(this.#membership, committed);
     if (refusal !== undefined) {
       this.#log?.warn("skipped a membership change that is no longer valid", { reason: refusal });
-      return [id, refused(etcdError(refusalForClients[refusal])), ""];
+      return { id, outcome: refused(etcdError(refusalForClients[refusal])), kind: "" };
     }
 
     if (change !== undefined) this.#recordChange(change, committed);
-    return [id, { error: undefined, response: change && this.#membership.members }, ""];
+    return { id, outcome: { error: undefined, response: change && this.#membership.members }, kind: "" };
   }
 
   /** Applies a request if it is a `ClusterField`, and returns whether it is. */

@@ -37,7 +37,7 @@ test("apply() throws UnknownRequestError for a malformed entry, and for an unkno
 test("range and downgradeVersionTest entries, which etcd may propose, change nothing", () => {
   const { machine } = fixture();
   for (const field of ["range", "downgradeVersionTest"] as const) {
-    const [id, outcome] = machine.apply({
+    const { id, outcome } = machine.apply({
       type: EntryType.normal,
       term: 1,
       data: wrapInternalRequest({ headerId: 7n, field, raw: EMPTY_BYTES }),

@@ -123,7 +123,7 @@ export class StateMachine {
   /** Applies an entry completely, without yielding to the event loop. Throws the same errors as `begin`. */
   apply(entry: Entry, known?: KnownRequests): AppliedRequest {
     const begun = this.begin(entry, known);
-    return Array.isArray(begun) ? begun : atOnce(begun);
+    return "outcome" in begun ? begun : atOnce(begun);
   }
 
   /**
@@ -133,12 +133,12 @@ export class StateMachine {
    */
   begin(entry: Entry, known?: KnownRequests): AppliedRequest | Slices<AppliedRequest> {
     const read = this.#cluster.apply(entry, known);
-    if (Array.isArray(read)) return read;
+    if ("outcome" in read) return read;
 
     const { data, index } = entry;
     const { id, field, raw, username, authRevision } = read;
     if (field === undefined) throw new UnknownRequestError(data);
-    if (field in withoutEffect) return [id, noResponse, field];
+    if (field in withoutEffect) return { id, outcome: noResponse, kind: field };
 
     try {
       const readOnly = this.#readOnlyRefusal;
@@ -149,7 +149,8 @@ export class StateMachine {
         // Run the first slice inside this `try`, because it makes all the checks that can reject the request.
         const slices = this.#slicesOf(field, raw, from);
         const step = slices.next();
-        if (step.done === true) return [id, { error: undefined, response: step.value }, field, read];
+        if (step.done === true)
+          return { id, outcome: { error: undefined, response: step.value }, kind: field, view: read };
         return rest(slices, read, field);
       }
 
@@ -157,9 +158,9 @@ export class StateMachine {
         field === "extension"
           ? this.#applyExtension(raw, from, data)
           : this.#appliers[field as keyof Appliers](raw, from);
-      return [id, { error: undefined, response }, field, read];
+      return { id, outcome: { error: undefined, response }, kind: field, view: read };
     } catch (error) {
-      return [id, refused(error), field, read];
+      return { id, outcome: refused(error), kind: field, view: read };
     }
   }
 
@@ -327,7 +328,7 @@ export class StateMachine {
  * is fatal.
  */
 function* rest(slices: Slices<unknown>, view: InternalRequestView, field: SlicedField): Slices<AppliedRequest> {
-  return [view.id, { error: undefined, response: yield* slices }, field, view];
+  return { id: view.id, outcome: { error: undefined, response: yield* slices }, kind: field, view };
 }
 
 function reject(error: EtcdError | undefined): void {

@@ -61,9 +61,9 @@ export interface RecoveryParts {
 }
 
 /** The cause and the terms of a start that forces a new cluster. Any other start has neither. */
-export interface Forcing extends Pick<StartTerms, "recovery"> {
-  readonly forcedBy?: "flag" | "request" | undefined;
-}
+export type Forcing =
+  | { readonly forcedBy?: undefined; readonly recovery?: undefined }
+  | { readonly forcedBy: "flag" | "request"; readonly recovery?: StartTerms["recovery"] };
 
 /**
  * Checks the quorum recovery that a request file or the flag asks for, and cancels it unless it is safe. Rejects if a
