@@ -68,7 +68,7 @@ export type ServiceName = keyof Services;
 
 const reads = { isReadOnly: true, retry: "repeat" } as const;
 const writes = { isReadOnly: false, retry: "never" } as const;
-const named = { takesRequestId: true } as const;
+const withId = { takesRequestId: true } as const;
 const local = { isLocal: true } as const;
 const forwarded = { isForwarded: true } as const;
 
@@ -98,9 +98,9 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       allowsLocalLogin: true,
       endsByItself: true,
     },
-    Put: { permission: "handler", kind: "write", ...writes, ...named },
-    DeleteRange: { permission: "handler", kind: "write", ...writes, ...named, isRelease: true },
-    Txn: { permission: "handler", kind: "write", ...writes, ...named },
+    Put: { permission: "handler", kind: "write", ...writes, ...withId },
+    DeleteRange: { permission: "handler", kind: "write", ...writes, ...withId, isRelease: true },
+    Txn: { permission: "handler", kind: "write", ...writes, ...withId },
     Compact: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Watch: {
@@ -111,7 +111,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       permission: "user",
       kind: "write",
       ...writes,
-      ...named,
+      ...withId,
       retry: "repeat",
       isProposedWithoutUser: true,
       ...forwarded,
@@ -120,7 +120,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       permission: "user",
       kind: "write",
       ...writes,
-      ...named,
+      ...withId,
       retry: "repeat",
       isRelease: true,
       ...forwarded,

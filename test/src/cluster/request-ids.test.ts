@@ -20,7 +20,7 @@ function clientAt(first: ClusterMember, { members }: ProcessCluster): EtcdClient
 }
 
 /** Returns a function that sends a JSON put to any member, always under the same request ID. */
-async function namedPut({ clientUrl }: ClusterMember, request: object) {
+async function putWithId({ clientUrl }: ClusterMember, request: object) {
   const response = await fetch(`${clientUrl}/v3/requests/position`, { method: "POST" });
   const { position } = (await response.json()) as { position: string };
   const headers = { "Grpc-Metadata-Etcd-Request-Id": randomUUID(), "Grpc-Metadata-Etcd-Request-Position": position };
@@ -67,8 +67,8 @@ for (const [role, signal] of [
 
 test("a JSON write with a request ID gets the same response, or the same final error, from every member", async () => {
   const first = cluster.members[0]!;
-  const put = await namedPut(first, { key: btoa("json") });
-  const failing = await namedPut(first, { key: btoa("json"), lease: 5 });
+  const put = await putWithId(first, { key: btoa("json") });
+  const failing = await putWithId(first, { key: btoa("json"), lease: 5 });
   const response = await put(first);
 
   for (const member of cluster.members) {
@@ -111,7 +111,7 @@ test("Go etcd applies the entries of named writes, and the client writes without
   const [first, second, go] = mixed.members as [ClusterMember, ClusterMember, ClusterMember];
   await Promise.all([first, second].map((member) => mixed.run(member, "new", { flags: ["--compat=3.4"] })));
 
-  const put = await namedPut(first, { key: btoa("a") });
+  const put = await putWithId(first, { key: btoa("a") });
   assert.deepEqual(await put(first), await put(second));
   await mixed.run(go, "new", { binary: "etcd" });
   await mixed.agreeOnKeys();

@@ -6,11 +6,11 @@ import { CompareResult, CompareTarget, type MethodInfo, type ResponseHeader, ser
 import { txnOf } from "./build-request.ts";
 import type { AnyCall, History } from "./history.ts";
 import type { Answer } from "./local-calls.ts";
-import type { NamedWrites, WriteDone } from "./named-writes.ts";
 import { methods, type Request, requestOf } from "./request-of.ts";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { CallSpec, TxnSpec, UnrecordedSpec } from "./step.ts";
 import type { World } from "./world.ts";
+import type { WriteDone, WritesWithIds } from "./writes-with-ids.ts";
 
 /** The host that a request is sent to, its index, and the number of the schedule step that sends the request. */
 export interface Target {
@@ -23,7 +23,7 @@ export interface Target {
 export class Clients {
   readonly #world: World;
   readonly #history: History;
-  readonly #named: NamedWrites;
+  readonly #named: WritesWithIds;
   /** The highest revision that any client has seen. */
   latest = 1;
   /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
@@ -31,7 +31,7 @@ export class Clients {
   /** Called when a request has been sent, and again when its response has arrived. */
   onCall: (call: AnyCall) => void = () => {};
 
-  constructor(world: World, history: History, named: NamedWrites) {
+  constructor(world: World, history: History, named: WritesWithIds) {
     this.#named = named;
     this.#world = world;
     this.#history = history;
@@ -73,12 +73,12 @@ export class Clients {
     this.#history.calls.push(call);
     this.onCall(call);
 
-    const namedDone: WriteDone = (response, from) => {
+    const doneWithId: WriteDone = (response, from) => {
       call.host = from.index;
       call.life = from.life.number;
       this.#done(call, from.life, response);
     };
-    if (this.#named.send(call, life, namedDone)) return;
+    if (this.#named.send(call, life, doneWithId)) return;
 
     const done = (response: Answer<AnyCall["response"]>) => this.#done(call, life, response);
     life.clock.enter(() => start(life, { kind, request } as Request, done));

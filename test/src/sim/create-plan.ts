@@ -94,7 +94,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const settings = { snapshotCount, v2Dialect, ...drawTuning(seed), ...ending } as const;
   const plan = { seed, hosts, bootstrapMembers, durationMs, ...settings, steps };
   if (witness) return { ...plan, witness, endsEarly: isLean };
-  return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined, namedPercent: 0 } : plan;
+  return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined, requestIdPercent: 0 } : plan;
 }
 
 /** Chooses the election options, and whether the schedule ends with a `--force-new-cluster` restart. */

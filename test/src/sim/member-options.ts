@@ -8,7 +8,7 @@ import type { Plan } from "./step.ts";
 export type ClusterSettings = Pick<Plan, "bootstrapMembers" | "snapshotCount" | "tickAdvance" | "preVote"> &
   Partial<Pick<Plan, "tuning">>;
 
-type Tuning = Pick<Plan, "tuning" | "memoryLimitBytes" | "usesEtcdFormats" | "namedPercent" | "releases">;
+type Tuning = Pick<Plan, "tuning" | "memoryLimitBytes" | "usesEtcdFormats" | "requestIdPercent" | "releases">;
 
 /** Returns the settings of a host's member. */
 export function memberOptions(cluster: ClusterSettings, index: number): MemberOptions {
@@ -75,12 +75,12 @@ export function drawTuning(seed: number): Tuning {
   // etcd's snapshot format has the v2 keys only before 3.6.
   const usesEtcdFormats = pick(false, false, false, false, true);
 
-  const namedPercent = pick(0, 30, 60, 90);
+  const requestIdPercent = pick(0, 30, 60, 90);
   const releases = pick("current", "current", "current", "mixed", "misreported");
-  const namedRequestLimits = { windowCount: pick(3, 16, 1_000, 1_000), resultBytes: pick(4, 16, 1_024) * 1024 };
+  const requestIdLimits = { windowCount: pick(3, 16, 1_000, 1_000), resultBytes: pick(4, 16, 1_024) * 1024 };
 
-  const all = { ...tuning, namedRequestLimits, ...(usesEtcdFormats && { version: "3.5.21" }) };
-  return { tuning: all, memoryLimitBytes, usesEtcdFormats, namedPercent, releases };
+  const all = { ...tuning, requestIdLimits, ...(usesEtcdFormats && { version: "3.5.21" }) };
+  return { tuning: all, memoryLimitBytes, usesEtcdFormats, requestIdPercent, releases };
 }
 
 /**

@@ -248,7 +248,7 @@ export class Network {
         this.#later(from.life, () => from.receiver?.onGone(message.to));
       return;
     }
-    if (target.isOld && message.type === forwardTypes.namedForward) return;
+    if (target.isOld && message.type === forwardTypes.forwardWithIds) return;
 
     const carried = from.links.carry(message, target);
     this.#world.clock.setTimer(this.#sendingMs(`${from.index}>${to}`, message) + this.#delayMs(), () => {

@@ -15,7 +15,6 @@ import type { History, WatchLog } from "./history.ts";
 import { ClusterInvariants } from "./invariants/cluster-invariants.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
 import { memberOptions } from "./member-options.ts";
-import { NamedWrites } from "./named-writes.ts";
 import { linksOf, Network } from "./network.ts";
 import { Operator } from "./operator.ts";
 import type { Pulse } from "./pulse.ts";
@@ -26,6 +25,7 @@ import { V2Simulation } from "./v2-simulation.ts";
 import { WatchClient } from "./watch-client.ts";
 import { WitnessSimulation } from "./witness-simulation.ts";
 import { World } from "./world.ts";
+import { WritesWithIds } from "./writes-with-ids.ts";
 
 /** Maximum time that a member may take to serve again after all faults are healed. */
 const recoveryMs = 20_000;
@@ -81,7 +81,7 @@ class Simulation {
   readonly #complaints: string[] = [];
   readonly #history: History = { calls: [], observer: logOf(-1, watchAll), watches: [] };
   readonly #clients: Clients;
-  readonly #named: NamedWrites;
+  readonly #named: WritesWithIds;
   readonly #network: Network;
   readonly #hosts: SimulatedHost[];
   readonly #operator: Operator;
@@ -101,7 +101,12 @@ class Simulation {
     this.#network.usesEtcdFormats = plan.usesEtcdFormats;
     this.#network.releases = plan.releases;
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
-    this.#named = new NamedWrites({ ...around, network: this.#network, seed: plan.seed, percent: plan.namedPercent });
+    this.#named = new WritesWithIds({
+      ...around,
+      network: this.#network,
+      seed: plan.seed,
+      percent: plan.requestIdPercent,
+    });
     this.#clients = new Clients(this.#world, this.#history, this.#named);
     this.#journal = plan.journal === true ? new JournalSimulation({ ...around, seed: plan.seed }) : undefined;
     this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed: plan.seed }) : undefined;

@@ -124,8 +124,8 @@ export const sourceBugs: readonly SourceBug[] = [
   },
   {
     name: "unchecked-request-id",
-    file: "server/dist/member/raft/named-appender.js",
-    find: "!named.reserve(request.name, status)",
+    file: "server/dist/member/raft/deduplicating-appender.js",
+    find: "!idHistory.reserve(request.name, status)",
     replace: "false",
     hosts: 3,
     seed: 1,
@@ -133,7 +133,7 @@ export const sourceBugs: readonly SourceBug[] = [
   },
   {
     name: "request-id-beyond-window",
-    file: "server/dist/member/named/named-requests.js",
+    file: "server/dist/member/request-ids/request-id-history.js",
     find: "index >= firstIndex && revision >= this.#baseRevision",
     replace: "true",
     hosts: 3,
@@ -142,7 +142,7 @@ export const sourceBugs: readonly SourceBug[] = [
   },
   {
     name: "request-id-of-earlier-term",
-    file: "server/dist/member/raft/named-appender.js",
+    file: "server/dist/member/raft/deduplicating-appender.js",
     find: "this.#appliedTerm === this.#parts.node.basicStatus().term",
     replace: "true",
     hosts: 3,

@@ -220,7 +220,7 @@ export interface Plan {
    */
   readonly usesEtcdFormats: boolean;
   /** The percentage of writes that carry a request ID, and are sent to several members. */
-  readonly namedPercent: number;
+  readonly requestIdPercent: number;
   readonly releases: ReleaseMix;
   /** Whether members shorten the wait for their first election (`--initial-election-tick-advance`). */
   readonly tickAdvance: boolean;

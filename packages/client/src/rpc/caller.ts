@@ -13,10 +13,10 @@ import { Credentials, type Identity } from "./credentials.ts";
 import { EtcdError, throwAtCaller } from "./etcd-error.ts";
 import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
-import { NamedWrite } from "./named-write.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
+import { WriteWithId } from "./write-with-id.ts";
 
 /** Timeout of the calls that `close` sends, so that an unreachable cluster does not delay a shutdown for long. */
 export const lastCallTimeoutMs = 2_000;
@@ -120,8 +120,8 @@ export class Caller {
       const call = { method, message, options, only, resolve, reject, onSend };
 
       const { randomId } = this.ports;
-      const isNamed = this.#options.requestIds && only === undefined && methodRulesOf(method.path).takesRequestId;
-      if (isNamed && randomId !== undefined) new NamedWrite(this.#context, call, randomId).start();
+      const hasRequestId = this.#options.requestIds && only === undefined && methodRulesOf(method.path).takesRequestId;
+      if (hasRequestId && randomId !== undefined) new WriteWithId(this.#context, call, randomId).start();
       else new UnaryCall(this.#context, call).start();
     }).catch(throwAtCaller);
   }

@@ -18,7 +18,7 @@ export type Identity = { readonly username: string; readonly password: string } 
 /**
  * The metadata that every attempt of a write shares: its request ID, and a log position from before the first attempt.
  */
-export interface RequestName {
+export interface ClientRequestId {
   readonly id: string;
   readonly position: string;
 }

@@ -57,19 +57,19 @@ export interface Failure {
   /** Whether the request is known not to have been processed. */
   readonly isUnprocessed: boolean;
   /** Whether the request had a request ID. `resend-rules.ts` then decides on sending it again. */
-  readonly isNamed?: boolean;
+  readonly hasRequestId?: boolean;
   readonly hasOtherMembers: boolean;
   readonly hasPassword: boolean;
 }
 
 /** Returns what to do after a failed attempt: fail the call, retry it, or log in again and then retry it. */
-export function remedyFor({ path, error, isUnprocessed, isNamed, hasOtherMembers, hasPassword }: Failure): Remedy {
+export function remedyFor({ path, error, isUnprocessed, hasRequestId, hasOtherMembers, hasPassword }: Failure): Remedy {
   const { code, grpc } = error;
   if (isUnprocessed) return grpc === grpcCodes.unavailable ? "retry" : "fail";
   if (isStaleToken(error) && hasPassword) return "authenticate";
   // Users or roles changed concurrently. The member rejected the request, so a retry cannot apply it twice.
   if (code === "authOldRevision") return "retry";
   if (code === "notSupportedForLearner") return hasOtherMembers ? "retry" : "fail";
-  if (isNamed === true) return "fail";
+  if (hasRequestId === true) return "fail";
   return grpc === grpcCodes.unavailable && methodRulesOf(path).retry === "repeat" ? "retry" : "fail";
 }

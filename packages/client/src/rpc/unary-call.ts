@@ -7,7 +7,7 @@ import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
-import type { Credentials, RequestName } from "./credentials.ts";
+import type { ClientRequestId, Credentials } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
 import type { MonitoredCall } from "./link-monitor.ts";
 import type { MemberLink } from "./member-link.ts";
@@ -53,7 +53,7 @@ export interface Naming<Response> {
    * Returns the name to send to a member, undefined to send none, or an error if the request must not go to that
    * member. `position` is undefined if the member does not honour request IDs.
    */
-  nameFor(call: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined;
+  nameFor(call: UnaryCall<Response>, position: string | undefined): ClientRequestId | EtcdError | undefined;
   /**
    * Reports that the request was applied with an error, which no other attempt can change. Unless cancelled, the call
    * then handles it.
@@ -89,7 +89,7 @@ export class UnaryCall<Response> {
   readonly #request: UnaryRequest<Response>;
   readonly #naming: Naming<Response> | undefined;
   /** Whether the request that was sent last had a request ID. */
-  #isNamed = false;
+  #hasRequestId = false;
   /** The deadline of the call; `Infinity` without a timeout. */
   readonly #dueMs: number;
   /** The time from which `retryTimeoutMs` counts. */
@@ -216,7 +216,7 @@ export class UnaryCall<Response> {
     const name = this.#naming?.nameFor(this, client.position.value);
     if (name instanceof EtcdError) return this.#end(name);
     if (this.#naming === undefined) this.#request.onSend?.();
-    this.#isNamed = name !== undefined;
+    this.#hasRequestId = name !== undefined;
     this.mayBeProcessed = true;
 
     const token = credentials.token;
@@ -255,7 +255,7 @@ export class UnaryCall<Response> {
   #move(): void {
     const { method, message } = this.#request;
     if (this.#sent === undefined) return this.#repeat();
-    if (this.#isNamed) return this.#endInDoubt();
+    if (this.#hasRequestId) return this.#endInDoubt();
 
     if (isMovable(method.path)) {
       // Move at most once: a request that is expensive enough to stall a member must not stall every member in turn.
@@ -271,7 +271,7 @@ export class UnaryCall<Response> {
     this.#context.pool.avoid(this.connection!);
   }
 
-  #headersOf(name: RequestName | undefined, timeoutMs: number | undefined): Parameters<MemberLink["unary"]>[2] {
+  #headersOf(name: ClientRequestId | undefined, timeoutMs: number | undefined): Parameters<MemberLink["unary"]>[2] {
     const { credentials } = this.#context;
     const { options } = this.#request;
     if (name === undefined) return { timeoutMs, metadata: credentials.metadataOf(options) };
@@ -348,7 +348,7 @@ export class UnaryCall<Response> {
       path: method.path,
       error,
       isUnprocessed: about.isUnprocessed,
-      isNamed: this.#isNamed,
+      hasRequestId: this.#hasRequestId,
       hasOtherMembers: only === undefined && pool.size > 1,
       hasPassword: credentials.hasPassword,
     });

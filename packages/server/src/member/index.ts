@@ -43,8 +43,6 @@ export { requestTimeoutMs } from "./member-options.ts";
 export { memberPaths, pathsInMember } from "./member-paths.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";
 export { memoryBudgets } from "./memory-budgets.ts";
-export { FinalError } from "./named/named-requests.ts";
-export { encodeName, type LogPosition, type NamedField, positionMax, type RequestName } from "./named/request-name.ts";
 export { backUpV2 } from "./offline/back-up-v2.ts";
 export { exportSnapshot } from "./offline/export-snapshot.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./offline/export-store.ts";
@@ -54,6 +52,14 @@ export type { WitnessLink } from "./raft/witness-link.ts";
 export { recordAction } from "./record-action.ts";
 export type { LeaderView, LogConsumer, ReplicatedLog, Submission } from "./replicated-log.ts";
 export type { ClusterOperations, CreateReplication, PeerRelay, Replication } from "./replication.ts";
+export {
+  type ClientRequestId,
+  encodeRequestId,
+  type FieldWithId,
+  type LogPosition,
+  positionMax,
+} from "./request-ids/client-request-id.ts";
+export { FinalError } from "./request-ids/request-id-history.ts";
 export {
   Admission,
   type AdmissionCheck,

@@ -10,7 +10,7 @@ import { MemberEvents } from "./member-events.ts";
 import { createCounters, type MemberCounters } from "./member-metrics.ts";
 import type { LocalPorts, MemberOptions } from "./member-options.ts";
 import { memoryBudgets } from "./memory-budgets.ts";
-import { NamedRequests, namedRequestLimits } from "./named/named-requests.ts";
+import { RequestIdHistory, requestIdLimits } from "./request-ids/request-id-history.ts";
 import { BackendQuota } from "./requests/backend-quota.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
 import type { RequestIds } from "./requests/pending-requests.ts";
@@ -59,7 +59,7 @@ export interface LocalState {
   /** Measures the space that the keys under each prefix take. */
   readonly prefixUsage: UsageScanner;
   /** The recent requests of the log that carry a client's request ID, and their results. */
-  readonly named: NamedRequests;
+  readonly idHistory: RequestIdHistory;
 }
 
 /** Creates the local part of a member from its opened state. */
@@ -73,9 +73,9 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
 
   const session = ports.random.uint64();
   const budgets = memoryBudgets(ports.memory?.limitBytes);
-  const limits = options.namedRequestLimits ?? namedRequestLimits(budgets.requestIdBytes);
+  const limits = options.requestIdLimits ?? requestIdLimits(budgets.requestIdBytes);
   const seed = Number(BigInt.asIntN(32, session));
-  const named = new NamedRequests(state.store, { ...limits, seed, clock: ports.clock });
+  const idHistory = new RequestIdHistory(state.store, { ...limits, seed, clock: ports.clock });
 
   const stagedBytesMax = Math.min(commitSchedule.stagedBytesMax, budgets.stagedBytes);
   const commitScheduler = new CommitScheduler(
@@ -110,6 +110,6 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
     stateReader,
     backendQuota,
     prefixUsage,
-    named,
+    idHistory,
   };
 }

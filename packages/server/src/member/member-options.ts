@@ -22,7 +22,7 @@ import type { Extension } from "../state/apply/index.ts";
 import type { Generation, OldWitnessChange } from "../state/membership/index.ts";
 import type { WalTuning } from "../storage/wal/index.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
-import type { NamedRequestLimits } from "./named/named-requests.ts";
+import type { RequestIdLimits } from "./request-ids/request-id-history.ts";
 
 /** The I/O interfaces of a member: clock, randomness, disk, network, logging and metrics. */
 export interface MemberPorts {
@@ -182,7 +182,7 @@ export interface MemberOptions {
   /** Overrides for the limits of replication. Simulations use small ones, so that appends are split and paused. */
   readonly raftTuning?: { readonly messageBytesMax: number; readonly inflightMessagesMax: number };
   /** Overrides for the memory of request IDs. Simulations use small bounds, so that IDs and results are evicted. */
-  readonly namedRequestLimits?: NamedRequestLimits;
+  readonly requestIdLimits?: RequestIdLimits;
   /** Whether to bootstrap as releases before 2.0 did, without storing the members in the v2 tree. */
   readonly bootstrapsLegacy?: boolean;
   /** Whether requests that time out without a leader fail with gRPC code Unknown, as in etcd 3.4. */

@@ -56,7 +56,7 @@ export function pathsInMember(member: string) {
     /** The time of the last write that the member has applied. */
     lastWrite: `${member}/last-write`,
     /** The reason why the member waits. */
-    quarantine: `${member}/quarantine.json`,
+    waitRecord: `${member}/quarantine.json`,
     /** The operator's decision on a waiting member: one of these two empty files. */
     decision: { rejoin: `${member}/quarantine.rejoin`, keepData: `${member}/quarantine.keepData` },
 

@@ -6,7 +6,7 @@ import { buckets, type ProcessMemory } from "../ports/index.ts";
 import { Lifetime } from "./lifetime.ts";
 import { createLocalState, type LocalState } from "./local-state.ts";
 import type { MemberOptions } from "./member-options.ts";
-import { encodeName } from "./named/request-name.ts";
+import { encodeRequestId } from "./request-ids/client-request-id.ts";
 import { BareHost, put } from "./testing/index.ts";
 import { memberOf } from "./testing/scripted-peers.ts";
 import { toolPortsOf } from "./testing/stored-files.ts";
@@ -61,13 +61,13 @@ test("a memory limit bounds the staged writes and the request IDs, unless an opt
       onRemoved() {},
     });
 
-  const names = ["1", "2"].map((digit) => encodeName({ ...write, id: digit.repeat(32) })!);
-  const knownTo = ({ named }: LocalState) => {
-    for (const [index, name] of names.entries()) named.record(index, { name, username: "" }, undefined);
-    return names.map((name) => named.has(name));
+  const names = ["1", "2"].map((digit) => encodeRequestId({ ...write, id: digit.repeat(32) })!);
+  const knownTo = ({ idHistory }: LocalState) => {
+    for (const [index, name] of names.entries()) idHistory.record(index, { name, username: "" }, undefined);
+    return names.map((name) => idHistory.has(name));
   };
   assert.deepEqual(knownTo(startWith({})), [false, true]);
-  assert.deepEqual(knownTo(startWith({ namedRequestLimits: { windowCount: 2, resultBytes: 0 } })), [true, true]);
+  assert.deepEqual(knownTo(startWith({ requestIdLimits: { windowCount: 2, resultBytes: 0 } })), [true, true]);
 
   const commit = t.mock.method(state.backend, "commit");
   state.backend.put(buckets.meta, Uint8Array.of(1), new Uint8Array(61));

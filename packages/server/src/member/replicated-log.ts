@@ -47,7 +47,7 @@ export interface LogConsumer {
 /** The proposer's side of a batch, through which the log recovers the batch if it is lost. */
 export interface Submission {
   /** Whether any proposal of the batch carries a client's request ID, which the leader must check. */
-  readonly isNamed?: boolean;
+  readonly hasRequestId?: boolean;
   /** Returns whether any proposal of the batch has neither been applied nor timed out. */
   isPending(): boolean;
   /**

@@ -30,12 +30,12 @@ export const forwardTypes = {
    * A `forward` in which proposals carry the request IDs of clients. Only a leader that checks those IDs knows this
    * type (ADR 0037).
    */
-  namedForward: 103 as MessageType,
+  forwardWithIds: 103 as MessageType,
 } as const;
 
 /** Returns whether a message of this type carries numbered proposals. */
 export function isForward(type: MessageType): boolean {
-  return type === forwardTypes.forward || type === forwardTypes.namedForward;
+  return type === forwardTypes.forward || type === forwardTypes.forwardWithIds;
 }
 
 /** Returns whether a peer is known to run a release that does not check request IDs. */

@@ -280,7 +280,7 @@ for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
     const [removed] = site.followers;
     const { memberId } = removed.member!;
     const { cluster, autopilot } = site.leader.member!;
-    await assert.rejects(site.rejoin(removed), /is not quarantined/);
+    await assert.rejects(site.rejoin(removed), /belongs to no waiting member/);
 
     if (how === "while it is down") removed.stop();
     if (how === "with etcd leave") autopilot!.askToLeave([memberId]);

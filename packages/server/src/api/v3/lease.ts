@@ -82,7 +82,7 @@ function grant(parts: LeaseCall, request: LeaseGrantRequest, reply: Reply<LeaseG
   const id = request.id === 0n ? member.chooseLeaseId() : request.id;
   const raw = LeaseGrantRequestCodec.encode({ id, ttl: Math.max(request.ttl, member.lessor.minTtl) });
 
-  // Applying a grant needs no user, but the result of a named request goes only to the user who made it.
+  // Applying a grant needs no user, but the result of a request with an ID goes only to the user who made it.
   const by = name === undefined ? undefined : router.callers.of(call);
   member.propose("leaseGrant", raw, writeDone(parts, reply), { by, isAwaited: clientWaitOf(call), name });
 }

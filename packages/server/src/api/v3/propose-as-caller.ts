@@ -5,7 +5,7 @@
  */
 import { EtcdError } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import type { NamedField, RequestDone, RequestName } from "../../member/index.ts";
+import type { ClientRequestId, FieldWithId, RequestDone } from "../../member/index.ts";
 import { refusalIn } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import type { V3Router } from "./unary.ts";
@@ -14,19 +14,19 @@ import type { V3Member } from "./v3-member.ts";
 /** Enough for a long series of changes, such as that of `etcdctl auth apply`. */
 const attemptsMax = 100;
 
-interface Write<Field extends NamedField> {
+interface Write<Field extends FieldWithId> {
   readonly router: V3Router;
   readonly member: V3Member;
   readonly call: UnaryCall;
-  readonly name: RequestName | undefined;
+  readonly name: ClientRequestId | undefined;
   readonly done: RequestDone<Field>;
 }
 
 /**
  * Proposes a call's original bytes, and again if they were rejected for an auth revision that the caller's credentials
- * do not fix, as a JWT does. The rejection of a named write is final, and its client sends a new one.
+ * do not fix, as a JWT does. The rejection of a write with an ID is final, and its client sends a new one.
  */
-export function proposeAsCaller<Field extends NamedField>(field: Field, write: Write<Field>, attempt = 1): void {
+export function proposeAsCaller<Field extends FieldWithId>(field: Field, write: Write<Field>, attempt = 1): void {
   const { router, member, call, name, done } = write;
   const by = router.callers.of(call);
   const options = { by, isAwaited: clientWaitOf(call), name };

@@ -5,12 +5,12 @@
 import { etcdError, requestMetadata } from "@etcd-ts/proto";
 import { Metadata, type UnaryCall } from "@etcd-ts/wire";
 import {
-  encodeName,
+  type ClientRequestId,
+  encodeRequestId,
+  type FieldWithId,
   FinalError,
   type LogPosition,
-  type NamedField,
   positionMax,
-  type RequestName,
 } from "../../member/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { failCall, statusOf } from "./fail-call.ts";
@@ -36,7 +36,7 @@ export function requestsHandlers(member: V3Member): Handlers<"Requests"> {
       if (!member.requests.supportsRequestIds) return reply(etcdError("requestIdUnsupported"));
 
       // A restore can bump the revision beyond what a position holds. Clients then write without IDs.
-      const { index, revision } = member.local.named.position;
+      const { index, revision } = member.local.idHistory.position;
       if (revision > positionMax) return reply(etcdError("requestIdUnsupported"));
 
       reply(undefined, { position: `${member.clusterId.toString(16)}-${index}-${revision}` });
@@ -45,7 +45,7 @@ export function requestsHandlers(member: V3Member): Handlers<"Requests"> {
 }
 
 /** Returns the name of a write, or undefined if it carries no request ID. Throws if its metadata cannot be used. */
-export function nameOf(member: V3Member, call: UnaryCall, field: NamedField): RequestName | undefined {
+export function nameOf(member: V3Member, call: UnaryCall, field: FieldWithId): ClientRequestId | undefined {
   const { metadata, message } = call;
   const id = metadata.get(requestMetadata.id);
   const positionText = metadata.get(requestMetadata.position);
@@ -53,7 +53,7 @@ export function nameOf(member: V3Member, call: UnaryCall, field: NamedField): Re
   if ((id ?? positionText) === undefined || (call.peer as CallPeer).isNested === true) return undefined;
 
   const position = parsePosition(positionText ?? "");
-  const name = encodeName({ id: id ?? "", position, field, message });
+  const name = encodeRequestId({ id: id ?? "", position, field, message });
   if (name === undefined) throw invalid(`${requestMetadata.id} must be a UUID or 32 hexadecimal digits`);
 
   if (position.clusterId !== member.clusterId) throw etcdError("requestIdTooOld");
@@ -61,12 +61,12 @@ export function nameOf(member: V3Member, call: UnaryCall, field: NamedField): Re
 }
 
 /** Throws if the backend quota has no room for a write. A write that is already applied needs none. */
-export function mustFit(member: V3Member, costBytes: number, name: RequestName | undefined): void {
+export function mustFit(member: V3Member, costBytes: number, name: ClientRequestId | undefined): void {
   if (member.admits(costBytes)) return;
-  if (name === undefined || !member.local.named.has(name)) throw etcdError("noSpace");
+  if (name === undefined || !member.local.idHistory.has(name)) throw etcdError("noSpace");
 }
 
-/** Fails a write. If the error is the result of a named request, a trailer says so. */
+/** Fails a write. If the error is the result of a request with an ID, a trailer says so. */
 export function failWrite(router: Pick<OpenRouter, "log">, call: UnaryCall, error: unknown): void {
   if (error instanceof FinalError) call.fail({ ...statusOf(error.cause), metadata: finalTrailers });
   else failCall(router, call, error);

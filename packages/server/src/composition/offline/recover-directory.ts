@@ -5,8 +5,8 @@ import { parseConfig } from "../../config/index.ts";
 import {
   type ChoiceOptions,
   chooseHistory,
-  type Quarantine,
   requestRejoin,
+  type WaitRecord,
   withdrawDecision,
 } from "../../features/joining/index.ts";
 import {
@@ -65,9 +65,9 @@ export function memberInConfig(path: string, content: Uint8Array): RecoveryOptio
 }
 
 /**
- * Stores the decision of `etcdutl rejoin`, and returns the `Quarantine` record. The server may be stopped or waiting.
+ * Stores the decision of `etcdutl rejoin`, and returns the `WaitRecord`. The server may be stopped or waiting.
  */
-export function rejoinDirectory(dataDir: string, { keepsData }: { readonly keepsData: boolean }): Promise<Quarantine> {
+export function rejoinDirectory(dataDir: string, { keepsData }: { readonly keepsData: boolean }): Promise<WaitRecord> {
   return requestRejoin(new NodeDisk(), { dataDir, keepsData });
 }
 

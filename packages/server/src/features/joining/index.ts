@@ -6,11 +6,11 @@ export {
   mergeHistories,
   recoverCommand,
 } from "./decide/choices.ts";
-export { causeOf, type Quarantine, waitCauses } from "./decide/wait-causes.ts";
+export { causeOf, type WaitRecord, waitCauses } from "./decide/wait-causes.ts";
 export { recordFormerPeers } from "./files/former-peers.ts";
 export type { JoinConfig } from "./files/join-intent.ts";
 export { moveAside } from "./files/old-data.ts";
-export { requestRejoin } from "./files/quarantine.ts";
+export { requestRejoin } from "./files/wait-record.ts";
 export { type Ending, Joining, type JoiningOptions } from "./joining.ts";
 export { clusterNameOf } from "./peers/cluster-name.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peers/peer-auth.ts";

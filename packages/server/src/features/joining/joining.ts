@@ -3,7 +3,7 @@
  * acts. It also serves the peer routes for joining, from before the member starts until it stops. What it tells its
  * peers follows from the phase.
  *
- *   recovery? ──▶ quarantined? ──▶ empty? ──▶ inspected ──▶ running
+ *   recovery? ──▶ waiting? ──────▶ empty? ──▶ inspected ──▶ running
  *                      ▲                          │
  *                      └── wait, or set aside ────┘
  */
@@ -33,11 +33,11 @@ import type { DataCopy } from "./copies/data-copy.ts";
 import { copyOfSurvivor } from "./copies/describe-copy.ts";
 import type { RestartDecision } from "./decide/data-rules.ts";
 import { decide } from "./decide/decide.ts";
-import { mismatchQuarantine, peerWaits, type Quarantine, revertedQuarantine } from "./decide/wait-causes.ts";
+import { mismatchWait, peerWaits, revertedWait, type WaitRecord } from "./decide/wait-causes.ts";
 import { supersedeIncarnations } from "./files/incarnation.ts";
 import { type JoinConfig, planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./files/join-intent.ts";
 import { finishSettingAside, setAside } from "./files/old-data.ts";
-import { endQuarantine, writeQuarantine } from "./files/quarantine.ts";
+import { removeWaitRecord, writeWaitRecord } from "./files/wait-record.ts";
 import { type AfterRemoval, decideAfterRemoval } from "./guards/after-removal.ts";
 import { pauseMsAfter, surveyMs } from "./joining-timing.ts";
 import { Callers } from "./peers/callers.ts";
@@ -58,8 +58,8 @@ import { FirstStart } from "./phases/first-start.ts";
 import { gatherEvidence } from "./phases/gather-evidence.ts";
 import { GuardedMember, type StartMember } from "./phases/guarded-member.ts";
 import { type Inspection, inspectDirectory } from "./phases/inspect-directory.ts";
-import { QuarantineWait } from "./phases/quarantine-wait.ts";
 import { type Forcing, finishRecovery, prepareRecovery, type RecoveryParts } from "./phases/quorum-recovery.ts";
+import { WaitPhase } from "./phases/wait-phase.ts";
 import { Waiting } from "./phases/waiting.ts";
 
 /** `MemberOptions`, extended with the settings for joining a cluster. */
@@ -78,7 +78,7 @@ export interface JoiningOptions extends MemberOptions {
 /** The step that a start has reached. */
 type Phase =
   | { readonly kind: "starting" }
-  | { readonly kind: "quarantined"; readonly wait: QuarantineWait }
+  | { readonly kind: "waiting"; readonly wait: WaitPhase }
   | { readonly kind: "empty"; readonly firstStart: FirstStart }
   | { readonly kind: "inspected"; readonly inspection: Inspection }
   | { readonly kind: "running"; readonly inspection: Inspection; readonly guarded: GuardedMember };
@@ -181,7 +181,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
     const member = await this.#serve(await this.#awaitUsableDirectory().finally(() => this.waiting.clear()));
     try {
-      if (member.options.forceNewCluster === true) await endQuarantine(disk, dataDir);
+      if (member.options.forceNewCluster === true) await removeWaitRecord(disk, dataDir);
       await removeJoinRequest(disk, dataDir);
       await finishRecovery(this.#recovery, this.#forcing);
     } catch (error) {
@@ -203,24 +203,24 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   /**
-   * Stops the running member, so that the server starts it again and repeats the startup checks. If `quarantine` is
+   * Stops the running member, so that the server starts it again and repeats the startup checks. If `waitRecord` is
    * given, the server then waits for an operator.
    */
-  restart(quarantine?: Quarantine): void {
-    this.#end({ restarts: true, quarantine });
+  restart(waitRecord?: WaitRecord): void {
+    this.#end({ restarts: true, waitRecord });
   }
 
   /**
    * Repeats the steps of a start until the member may run. Each repetition follows a wait, or finds an empty directory.
    */
   async #awaitUsableDirectory(): Promise<Inspection> {
-    // Forcing a new cluster counts as the operator's decision on a quarantine.
-    if (this.#forcing.forcedBy === undefined) await this.#leaveQuarantine();
+    // Forcing a new cluster counts as the operator's decision on a wait record.
+    if (this.#forcing.forcedBy === undefined) await this.#awaitDecision();
 
-    for (; ; await this.#leaveQuarantine()) {
+    for (; ; await this.#awaitDecision()) {
       const inspection = await inspectDirectory(this.#ports, this.#memberOptions(), await this.#planner());
       if (inspection instanceof ShortWalError) {
-        await this.#quarantine(revertedQuarantine(inspection.evidence));
+        await this.#beginWait(revertedWait(inspection.evidence));
         continue;
       }
 
@@ -233,7 +233,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
       this.#phase = { kind: "starting" };
       await closeDirectory(inspection.directory);
-      if (decision.kind === "wait") await this.#quarantine(decision.quarantine);
+      if (decision.kind === "wait") await this.#beginWait(decision.waitRecord);
       if (decision.kind === "join") await this.#setAside(inspection.self.id, decision.reason);
     }
   }
@@ -273,24 +273,24 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     }
   }
 
-  async #quarantine(quarantine: Quarantine): Promise<void> {
-    await writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
+  async #beginWait(waitRecord: WaitRecord): Promise<void> {
+    await writeWaitRecord(this.#ports.disk, this.#options.dataDir, waitRecord);
 
     // Fail the first start of a clone, so that the operator notices. When the supervisor restarts it, it waits instead.
-    if (quarantine.code === "copy") throw new Error(quarantine.reason);
+    if (waitRecord.code === "copy") throw new Error(waitRecord.reason);
   }
 
   /**
-   * If the data directory is quarantined, waits until the member may serve or join, and prepares the directory for
+   * If the data directory is waiting, waits until the member may serve or join, and prepares the directory for
    * that.
    */
-  async #leaveQuarantine(): Promise<void> {
+  async #awaitDecision(): Promise<void> {
     const ports = this.#ports;
     const options = this.#options;
     const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
 
     this.#origin = { kind: "stored" };
-    const wait = new QuarantineWait({
+    const wait = new WaitPhase({
       ports,
       options,
       directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
@@ -301,7 +301,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       beginRecovery: async () =>
         (await readRequest(ports.disk, dataDir))?.isImmediate === true && this.#prepareRecovery(),
     });
-    this.#phase = { kind: "quarantined", wait };
+    this.#phase = { kind: "waiting", wait };
     const outcome = await wait.run();
     this.#phase = { kind: "starting" };
     if (outcome === undefined) return;
@@ -311,18 +311,18 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       return this.#setAside("member", outcome.reason);
     }
 
-    const { quarantine, resumption: next, bump } = outcome;
-    const { fence, witnessId, rivalId } = quarantine;
-    const isChosen = quarantine.decision === "keepData";
+    const { waitRecord, resumption: next, bump } = outcome;
+    const { fence, witnessId, rivalId } = waitRecord;
+    const isChosen = waitRecord.decision === "keepData";
     if (fence !== undefined)
       await overruleFence({ disk: ports.disk, memberDir: memberPaths(options).member }, { witnessId, fence });
     else if (isChosen || next !== undefined) await supersedeIncarnations(ports, options, { rivalId, next });
     if (bump !== undefined) await requestBump(ports.disk, dataDir, bump);
-    await endQuarantine(ports.disk, dataDir);
+    await removeWaitRecord(ports.disk, dataDir);
 
     this.#origin = { kind: "kept", isResumed: next !== undefined, isChosen };
-    ports.log.warn("going on with this data", { cause: quarantine.reason, reason: outcome.reason });
-    if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${quarantine.reason}; ${outcome.reason}` });
+    ports.log.warn("going on with this data", { cause: waitRecord.reason, reason: outcome.reason });
+    if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${waitRecord.reason}; ${outcome.reason}` });
   }
 
   async #setAside(label: string, reason: string): Promise<void> {
@@ -373,21 +373,21 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
     const parts = { options, inspection, client: this.#client, callers: this.#callers, auth: this.#auth };
     const isNew = this.#origin.kind === "new";
-    const guarded = new GuardedMember({ ...parts, ports: this.#ports, isNew, quarantine: (one) => this.restart(one) });
+    const guarded = new GuardedMember({ ...parts, ports: this.#ports, isNew, beginWait: (one) => this.restart(one) });
     this.#phase = { kind: "running", inspection, guarded };
 
     const callbacks = { onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
     return guarded.start(this.#startMember, { ports: this.#ports, callbacks });
   }
 
-  /** Stores the quarantine, if any, and then resolves `ended`. Later calls do nothing. */
-  #end({ restarts, quarantine }: AfterRemoval): void {
+  /** Stores the wait record, if any, and then resolves `ended`. Later calls do nothing. */
+  #end({ restarts, waitRecord }: AfterRemoval): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
 
     const callbacks = this.#callbacks;
     assert(callbacks !== undefined, "only a member that was started ends");
-    const stored = quarantine && writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
+    const stored = waitRecord && writeWaitRecord(this.#ports.disk, this.#options.dataDir, waitRecord);
     Promise.resolve(stored).then(
       () => this.#resolveEnded(restarts ? "restart" : "removed"),
       (error: Error) => {
@@ -408,7 +408,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   #failed(error: Error): void {
-    if (error instanceof LogMismatchError) this.restart(mismatchQuarantine(error));
+    if (error instanceof LogMismatchError) this.restart(mismatchWait(error));
     else this.#callbacks?.onFatal(error);
   }
 
@@ -431,7 +431,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     switch (phase.kind) {
       case "starting":
         return undefined;
-      case "quarantined":
+      case "waiting":
         return waiting && statusOf({ state: "waiting", self, waiting, copy: phase.wait.own });
       case "empty":
         return phase.firstStart.status && { ...phase.firstStart.status, waiting };

@@ -26,7 +26,7 @@ import {
 import { detachFromWitness, looksLikeDrill } from "./drill.ts";
 import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import type { RecoveryRequest } from "./recovery-files.ts";
-import { type QuarantineCause, type Rivals, rivalsOfStart } from "./rivals.ts";
+import { type Rivals, rivalsOfStart, type WaitFence } from "./rivals.ts";
 import { findSupersessions, oldWitnessesOf } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
 
@@ -56,8 +56,8 @@ export interface ForcedRecovery {
    * drill.
    */
   readonly hasMoved: boolean;
-  /** The quarantine of the data directory, if it has one. */
-  readonly quarantine?: QuarantineCause | undefined;
+  /** The wait record of the data directory, if it has one. */
+  readonly waitRecord?: WaitFence | undefined;
 }
 
 /** The facts that the new generation records, or the reason why the recovery is refused. */
@@ -77,7 +77,7 @@ interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "m
  */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, disk, log, random } = ports;
-  const { survivor, request, hasMoved, quarantine } = recovery;
+  const { survivor, request, hasMoved, waitRecord } = recovery;
   const acceptsLoss = request?.acceptsLoss === true;
   const mayBeDrill = request === undefined && hasMoved;
 
@@ -109,7 +109,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (worsening !== undefined)
     return { refusal: `it can now lose more writes than when it was requested, ${worsening}` };
 
-  const rivals = await rivalsOfStart(disk, { survivor, quarantine, requested: request?.rivals, witness, superseded });
+  const rivals = await rivalsOfStart(disk, { survivor, waitRecord, requested: request?.rivals, witness, superseded });
   const owner = { survivorId: survivor.memberId, nonce: random.below(nonceLimit) };
   const old = target && witness && (await fence(ports, { target, witness, owner, request, rivals, mayBeDrill }));
   if (old !== undefined && "refusal" in old) return old;

@@ -7,7 +7,7 @@ import { type Findings, planRecovery } from "./plan-recovery.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** Returns member 1 of these voters, with a log that ends at index 10. */
-function survivorOf(voters: bigint[], { hasWitness = false, isQuarantined = false } = {}): Survivor {
+function survivorOf(voters: bigint[], { hasWitness = false, isWaiting = false } = {}): Survivor {
   const membership = membershipOf({ voters, hasWitness });
   return {
     memberId: 1n,
@@ -22,7 +22,7 @@ function survivorOf(voters: bigint[], { hasWitness = false, isQuarantined = fals
     membership,
     witness: membership.witness,
     isInEveryMajority: voters.length <= 2,
-    isQuarantined,
+    isWaiting,
     timeline: undefined,
   };
 }
@@ -52,7 +52,7 @@ const backupAt = (index: number) => ({ index, revision: index, timeMs: 0, others
 const cases: [situation: string, Survivor, Partial<Findings>, loss: string, refusal?: RegExp][] = [
   ["the only voter", single, { backup: backupAt(10) }, "none"],
   ["the only voter, whose backup has more", single, { backup: backupAt(11) }, "likely"],
-  ["the only voter, which waits", survivorOf([1n], { isQuarantined: true }), {}, "possible"],
+  ["the only voter, which waits", survivorOf([1n], { isWaiting: true }), {}, "possible"],
   ["one of two voters", survivorOf([1n, 2n]), {}, "possible"],
   ["one of three voters", survivorOf([1n, 2n, 3n]), {}, "possible"],
   ["a removed member", removed, { acceptsLoss: true }, "possible", /was removed/],

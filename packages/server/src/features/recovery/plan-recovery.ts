@@ -79,7 +79,7 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   ];
   if (findings.acceptsLoss && !findings.isDrill && others.length > 0)
     lines.push("With --accept-data-loss, other members also discard the writes that they accept from now on.");
-  if (survivor.isQuarantined)
+  if (survivor.isWaiting)
     lines.push(
       "This member waits for an operator, so its cluster may have gone on with another history. " +
         "If a witness was the cause, writes are paused until the recovered cluster can use that witness, " +
@@ -100,7 +100,7 @@ function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Fi
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
   if (isDrill || superseded.length > 0) return "possible";
-  if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
+  if (!survivor.isInEveryMajority || survivor.isWaiting || witness?.isCopy === true) return "possible";
 
   // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a
   // witness epoch proves that the change was applied.

@@ -15,10 +15,10 @@ import type { Survivor } from "./survivor.ts";
 export type Rivals = Readonly<Record<string, string>>;
 
 /**
- * The fence for which a data directory is quarantined, and the hexadecimal ID of its witness. Both are unset for any
+ * The fence for which a data directory is waiting, and the hexadecimal ID of its witness. Both are unset for any
  * other cause.
  */
-export interface QuarantineCause {
+export interface WaitFence {
   readonly witnessId?: string | undefined;
   readonly fence?: string | undefined;
 }
@@ -51,9 +51,9 @@ export function rivalsOfRequest({ survivor, requested, witness, superseded }: Si
  */
 export async function rivalsOfStart(
   disk: Disk,
-  sightings: Sightings & { readonly quarantine: QuarantineCause | undefined },
+  sightings: Sightings & { readonly waitRecord: WaitFence | undefined },
 ): Promise<Rivals> {
-  const { survivor, quarantine: { witnessId, fence } = {} } = sightings;
+  const { survivor, waitRecord: { witnessId, fence } = {} } = sightings;
   const failure = sightings.witness instanceof Error ? sightings.witness : undefined;
 
   const remembered = failure && (await rememberedRival(disk, survivor));

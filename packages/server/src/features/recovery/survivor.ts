@@ -34,10 +34,10 @@ export interface Survivor extends Identity, Directories, LogEnd {
    */
   readonly isInEveryMajority: boolean;
   /**
-   * Whether the data directory is quarantined (waiting for an operator), which means that its data may not be its
+   * Whether the data directory waits for an operator, which means that its data may not be its
    * cluster's latest.
    */
-  readonly isQuarantined: boolean;
+  readonly isWaiting: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
 }
@@ -55,12 +55,12 @@ export async function readSurvivor(
   if ((await disk.stat(paths.store)) === undefined || !(await Wal.exists(disk, paths.wal))) return undefined;
 
   const { raftLog, identity, loss } = await readLog({ ...ports, metrics: unreadMetrics }, { dataDir, walDir });
-  const isQuarantined = (await disk.stat(paths.quarantine)) !== undefined;
+  const isWaiting = (await disk.stat(paths.waitRecord)) !== undefined;
   const backend = ports.openBackend(paths.store);
   try {
     const found = survivorIn(backend, { raftLog, identity, directories: { dataDir, walDir } });
     const { timeline } = readTimelineRecord(V2Store.open({ backend }));
-    return { ...found, timeline, isQuarantined, isInEveryMajority: found.isInEveryMajority && loss === undefined };
+    return { ...found, timeline, isWaiting, isInEveryMajority: found.isInEveryMajority && loss === undefined };
   } finally {
     await backend.close();
   }
@@ -89,7 +89,7 @@ export function survivorIn(
     revision: readRevision(backend),
     isInEveryMajority: isIntact && isSettled && isInEveryMajority(end.membership, identity.memberId),
     timeline: undefined,
-    isQuarantined: false,
+    isWaiting: false,
   };
 }
 

@@ -19,7 +19,7 @@ export const departureMs = 1_000;
 const appendBytesMax = 512 * 1024;
 const requestTypes: ReadonlySet<number> = new Set([
   forwardTypes.forward,
-  forwardTypes.namedForward,
+  forwardTypes.forwardWithIds,
   forwardTypes.query,
   MessageType.readIndex,
 ]);

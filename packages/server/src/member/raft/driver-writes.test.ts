@@ -48,7 +48,7 @@ function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {}, 
   const parts: RaftReplicaParts = {
     memberId: 1n,
     session: 1n,
-    named: { reserve: () => true, release() {} },
+    idHistory: { reserve: () => true, release() {} },
     raftLog,
     unsyncedLimits: { bytesMax: 10_000, ticksMax: 5 },
     wal: {
@@ -385,17 +385,17 @@ test("a lost proposal is repeated only when an entry of a later term has really 
 
 const pendingBatch = { isPending: () => true, takeForResend: () => [], repeat() {} };
 
-test("a new leader resumes its own and its followers' named requests when it has applied its first entry", () => {
+test("a new leader resumes its own and its followers' requests with an ID when it has applied its first entry", () => {
   let retries = 0;
   const consumer = { retryProposals: () => void retries++ };
   const { replica, clock, raftLog, receive, complete } = fixture({ voters: [1n, 2n], consumer });
   replica.campaign();
   complete();
   receive("voteResp", { term: 2 });
-  replica.step([{ ...newMessage(forwardTypes.namedForward, 1n), from: 2n, logTerm: 2, entries: [emptyEntry] }]);
+  replica.step([{ ...newMessage(forwardTypes.forwardWithIds, 1n), from: 2n, logTerm: 2, entries: [emptyEntry] }]);
   clock.runTurn();
   complete();
-  assert.equal(replica.propose([noBytes], undefined, { ...pendingBatch, isNamed: true }), "dropped");
+  assert.equal(replica.propose([noBytes], undefined, { ...pendingBatch, hasRequestId: true }), "dropped");
   assert.deepEqual([raftLog.lastIndex(), retries], [12, 0]);
 
   receive("appResp", { term: 2, index: 12 });
@@ -424,7 +424,7 @@ test("an idle replica writes nothing on a tick, and a stopped one asks for no fo
   assert.deepEqual(writes, []);
 
   receive("heartbeat", {});
-  replica.propose([noBytes], undefined, { ...pendingBatch, isNamed: true });
+  replica.propose([noBytes], undefined, { ...pendingBatch, hasRequestId: true });
   replica.stop();
   sent.length = 0;
   for (let tick = 0; tick < 3; tick++) replica.tick();
@@ -477,7 +477,7 @@ test("a replica works without a listener for the witness, and with a consumer th
 
   receive("voteResp", { term: 2 });
   complete();
-  replica.propose([noBytes], undefined, { ...pendingBatch, isNamed: true });
+  replica.propose([noBytes], undefined, { ...pendingBatch, hasRequestId: true });
   receive("appResp", { term: 2, index: 12 });
   assert.deepEqual([raftLog.lastIndex(), replica.applyLag], [12, 0]);
 });

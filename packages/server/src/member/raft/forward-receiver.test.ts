@@ -31,16 +31,16 @@ function fixture() {
   const counted: number[] = [];
   const due: (() => void)[] = [];
   const proposed: number[][] = [];
-  const named = { isReady: true, checked: [] as number[] };
+  const idCheck = { isReady: true, checked: [] as number[] };
   const receiver = new ForwardReceiver({
     node: {
       basicStatus: () => raft as BasicStatus,
       proposeBatch: (batch) => (proposed.push(batch.map(({ length }) => length)) > 0 ? "accepted" : "dropped"),
     },
     appender: {
-      checkReady: () => named.isReady,
+      checkReady: () => idCheck.isReady,
       proposeBatch: (batch) => {
-        named.checked.push(...batch.map(({ length }) => length));
+        idCheck.checked.push(...batch.map(({ length }) => length));
         return "accepted";
       },
     },
@@ -56,14 +56,14 @@ function fixture() {
   };
   /** Lets the leader check names. Returns the sizes of the entries that it then checks, if a batch becomes due. */
   const resume = () => {
-    named.isReady = true;
+    idCheck.isReady = true;
     receiver.resume();
     if (due.length === 0) return undefined;
 
     due.pop()!();
-    return named.checked.splice(0);
+    return idCheck.checked.splice(0);
   };
-  return { raft, named, sent, counted, receive, resume };
+  return { raft, idCheck, sent, counted, receive, resume };
 }
 
 test("each forward is appended once per term, and only in the term that it names", () => {
@@ -107,22 +107,22 @@ test("a query is answered only with the forwards that are missing, and does not 
   assert.deepEqual(counted, [1]);
 });
 
-const namedForward = (sequence: number, sizeBytes = 1) =>
-  forward(sequence, sizeBytes, { type: forwardTypes.namedForward });
+const forwardWithIds = (sequence: number, sizeBytes = 1) =>
+  forward(sequence, sizeBytes, { type: forwardTypes.forwardWithIds });
 
-test("a named forward waits until the leader can check it, and later forwards wait behind it", () => {
-  const { named, receive, resume } = fixture();
-  named.isReady = false;
-  assert.deepEqual([receive(forward(0, 1)), receive(namedForward(1, 2)), receive(forward(2, 3))], [[[1]], [], []]);
+test("a forward with IDs waits until the leader can check it, and later forwards wait behind it", () => {
+  const { idCheck, receive, resume } = fixture();
+  idCheck.isReady = false;
+  assert.deepEqual([receive(forward(0, 1)), receive(forwardWithIds(1, 2)), receive(forward(2, 3))], [[[1]], [], []]);
 
   assert.deepEqual([resume(), resume(), receive(forward(3, 4))], [[2, 3], undefined, [[4]]]);
 });
 
 test("at most 1,024 forwards and 32 MiB wait until the leader can check names", () => {
   const heldOf = (sizes: number[]) => {
-    const { named, receive, resume } = fixture();
-    named.isReady = false;
-    receive(...sizes.map((size, at) => namedForward(at, size)));
+    const { idCheck, receive, resume } = fixture();
+    idCheck.isReady = false;
+    receive(...sizes.map((size, at) => forwardWithIds(at, size)));
     return resume()?.length;
   };
 

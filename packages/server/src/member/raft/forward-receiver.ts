@@ -6,18 +6,18 @@
  */
 import { type Message, newMessage, noNode, payloadsSize, type RawNode, Role } from "@etcd-ts/raft";
 import { forwardTypes, isForward } from "../../ports/index.ts";
+import type { DeduplicatingAppender } from "./deduplicating-appender.ts";
 import { ForwardLedger } from "./forward-ledger.ts";
-import type { NamedAppender } from "./named-appender.ts";
 import { joinedBytesMax, type ProposalBatcher } from "./proposal-batcher.ts";
 
-/** The most messages and bytes that wait for a new leader to become ready for named requests. */
+/** The most messages and bytes that wait for a new leader to become ready for requests with an ID. */
 const held = { countMax: 1_024, bytesMax: 32 * 1024 * 1024 } as const;
 
 /** Dependencies of `ForwardReceiver`: the Raft core, its batching, and a way to send messages to peers. */
 export interface ForwardReceiverParts {
   readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
   readonly batches: Pick<ProposalBatcher, "add" | "countForwarded">;
-  readonly appender: Pick<NamedAppender, "checkReady" | "proposeBatch">;
+  readonly appender: Pick<DeduplicatingAppender, "checkReady" | "proposeBatch">;
   send(message: Message): void;
 }
 
@@ -43,7 +43,7 @@ export class ForwardReceiver {
     if (this.#queue.push(message) === 1) batches.add(() => this.#processQueue());
   }
 
-  /** Queues the held messages for the next batch. Call it when the leader has become ready for named requests. */
+  /** Queues the held messages for the next batch. Call it when the leader has become ready for requests with an ID. */
   resume(): void {
     if (this.#held.length > 0) this.#parts.batches.add(() => this.#processQueue());
   }
@@ -60,8 +60,8 @@ export class ForwardReceiver {
     if (this.#ledger.term !== term) this.#ledger = new ForwardLedger(term);
 
     // Hold the other messages too, so that each member's proposals stay in order.
-    const isNamed = queue.some(({ type }) => type === forwardTypes.namedForward);
-    if (isNamed && !this.#parts.appender.checkReady()) return this.#hold(queue);
+    const hasRequestId = queue.some(({ type }) => type === forwardTypes.forwardWithIds);
+    if (hasRequestId && !this.#parts.appender.checkReady()) return this.#hold(queue);
 
     const accepted: Message[] = [];
     for (const message of queue) {
@@ -69,7 +69,7 @@ export class ForwardReceiver {
       if (message.type === forwardTypes.query) this.#reportMissing(message);
       else if (this.#ledger.accept(message)) accepted.push(message);
     }
-    this.#append(accepted, isNamed ? this.#parts.appender : this.#parts.node);
+    this.#append(accepted, hasRequestId ? this.#parts.appender : this.#parts.node);
   }
 
   /** Keeps as many of the messages as the bounds allow. */

@@ -46,9 +46,9 @@ function fixture(leader: bigint, releaseOf = usualReleaseOf) {
 
   const repeated: string[] = [];
   const ended = new Set<string>();
-  const propose = (name = "", isNamed = false) =>
+  const propose = (name = "", hasRequestId = false) =>
     tracker.propose([noBytes], {
-      isNamed,
+      hasRequestId,
       isPending: () => !ended.has(name),
       takeForResend: () => [noBytes],
       repeat: () => void repeated.push(name),
@@ -130,15 +130,15 @@ test("only the batches that the leader reports as missing for this process are s
   );
 });
 
-test("a leader checks only its named batches, and a follower forwards them in their own type, whatever the leader", () => {
-  const routeOf = (leader: bigint, isNamed: boolean) => {
+test("a leader checks only its batches with an ID, and a follower forwards them in their own type, whatever the leader", () => {
+  const routeOf = (leader: bigint, hasRequestId: boolean) => {
     const { core, sent, propose } = fixture(leader);
-    propose("a", isNamed);
+    propose("a", hasRequestId);
     return [core.checkedBatches, ...sent.map(({ type }) => type)];
   };
 
   assert.deepEqual([routeOf(1n, false), routeOf(1n, true), routeOf(2n, false)], [[0], [1], [0, forwardTypes.forward]]);
-  for (const leader of [2n, 3n]) assert.deepEqual(routeOf(leader, true), [0, forwardTypes.namedForward]);
+  for (const leader of [2n, 3n]) assert.deepEqual(routeOf(leader, true), [0, forwardTypes.forwardWithIds]);
 });
 
 test("request IDs count as checked unless another member leads that is known to ignore them", () => {

@@ -25,7 +25,7 @@ import {
 } from "@etcd-ts/raft";
 import { forwardTypes, ignoresRequestIds, type PeerNetwork } from "../../ports/index.ts";
 import type { Submission } from "../replicated-log.ts";
-import type { NamedAppender } from "./named-appender.ts";
+import type { DeduplicatingAppender } from "./deduplicating-appender.ts";
 
 /**
  * Number of ticks until a forwarded batch is overdue. Two ticks span a full heartbeat interval, which should exceed the
@@ -41,7 +41,7 @@ export interface ProposalTrackerParts {
   readonly session: bigint;
   readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
   readonly network: Pick<PeerNetwork, "releaseOf">;
-  readonly appender: Pick<NamedAppender, "proposeBatch">;
+  readonly appender: Pick<DeduplicatingAppender, "proposeBatch">;
   send(message: Message): void;
 }
 
@@ -88,9 +88,10 @@ export class ProposalTracker {
     if (leader === noNode) return "dropped";
 
     const isLeader = leader === memberId;
-    const isNamed = submission.isNamed === true;
-    if (!isLeader && !isNamed && network.releaseOf(leader)?.acceptsForwards !== true) return node.proposeBatch(batch);
-    if (isLeader && (isNamed ? appender : node).proposeBatch(batch) === "dropped") return "dropped";
+    const hasRequestId = submission.hasRequestId === true;
+    if (!isLeader && !hasRequestId && network.releaseOf(leader)?.acceptsForwards !== true)
+      return node.proposeBatch(batch);
+    if (isLeader && (hasRequestId ? appender : node).proposeBatch(batch) === "dropped") return "dropped";
 
     const attempt = { submission, term, leader, sequence: this.#nextSequence++, commit, ticks: 0, isObserved: true };
     this.#attempts.push(attempt);
@@ -156,7 +157,7 @@ export class ProposalTracker {
   }
 
   #forward(attempt: Attempt, batch: readonly Uint8Array[]): void {
-    const type = attempt.submission.isNamed === true ? forwardTypes.namedForward : forwardTypes.forward;
+    const type = attempt.submission.hasRequestId === true ? forwardTypes.forwardWithIds : forwardTypes.forward;
     const message = this.#message(type, attempt);
     message.index = attempt.sequence;
     message.rejectHint = (this.#attempts[0] ?? attempt).sequence;

@@ -14,7 +14,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
 import { RaftDriver } from "./raft-driver.ts";
 
-const identity = { memberId: 1n, session: 1n, named: { reserve: () => true, release() {} } };
+const identity = { memberId: 1n, session: 1n, idHistory: { reserve: () => true, release() {} } };
 /** Creates the Raft core and the log of member 1, in a cluster whose other voters are `others`. */
 function coreAmong(others: readonly bigint[]) {
   const storage = new MemoryStorage();

@@ -33,8 +33,8 @@ import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
 import type { LogConsumer, Submission } from "../replicated-log.ts";
 import { ChangeCommits } from "./change-commits.ts";
+import { DeduplicatingAppender, type DeduplicatingAppenderParts } from "./deduplicating-appender.ts";
 import { ForwardReceiver } from "./forward-receiver.ts";
-import { NamedAppender, type NamedAppenderParts } from "./named-appender.ts";
 import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 import { ProposalTracker } from "./proposal-tracker.ts";
@@ -52,7 +52,7 @@ export interface RaftDriverParts {
   readonly memberId: bigint;
   /** A random ID of this process, which scopes the sequence numbers of the proposals that it forwards. */
   readonly session: bigint;
-  readonly named: NamedAppenderParts["named"];
+  readonly idHistory: DeduplicatingAppenderParts["idHistory"];
   /** The in-memory log that the Raft core reads. It has the entries that are durable in `wal`, or applied. */
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<LogWriter, "append">;
@@ -86,7 +86,7 @@ export class RaftDriver {
   readonly #unsynced: UnsyncedEntries;
   readonly #proposals: ProposalTracker;
   readonly #forwards: ForwardReceiver;
-  readonly #appender: NamedAppender;
+  readonly #appender: DeduplicatingAppender;
   /** Whether the Ready loop is running, or inputs are being fed to the core before it. */
   #pumping = false;
   /** Whether `#pump` was called while `#pumping`, so that the running loop must check for output again. */
@@ -124,7 +124,11 @@ export class RaftDriver {
     });
 
     const send = (message: Message) => this.#outbox.send(message);
-    const appender = new NamedAppender({ node: parts.node, named: parts.named, onReady: () => this.#resumeNamed() });
+    const appender = new DeduplicatingAppender({
+      node: parts.node,
+      idHistory: parts.idHistory,
+      onReady: () => this.#resumeRequestsWithIds(),
+    });
     this.#appender = appender;
     this.#proposals = new ProposalTracker({ ...parts, appender, send });
     this.#forwards = new ForwardReceiver({ node: parts.node, batches: this.#batches, appender, send });
@@ -378,8 +382,8 @@ export class RaftDriver {
     this.#deliver(responses);
   }
 
-  /** Submits the named requests that have waited for this leader to apply the entries of earlier terms. */
-  #resumeNamed(): void {
+  /** Submits the requests with an ID that have waited for this leader to apply the entries of earlier terms. */
+  #resumeRequestsWithIds(): void {
     this.#forwards.resume();
     this.#parts.consumer().retryProposals?.();
   }

@@ -194,7 +194,7 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
     {
       memberId,
       session: local.session,
-      named: local.named,
+      idHistory: local.idHistory,
       raftLog,
       wal,
       unsyncedLimits: {

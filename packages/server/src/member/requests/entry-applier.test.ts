@@ -58,7 +58,7 @@ function applier(
   const apply: StateMachine["apply"] = (entry) => {
     const { id, raft } = decodeCommittedChange(entry);
     const isRefused = refuses.includes(raft.changes[0]!.nodeId);
-    return { id: id, outcome: { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] }, kind: "" };
+    return { id, outcome: { error: isRefused ? etcdError("memberNotFound") : undefined, response: [] }, kind: "" };
   };
   const stored: number[] = [];
   const store = { appliedIndex: held, setApplied: (index: number) => void stored.push(index) };
@@ -82,7 +82,7 @@ function applier(
     applyTimes: { observe: () => {} },
     responseTimes: { observe: () => {} },
     pending: { requestOf: () => undefined, settle: () => undefined },
-    named: { startAt: () => {}, record: () => {} },
+    idHistory: { startAt: () => {}, record: () => {} },
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} } as unknown as ReadRounds,
   };
@@ -225,14 +225,14 @@ test("an entry that takes longer than the warning duration is counted and logged
 test("a replay records the names of requests without their results, and does not store its configurations", () => {
   const backend = new MemoryBackend();
   const recorded: unknown[] = [];
-  const named = {
+  const idHistory = {
     startAt() {},
     record: (index: number, _: unknown, result: unknown) => recorded.push([index, result]),
   };
   const data = wrapInternalRequest({ headerId: 1n, field: "put", raw: noBytes, name: new Uint8Array(32) });
   const entries = [request(0), v3Entry("put"), v2Entry("PUT", "/1/a"), { ...request(0), data }, removal(0, 7n)];
 
-  const one = applier(backend, { held: 5, named }).applier;
+  const one = applier(backend, { held: 5, idHistory }).applier;
   one.apply(entries.map((entry, at) => ({ ...entry, index: at + 1 })));
   assert.deepEqual([recorded, readConfState(backend), one.confState.voters], [[[4, undefined]], undefined, [1n, 2n]]);
 

@@ -30,8 +30,8 @@ import {
 } from "../../state/apply/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberEvents } from "../member-events.ts";
-import type { NamedHeader, NamedRequests } from "../named/named-requests.ts";
 import type { OpenedLog } from "../replicated-log.ts";
+import type { HeaderWithId, RequestIdHistory } from "../request-ids/request-id-history.ts";
 import type { MemberState } from "../start/member-state.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { writeConfState } from "./conf-state-record.ts";
@@ -58,7 +58,7 @@ export interface EntryApplierParts {
   readonly responseTimes: Pick<RequestTimes, "observe">;
   /** This member's proposals that are waiting to be applied. */
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
-  readonly named: Pick<NamedRequests, "startAt" | "record">;
+  readonly idHistory: Pick<RequestIdHistory, "startAt" | "record">;
   readonly commitScheduler: Pick<CommitScheduler, "staged">;
   readonly reads: ReadRounds;
   /** Starts work that must finish before the next entry is applied; returns undefined if there is none. */
@@ -105,7 +105,7 @@ export class EntryApplier {
     assert(index >= this.#appliedIndex, "a snapshot never takes the applied index back");
     this.#appliedIndex = index;
     this.#confState = confState;
-    this.#parts.named.startAt(index);
+    this.#parts.idHistory.startAt(index);
   }
 
   /**
@@ -219,8 +219,8 @@ export class EntryApplier {
   /** Records the request ID of an entry whose effect the store already contains. */
   #recordReplayed({ index, data }: Entry): void {
     const request = tryReadLogRequest(data);
-    const isNamed = request !== undefined && "name" in request && request.name !== undefined;
-    if (isNamed) this.#parts.named.record(index, request as NamedHeader, undefined);
+    const hasRequestId = request !== undefined && "name" in request && request.name !== undefined;
+    if (hasRequestId) this.#parts.idHistory.record(index, request as HeaderWithId, undefined);
   }
 
   /**
@@ -233,7 +233,7 @@ export class EntryApplier {
 
     // Record the result first, because the proposal's callback modifies the response.
     const view = applied?.view;
-    if (view?.name !== undefined) this.#parts.named.record(entry.index, view as NamedHeader, applied);
+    if (view?.name !== undefined) this.#parts.idHistory.record(entry.index, view as HeaderWithId, applied);
 
     const proposedMs = applied && pending.settle(applied.id, applied.outcome);
     if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);

@@ -107,7 +107,7 @@ export interface Proposal {
   readonly isWanted?: (() => boolean) | undefined;
   readonly isAwaited?: IsAwaited | undefined;
   /** Whether the entry carries a client's request ID. It is then submitted only to a leader that checks such IDs. */
-  readonly isNamed?: boolean;
+  readonly hasRequestId?: boolean;
   /** The leader's term, if a leader-only task made this proposal: see `ReplicatedLog.propose`. */
   readonly term?: number | undefined;
   /** The decoded v2 request; set only if decoding `data` would yield an equal value. */
@@ -264,7 +264,7 @@ export class Proposer {
 
   #submissionOf(batch: readonly Proposal[]): Submission {
     return {
-      isNamed: batch.some(({ isNamed }) => isNamed === true),
+      hasRequestId: batch.some(({ hasRequestId }) => hasRequestId === true),
       isPending: () => batch.some(({ id }) => this.pending.has(id)),
       takeForResend: () => this.#takeForResend(batch),
       repeat: () => this.#repeat(batch),
@@ -302,7 +302,7 @@ export class Proposer {
    * Returns whether a proposal should still be submitted, and fails it if not. Call it only if no copy of the proposal
    * can commit.
    */
-  #isWanted({ id, isWanted, isAwaited, isNamed }: Proposal, isLate: boolean): boolean {
+  #isWanted({ id, isWanted, isAwaited, hasRequestId }: Proposal, isLate: boolean): boolean {
     if (!this.pending.has(id)) return false;
 
     if (isWanted?.() === false) {
@@ -310,7 +310,7 @@ export class Proposer {
       return false;
     }
 
-    if (isNamed === true && this.#parts.replicatedLog.checksRequestIds !== true) {
+    if (hasRequestId === true && this.#parts.replicatedLog.checksRequestIds !== true) {
       this.#fail(id, "requestIdUnsupported");
       return false;
     }

@@ -182,17 +182,17 @@ test("the queue holds 256 MiB, including repeated proposals, and timed-out propo
   assert.equal(room(), 4);
 });
 
-test("a batch is named if any of its proposals is, and a named proposal fails if the leader ignores names", () => {
+test("a batch has request IDs if any of its proposals has one, and a proposal with an ID fails if the leader ignores IDs", () => {
   const { clock, state, submissions, outcomes, add } = proposerOf();
   for (const checksRequestIds of [true, false]) {
     state.checksRequestIds = checksRequestIds;
     add(1);
-    add(1, { isNamed: true });
+    add(1, { hasRequestId: true });
     clock.runTurn();
   }
 
   assert.deepEqual(
-    submissions.map(({ isNamed }) => isNamed),
+    submissions.map(({ hasRequestId }) => hasRequestId),
     [true, false],
   );
   assert.deepEqual(outcomes, [etcdError("requestIdUnsupported")]);

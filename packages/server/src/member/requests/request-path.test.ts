@@ -13,7 +13,7 @@ import { noBytes } from "@etcd-ts/raft";
 import type { PeerRelease } from "../../ports/index.ts";
 import { encodeExtension, type Setting } from "../../state/apply/index.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { encodeName } from "../named/request-name.ts";
+import { encodeRequestId } from "../request-ids/client-request-id.ts";
 import { BareHost } from "../testing/index.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { catchUp } from "./catch-up.ts";
@@ -39,8 +39,8 @@ async function fixture(t: TestContext, options: Partial<MemberOptions> = {}) {
     override(member.membership, "members", [member.membership.member(member.memberId), memberOf(2n)]);
     override(member.network, "releaseOf", (id: bigint) => (id === 2n ? release : ours));
   };
-  const nameOf = (digit: string, position = member.local.named.position) =>
-    encodeName({ id: digit.repeat(32), position, field: "put", message })!;
+  const nameOf = (digit: string, position = member.local.idHistory.position) =>
+    encodeRequestId({ id: digit.repeat(32), position, field: "put", message })!;
   const done = (error: unknown, response?: unknown) => void outcomes.push(error ?? response);
   const proposed = () => added.mock.calls.at(-1)?.arguments[0];
   return { host, member, requests: member.requests, outcomes, done, proposed, addPeer, nameOf };
@@ -153,7 +153,7 @@ test("request IDs are supported if the log checks them, and no other member is k
 
   override(member.log.replicatedLog, "checksRequestIds", undefined);
   requests.propose("put", message, done);
-  assert.deepEqual([outcomes, proposed()?.isNamed], [[], false]);
+  assert.deepEqual([outcomes, proposed()?.hasRequestId], [[], false]);
 
   requests.propose("put", message, done, { name: nameOf("1") });
   assert.deepEqual([requests.supportsRequestIds, outcomes], [false, [etcdError("requestIdUnsupported")]]);
@@ -169,7 +169,7 @@ test("a request ID does not count against the size limit of a request", async (t
   assert.deepEqual(outcomes, [etcdError("requestTooLarge")]);
 });
 
-test("a named request without a result of its own gets that of its first attempt, or else its own error", async (t) => {
+test("a request with an ID without a result of its own gets that of its first attempt, or else its own error", async (t) => {
   const { host, requests, outcomes, done, nameOf } = await fixture(t);
   const name = nameOf("1");
   requests.propose("put", message, done, { name });

@@ -13,9 +13,9 @@ import { nobody, type Requester, rootName } from "../../state/auth/index.ts";
 import { isReadAlike, v2Methods } from "../../state/v2/index.ts";
 import type { LocalState } from "../local-state.ts";
 import { requestTimeoutMs } from "../member-options.ts";
-import type { NamedHeader } from "../named/named-requests.ts";
-import { nameBytes, type RequestName } from "../named/request-name.ts";
 import type { LeaderView, OpenedLog, ReplicatedLog } from "../replicated-log.ts";
+import { type ClientRequestId, nameBytes } from "../request-ids/client-request-id.ts";
+import type { HeaderWithId } from "../request-ids/request-id-history.ts";
 import { Admission } from "./admission.ts";
 import { EntryApplier } from "./entry-applier.ts";
 import { createIndexMarkerSharing } from "./index-marker-sharing.ts";
@@ -46,7 +46,7 @@ export interface ProposeOptions {
    * The client's name for the request. Of all attempts with one name, at most one is applied, and each gets its result
    * (ADR 0037).
    */
-  readonly name?: RequestName | undefined;
+  readonly name?: ClientRequestId | undefined;
 }
 
 /** A new value of a replicated setting, and the user who sets it. */
@@ -99,7 +99,7 @@ export class RequestPath {
       lifetime,
       opened,
       pending: this.proposer.pending,
-      named: local.named,
+      idHistory: local.idHistory,
       reads: this.reads,
       commitScheduler,
       maxLearners: options.maxLearners,
@@ -138,7 +138,7 @@ export class RequestPath {
     const id = this.ids.next();
     const { username, authRevision } = options?.by ?? nobody;
     const data = wrapInternalRequest({ headerId: id, username, authRevision, name, field, raw });
-    const proposal = { id, field, data, isAwaited: options?.isAwaited, isNamed: name !== undefined };
+    const proposal = { id, field, data, isAwaited: options?.isAwaited, hasRequestId: name !== undefined };
     if (name === undefined) return this.proposer.add(proposal, done as ProposalDone);
 
     const entryBytesMax = this.#local.options.maxRequestBytes + nameFieldBytes;
@@ -146,15 +146,15 @@ export class RequestPath {
   }
 
   /**
-   * Wraps the callback of a named proposal. If the proposal ends without a response, another attempt may have been
+   * Wraps the callback of a proposal with an ID. If the proposal ends without a response, another attempt may have been
    * applied, and its result takes precedence. A proposal ends with neither a response nor an error if the leader has
    * replaced its entry.
    */
-  #completing(header: NamedHeader, done: ProposalDone): ProposalDone {
+  #completing(header: HeaderWithId, done: ProposalDone): ProposalDone {
     return (error, response) => {
       if (response !== undefined) return done(undefined, response);
 
-      const known = this.#local.named.outcomeOf(header);
+      const known = this.#local.idHistory.outcomeOf(header);
       if (known === undefined) done(error ?? etcdError("requestIdTooOld"), undefined);
       else done(known.error, known.response);
     };

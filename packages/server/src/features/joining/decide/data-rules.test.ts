@@ -89,6 +89,6 @@ for (const [situation, evidence, outcome] of cases) {
   test(`a member with data, if ${situation}: ${outcome}`, () => {
     const decision = decide("data", { ...ordinary, ...evidence });
 
-    assert.equal(decision.kind === "wait" ? decision.quarantine.code : decision.kind, outcome);
+    assert.equal(decision.kind === "wait" ? decision.waitRecord.code : decision.kind, outcome);
   });
 }

@@ -1,5 +1,5 @@
 /**
- * The rules for a data directory without a quarantine. A peer, a witness or a backup that does not respond shows
+ * The rules for a data directory without a wait record. A peer, a witness or a backup that does not respond shows
  * nothing, because a restart must not depend on them.
  */
 
@@ -13,14 +13,7 @@ import { hasMoved, sharesAddress } from "../peers/addresses.ts";
 import { isCopyOf, type Participant, type StatusResponse } from "../peers/protocol.ts";
 import { otherClusterAt } from "../peers/rival-cluster.ts";
 import { isLeader, peerUrlsOf } from "../peers/survey.ts";
-import {
-  copyQuarantine,
-  leftBehindQuarantine,
-  type Quarantine,
-  removalQuarantine,
-  revertedQuarantine,
-  rivalQuarantine,
-} from "./wait-causes.ts";
+import { copyWait, leftBehindWait, removalWait, revertedWait, rivalWait, type WaitRecord } from "./wait-causes.ts";
 
 /** The facts in a data directory that the decision needs. */
 export interface DirectoryFacts {
@@ -56,21 +49,21 @@ export interface RestartEvidence extends DirectoryFacts {
   readonly former: readonly StatusResponse[];
   /** The responses at the URLs that the peers have for this member. */
   readonly atRecorded: readonly StatusResponse[];
-  /** The quarantine that an old witness or a second cluster calls for. */
-  readonly superseded: Quarantine | undefined;
+  /** The wait record that an old witness or a second cluster calls for. */
+  readonly superseded: WaitRecord | undefined;
   readonly backup: LaterBackup | undefined;
   /** Whether the last decision was `unlisted`. */
   readonly wasUnlisted: boolean;
 }
 
 /**
- * The next step of a start. `join` sets the data aside, and `wait` stores a quarantine. After the other two, the server
- * gathers the evidence again: `peerRecovers` ends by itself, and `unlisted` needs other flags.
+ * The next step of a start. `join` sets the data aside, and `wait` stores a wait record. After the other two, the
+ * server gathers the evidence again: `peerRecovers` ends by itself, and `unlisted` needs other flags.
  */
 export type RestartDecision =
   | { readonly kind: "serve" | "peerRecovers" }
   | { readonly kind: "join" | "unlisted"; readonly reason: string }
-  | { readonly kind: "wait"; readonly quarantine: Quarantine };
+  | { readonly kind: "wait"; readonly waitRecord: WaitRecord };
 
 /** Returns whether a member that has peers starts at a new address. */
 export function hasLeftPeers({ self, members }: Pick<DirectoryFacts, "self" | "members">): boolean {
@@ -92,13 +85,13 @@ export function checkRemoval(evidence: RestartEvidence): RestartDecision | undef
   const own = inCluster(evidence, responses);
   const removers = own.filter(({ status }) => status?.isRequesterRemoved);
   const verdicts = removers.map(({ status }) => judgeRemoval(history, status?.generation, overruledIds));
-  for (const verdict of verdicts) if (verdict.action === "wait") return wait(leftBehindQuarantine(verdict.reason));
+  for (const verdict of verdicts) if (verdict.action === "wait") return wait(leftBehindWait(verdict.reason));
 
   const remover = removers.find((_, at) => verdicts[at]?.action === "leave");
   if (remover === undefined) return undefined;
 
   const cause = reportedCause(own);
-  if (cause !== undefined) return wait(removalQuarantine(cause, join));
+  if (cause !== undefined) return wait(removalWait(cause, join));
   return { kind: "join", reason: `${remover.url} reports that member ${self.id} was removed` };
 }
 
@@ -108,7 +101,7 @@ export function checkCopy(evidence: RestartEvidence): RestartDecision | undefine
   const responses = [...atRecorded, ...(hasLeftPeers(evidence) ? inCluster(evidence, known) : [])];
 
   const original = responses.find(({ status }) => status !== undefined && isCopyOf(status, self));
-  return original && wait(copyQuarantine(`member ${self.id} is running at ${original.url}`));
+  return original && wait(copyWait(`member ${self.id} is running at ${original.url}`));
 }
 
 /** Finds files that were copied while the member ran, the WAL before the store. */
@@ -117,7 +110,7 @@ export function checkShortLog({ history, acceptsShortLog }: RestartEvidence): Re
   if (acceptsShortLog || appliedIndex <= raftLog.lastIndex()) return undefined;
 
   const evidence = `it ends at entry ${raftLog.lastIndex()}, and the store at ${appliedIndex}`;
-  return wait(revertedQuarantine(`the WAL is older than the other files (${evidence})`));
+  return wait(revertedWait(`the WAL is older than the other files (${evidence})`));
 }
 
 /**
@@ -150,7 +143,7 @@ export function checkFormerPeers({ former, clusterId }: RestartEvidence): Restar
     if (response.status?.state === "recovering") return { kind: "peerRecovers" };
 
     const rivalId = otherClusterAt(response, [clusterId]);
-    if (rivalId !== undefined) return wait(rivalQuarantine({ clusterId: rivalId, url: response.url }));
+    if (rivalId !== undefined) return wait(rivalWait({ clusterId: rivalId, url: response.url }));
   }
   return undefined;
 }
@@ -180,11 +173,11 @@ export function checkBackup({ backup, self, members }: RestartEvidence): Restart
   if (2 * present.length <= voters.length || copies.some(({ log, isChosen }) => isChosen || log.end.index >= index))
     return undefined;
 
-  return wait(revertedQuarantine(`this cluster has uploaded entry ${index}, which a majority of its voters lacks`));
+  return wait(revertedWait(`this cluster has uploaded entry ${index}, which a majority of its voters lacks`));
 }
 
-function wait(quarantine: Quarantine): RestartDecision {
-  return { kind: "wait", quarantine };
+function wait(waitRecord: WaitRecord): RestartDecision {
+  return { kind: "wait", waitRecord };
 }
 
 function inCluster({ clusterId }: DirectoryFacts, responses: readonly StatusResponse[]): StatusResponse[] {

@@ -5,13 +5,13 @@
 import { assert } from "../../../lib/assert.ts";
 import * as data from "./data-rules.ts";
 import * as empty from "./empty-rules.ts";
-import * as quarantined from "./quarantine-rules.ts";
 import * as recovery from "./recovery-rules.ts";
+import * as waiting from "./wait-rules.ts";
 
 /** The evidence and the possible decisions in each situation. */
 interface Situations {
   recovery: [recovery.RecoveryEvidence, recovery.RecoveryDecision];
-  quarantined: [quarantined.WaitEvidence, quarantined.WaitDecision];
+  waiting: [waiting.WaitEvidence, waiting.WaitDecision];
   empty: [empty.StartView, empty.StartDecision];
   data: [data.RestartEvidence, data.RestartDecision];
 }
@@ -27,11 +27,11 @@ const tables: { readonly [Name in keyof Situations]: readonly Rule<Name>[] } = {
     recovery.checkFlag, // The flag is left over from the last start: cancel.
     recovery.checkPeers, // A peer leads, recovers too, or has more writes: cancel. Otherwise begin.
   ],
-  quarantined: [
-    quarantined.checkKeepData, // An operator has chosen this data: serve.
-    quarantined.checkRejoin, // An operator has chosen the cluster's: join, once it has a leader.
-    quarantined.checkComparison, // All voters have one history, and the backup has no more: resume.
-    quarantined.awaitChoice, // The other history is gone: serve. Otherwise go on waiting.
+  waiting: [
+    waiting.checkKeepData, // An operator has chosen this data: serve.
+    waiting.checkRejoin, // An operator has chosen the cluster's: join, once it has a leader.
+    waiting.checkComparison, // All voters have one history, and the backup has no more: resume.
+    waiting.awaitChoice, // The other history is gone: serve. Otherwise go on waiting.
   ],
   empty: [
     empty.checkCluster, // A listed peer is a member: join, once it has a leader.

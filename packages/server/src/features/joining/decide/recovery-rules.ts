@@ -48,14 +48,14 @@ export function checkRequest({ request, survivor, hasMoved }: RecoveryEvidence):
  * failed `member add`.
  */
 export function checkFlag(evidence: RecoveryEvidence): RecoveryDecision | undefined {
-  const { request, survivor, hasMoved, wasForced, quarantine, peers } = evidence;
+  const { request, survivor, hasMoved, wasForced, waitRecord, peers } = evidence;
   if (request !== undefined) return undefined;
   if (hasMoved || !wasForced) return { kind: "begin" };
 
   const others = survivor.membership.members.filter(({ id }) => id !== survivor.memberId);
   const hasGrown = others.some(({ clientUrls }) => clientUrls.length > 0) || (peers?.running.length ?? 0) > 0;
   const mayHaveCommitted = others.length > 1 && !survivor.isInEveryMajority;
-  if (hasGrown || mayHaveCommitted || survivor.witness !== undefined || quarantine !== undefined)
+  if (hasGrown || mayHaveCommitted || survivor.witness !== undefined || waitRecord !== undefined)
     return cancel(
       "--force-new-cluster is left over from the last start: remove the flag; " +
         "to recover again, use etcdutl recover --keep this",

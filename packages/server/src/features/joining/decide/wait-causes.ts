@@ -1,5 +1,5 @@
 /**
- * The one table of the causes for which a server waits, and the `Quarantine` records of those that this folder detects.
+ * The one table of the causes for which a server waits, and the `WaitRecord`s of those that this folder detects.
  * `decide.ts`, `doctor` and the table in docs/recovery-reference.md all follow it.
  */
 import type { LogMismatchError } from "@etcd-ts/raft";
@@ -158,60 +158,60 @@ export function causeOf(code: string): WaitCause {
 }
 
 /** The reason why a data directory must not be used. */
-export interface Quarantine {
+export interface WaitRecord {
   readonly code: WaitCode;
   readonly reason: string;
   /** A description of the data that is lost if the member joins again; empty if there is none. */
   readonly loses: string;
   /** Whether the member may start on this data without a quorum recovery, if an operator says so. */
   readonly mayKeepData?: boolean;
-  /** The ID of the other cluster that caused the quarantine, if there is one. */
+  /** The ID of the other cluster that caused the wait record, if there is one. */
   readonly rivalId?: string | undefined;
   /** The peer URLs of the members that are known to have had the other history. */
   readonly rivalUrls?: readonly string[] | undefined;
-  /** The witness's fence that caused the quarantine, if there is one. Keeping the data overrules only that fence. */
+  /** The witness's fence that caused the wait record, if there is one. Keeping the data overrules only that fence. */
   readonly fence?: string | undefined;
   /** The hexadecimal ID of the witness that has that fence. */
   readonly witnessId?: string | undefined;
   readonly decision?: "rejoin" | "keepData" | undefined;
 }
 
-/** Returns the `Quarantine` record for a data directory that is a copy: its member is running elsewhere. */
-export function copyQuarantine(evidence: string): Quarantine {
+/** Returns the `WaitRecord` for a data directory that is a copy: its member is running elsewhere. */
+export function copyWait(evidence: string): WaitRecord {
   const uses =
     "delete it, join under another --name, or make it a test cluster with --as-copy (recover-quorum --drill)";
   const reason = `${evidence}: this data directory is a copy, so ${uses}`;
   return { code: "copy", reason, loses: "", mayKeepData: true };
 }
 
-/** Returns the `Quarantine` record for a data directory from an earlier time, which may have lost votes or entries. */
-export function revertedQuarantine(evidence: string): Quarantine {
+/** Returns the `WaitRecord` for a data directory from an earlier time, which may have lost votes or entries. */
+export function revertedWait(evidence: string): WaitRecord {
   const reason = `${evidence}: this data directory was reverted to an older state, for example from a machine's backup`;
   return { code: "reverted", reason, loses: "", mayKeepData: true };
 }
 
-/** Returns the `Quarantine` record for a data directory whose log contradicts the leader's. */
-export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarantine {
-  if (kind === "diverged") return divergedQuarantine(message);
-  return revertedQuarantine(`the WAL lacks entries that this member acknowledged (${message})`);
+/** Returns the `WaitRecord` for a data directory whose log contradicts the leader's. */
+export function mismatchWait({ kind, message }: LogMismatchError): WaitRecord {
+  if (kind === "diverged") return divergedWait(message);
+  return revertedWait(`the WAL lacks entries that this member acknowledged (${message})`);
 }
 
-/** Returns the `Quarantine` record for a data directory with committed entries that the rest of its cluster lacks. */
-export function divergedQuarantine(evidence: string): Quarantine {
+/** Returns the `WaitRecord` for a data directory with committed entries that the rest of its cluster lacks. */
+export function divergedWait(evidence: string): WaitRecord {
   const reason =
     `the cluster has gone on without entries that this member has committed (${evidence}): another member has run ` +
     "on a reverted or copied data directory, or with a copy of the witness";
   return { code: "diverged", reason, loses: "the acknowledged writes that only this member has" };
 }
 
-/** Returns the `Quarantine` record for a data directory with writes that the cluster of a quorum recovery lacks. */
-export function leftBehindQuarantine(reason: string): Quarantine {
+/** Returns the `WaitRecord` for a data directory with writes that the cluster of a quorum recovery lacks. */
+export function leftBehindWait(reason: string): WaitRecord {
   const loses = "this member's writes that the recovered cluster lacks, which are set aside in its data directory";
   return { code: "generation", reason, loses, mayKeepData: true };
 }
 
-/** Returns the `Quarantine` record for a member of cluster `clusterId` whose data belongs to a second cluster. */
-export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string; readonly url: string }): Quarantine {
+/** Returns the `WaitRecord` for a member of cluster `clusterId` whose data belongs to a second cluster. */
+export function rivalWait({ clusterId, url }: { readonly clusterId: string; readonly url: string }): WaitRecord {
   return {
     code: "second-cluster",
     reason:
@@ -225,10 +225,10 @@ export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string
 }
 
 /**
- * Returns the `Quarantine` record of a removed member. After an automatic removal or the scale-down of a StatefulSet,
+ * Returns the `WaitRecord` of a removed member. After an automatic removal or the scale-down of a StatefulSet,
  * which has `replicas`, `decision` is `rejoin`.
  */
-export function removalQuarantine(cause: RemovalCause, { replicas }: { readonly replicas?: number }): Quarantine {
+export function removalWait(cause: RemovalCause, { replicas }: { readonly replicas?: number }): WaitRecord {
   const how = { operator: "by an operator", leave: "by etcd leave", automatic: "automatically" }[cause];
   const mayReturn = cause === "automatic" || (cause === "leave" && replicas !== undefined);
 

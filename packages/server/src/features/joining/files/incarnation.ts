@@ -106,7 +106,7 @@ export function writeIncarnations(disk: Disk, options: MemberOptions, record: In
 }
 
 /**
- * Records durably that a quarantined directory has its member's current data, and on which terms the member goes on.
+ * Records durably that a waiting directory has its member's current data, and on which terms the member goes on.
  */
 export async function supersedeIncarnations(
   ports: MemberPorts,

@@ -6,17 +6,17 @@
 import type { Member } from "../../../member/index.ts";
 import type { PeerClient } from "../../../ports/index.ts";
 import { formatId, formatLineage, type RemovalCause } from "../../../state/membership/index.ts";
-import { type Quarantine, removalQuarantine } from "../decide/wait-causes.ts";
+import { removalWait, type WaitRecord } from "../decide/wait-causes.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import type { StatusResponse } from "../peers/protocol.ts";
 import { peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
 
-/** Whether a removed member restarts, and the quarantine to store before it restarts or exits. */
+/** Whether a removed member restarts, and the wait record to store before it restarts or exits. */
 export interface AfterRemoval {
   /** True if the member starts again in this process; false if the process exits with status 0. */
   readonly restarts: boolean;
-  readonly quarantine?: Quarantine | undefined;
+  readonly waitRecord?: WaitRecord | undefined;
 }
 
 interface RemovalParts {
@@ -36,7 +36,7 @@ export async function decideAfterRemoval(member: Member, parts: RemovalParts): P
   const { client, join, generation, hasFollowed } = parts;
   const after = (cause: RemovalCause) => ({
     restarts: cause === "automatic",
-    quarantine: removalQuarantine(cause, join),
+    waitRecord: removalWait(cause, join),
   });
 
   const applied = membership.removalCause(memberId);

@@ -19,7 +19,7 @@ import {
   generationsBeyond,
   parseLineage,
 } from "../../../state/membership/index.ts";
-import { leftBehindQuarantine, type Quarantine, revertedQuarantine } from "../decide/wait-causes.ts";
+import { leftBehindWait, revertedWait, type WaitRecord } from "../decide/wait-causes.ts";
 
 /** The peer header that carries a member's generations. */
 export const generationHeader = "x-etcd-generation";
@@ -29,7 +29,7 @@ interface GuardParts {
   readonly raftLog: OwnHistory["raftLog"];
   readonly overruledIds: readonly bigint[];
   /** Stops the running member, and makes it wait for an operator. */
-  quarantine(quarantine: Quarantine): void;
+  beginWait(record: WaitRecord): void;
 }
 
 /** The peer guard that compares this member's generations with those of its peers. */
@@ -45,7 +45,7 @@ export class GenerationGuard implements PeerGuard {
   /** Begins to compare the generations of a member that has just started. */
   watch(member: Member): void {
     this.#member = member;
-    member.events.superseded.subscribe(this.#parts.quarantine);
+    member.events.superseded.subscribe(this.#parts.beginWait);
   }
 
   headers(): Readonly<Record<string, string>> {
@@ -80,7 +80,7 @@ export class GenerationGuard implements PeerGuard {
 
   /**
    * Returns whether to believe a peer's report that this member was removed, given the peer's `lineage` of generations.
-   * If the report needs an operator's decision, quarantines the member.
+   * If the report needs an operator's decision, makes the member wait.
    */
   acceptsRemoval(lineage: string | undefined): boolean {
     const history = this.#history();
@@ -97,7 +97,7 @@ export class GenerationGuard implements PeerGuard {
    * Stops the running member until an operator has chosen between its history and the one that `evidence` describes.
    */
   waitForChoice(evidence: string): void {
-    this.#parts.quarantine(leftBehindQuarantine(evidence));
+    this.#parts.beginWait(leftBehindWait(evidence));
   }
 
   /**
@@ -114,10 +114,10 @@ export class GenerationGuard implements PeerGuard {
     const own = missed.find(({ survivorId }) => survivorId === memberId);
     if (own === undefined) return generationsBeyond(ours, theirs).some(({ survivorId }) => survivorId === peerId);
 
-    // Quarantine this member only if the recovery ran at its own address. A recovery drill on a copy at another address
+    // Make this member wait only if the recovery ran at its own address. A recovery drill on a copy at another address
     // must not stop the original.
     if (own.survivorAddress === addressHash(options.advertisePeerUrls))
-      this.#parts.quarantine(otherCopyRecovered(history, missed));
+      this.#parts.beginWait(otherCopyRecovered(history, missed));
     return true;
   }
 
@@ -129,10 +129,10 @@ export class GenerationGuard implements PeerGuard {
 }
 
 /**
- * Returns the `Quarantine` record for a data directory that has missed quorum recoveries, one of which ran on another
+ * Returns the `WaitRecord` for a data directory that has missed quorum recoveries, one of which ran on another
  * copy of this directory.
  */
-function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]): Quarantine {
+function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]): WaitRecord {
   const [first] = missed;
   assert(first !== undefined, "the generation of the other copy was missed");
   const missedName = generationName(missed);
@@ -141,6 +141,6 @@ function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]):
   // Ignore the loss that the recovery recorded. The recovery assumed that its own copy had the newest data, so that
   // record says nothing about this copy.
   if (hasWritesBeyond(history, { ...first, loss: "unknown" }))
-    return leftBehindQuarantine(`${evidence}, which lacks this copy's client writes after index ${first.commit}`);
-  return { ...revertedQuarantine(evidence), mayKeepData: false };
+    return leftBehindWait(`${evidence}, which lacks this copy's client writes after index ${first.commit}`);
+  return { ...revertedWait(evidence), mayKeepData: false };
 }

@@ -5,7 +5,7 @@
 import type { Member, MemberOptions, MemberPorts } from "../../../member/index.ts";
 import { DiskError, type LinkHeaders, type PeerClient, type PeerGuard } from "../../../ports/index.ts";
 import { formatId } from "../../../state/membership/index.ts";
-import { copyQuarantine, type Quarantine, revertedQuarantine } from "../decide/wait-causes.ts";
+import { copyWait, revertedWait, type WaitRecord } from "../decide/wait-causes.ts";
 import { type IncarnationRecord, nextIncarnation, writeIncarnations } from "../files/incarnation.ts";
 import type { Callers } from "../peers/callers.ts";
 import { findRival } from "../peers/rival-cluster.ts";
@@ -22,7 +22,7 @@ export interface IdentityCheckParts {
    */
   readonly client: PeerClient;
   readonly callers: Callers;
-  quarantine(quarantine: Quarantine): void;
+  beginWait(record: WaitRecord): void;
 }
 
 const tickMs = 1_000;
@@ -54,7 +54,7 @@ export class IdentityCheck implements PeerGuard {
    * Begins the member's next incarnation. Call it before the member runs. A forced start supersedes all earlier ones.
    */
   async begin(): Promise<void> {
-    const { ports, options, client, inspection, quarantine } = this.#parts;
+    const { ports, options, client, inspection, beginWait } = this.#parts;
     const stored = inspection.incarnations;
 
     // On a full disk, the member runs without an incarnation, as earlier releases do.
@@ -75,7 +75,7 @@ export class IdentityCheck implements PeerGuard {
       client,
       isConnected: (id) => this.#member?.cluster.connectionOf(id).isConnected === true,
       onKnown: (peers) => this.#saveLater({ ...stored, own, peers: Object.fromEntries(peers) }),
-      onRefused: (verdict, peerId) => quarantine(quarantineOf(verdict, formatId(peerId))),
+      onRefused: (verdict, peerId) => beginWait(waitRecordOf(verdict, formatId(peerId))),
     });
   }
 
@@ -102,7 +102,7 @@ export class IdentityCheck implements PeerGuard {
   }
 
   async #checkCallers({ membership: { voters }, lifetime }: Member): Promise<void> {
-    const { client, callers, inspection, quarantine } = this.#parts;
+    const { client, callers, inspection, beginWait } = this.#parts;
     const { clusterId, incarnations, placement } = inspection;
     const ignoredIds = [clusterId, ...incarnations.ignoredClusters];
     const urls = callers.urlsOutside(ignoredIds);
@@ -110,7 +110,7 @@ export class IdentityCheck implements PeerGuard {
 
     const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
     const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap });
-    if (rival !== undefined && !lifetime.isOver) quarantine(rival);
+    if (rival !== undefined && !lifetime.isOver) beginWait(rival);
   }
 
   #saveLater(record: IncarnationRecord): void {
@@ -139,8 +139,8 @@ export class IdentityCheck implements PeerGuard {
   }
 }
 
-function quarantineOf(verdict: Verdict, peerId: string): Quarantine {
+function waitRecordOf(verdict: Verdict, peerId: string): WaitRecord {
   return verdict === "copy"
-    ? copyQuarantine(`peer ${peerId} has reached another process with this member's ID`)
-    : revertedQuarantine(`peer ${peerId} knows a later run of this member`);
+    ? copyWait(`peer ${peerId} has reached another process with this member's ID`)
+    : revertedWait(`peer ${peerId} knows a later run of this member`);
 }

@@ -75,7 +75,7 @@ test("an original member that was only partitioned is admitted once it responds,
   assert.match((await call("2,c,a", { host: "clone" })) ?? "", /another process/);
 });
 
-test("only an admitted peer can make this member quarantine itself", async () => {
+test("only an admitted peer can make this member wait", async () => {
   const { verdicts, call } = guarded();
   await call("1,c", { refused: "f=copy" });
   assert.equal(verdicts.length, 0);

@@ -1,6 +1,6 @@
 /**
  * Admits one incarnation of each peer to Raft traffic. The refused incarnations are listed in a header, so that they
- * quarantine themselves.
+ * stop and wait.
  *
  * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same member ID.
  * A new address is not proof.

@@ -39,7 +39,7 @@ import {
   termStartsMax,
   termStartsUpTo,
 } from "../copies/log-summary.ts";
-import { divergedQuarantine, type Quarantine } from "../decide/wait-causes.ts";
+import { divergedWait, type WaitRecord } from "../decide/wait-causes.ts";
 import { TermSamples } from "../files/term-samples.ts";
 import { generationHeader } from "./generation-guard.ts";
 import type { WaitingVoters } from "./waiting-voters.ts";
@@ -69,7 +69,7 @@ export interface LogGuardParts {
   readonly storedSamples: string;
   /** The voters that wait with reverted data; undefined for a new member. */
   readonly waitingVoters: Pick<WaitingVoters, "ends"> | undefined;
-  quarantine(quarantine: Quarantine): void;
+  beginWait(record: WaitRecord): void;
 }
 
 /** The part of a peer's log that matters for elections. */
@@ -208,7 +208,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
   }
 
   /**
-   * If the peer has committed conflicting entries and its last commit has a later term than this member's, quarantines
+   * If the peer has committed conflicting entries and its last commit has a later term than this member's, stops
    * this member and returns the reason for refusing the peer.
    */
   #checkHistory(peerId: bigint, summary: LogSummary): string | undefined {
@@ -219,7 +219,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     const evidence =
       `member ${formatId(peerId)} has committed entry ${conflict.index} of term ${conflict.term}, ` +
       `and this member entry ${own.index} of term ${own.term}`;
-    this.#parts.quarantine(divergedQuarantine(evidence));
+    this.#parts.beginWait(divergedWait(evidence));
     return "the two members have committed different entries";
   }
 
@@ -265,7 +265,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
   #stopAsDiverged(peerId: bigint, { index, term }: Position): void {
     const evidence =
       `member ${formatId(peerId)} has entry ${index} from another leader of term ` + `${term} than this member`;
-    this.#parts.quarantine(divergedQuarantine(evidence));
+    this.#parts.beginWait(divergedWait(evidence));
   }
 
   /** Records the start of each term, because compaction removes that information from the log. */

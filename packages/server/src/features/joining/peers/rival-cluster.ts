@@ -15,7 +15,7 @@ import {
   parseLineage,
   type ReadonlyMember,
 } from "../../../state/membership/index.ts";
-import { type Quarantine, rivalQuarantine } from "../decide/wait-causes.ts";
+import { rivalWait, type WaitRecord } from "../decide/wait-causes.ts";
 import type { Participant, StatusResponse } from "./protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "./survey.ts";
 
@@ -66,23 +66,23 @@ export interface RivalSearch {
 }
 
 /**
- * Returns the quarantine for a server that should belong to another cluster. An incoming connection proves little,
+ * Returns the wait record for a server that should belong to another cluster. An incoming connection proves little,
  * because addresses are reused, so that cluster must also list every voter of the local one, by name and URL.
  */
 export async function findRival(
   client: PeerClient,
   { urls, voters, ignoredIds, isLoneBootstrap, peerUrls = [] }: RivalSearch,
-): Promise<Quarantine | undefined> {
+): Promise<WaitRecord | undefined> {
   for (const response of await surveyPeers(client, urls)) {
     const url = response.status?.self?.peerUrls[0];
     const clusterId = otherClusterAt(response, ignoredIds, { needsQuorum: !isLoneBootstrap });
     if (clusterId === undefined || url === undefined) continue;
-    if (peerUrls.includes(response.url)) return rivalQuarantine({ clusterId, url });
+    if (peerUrls.includes(response.url)) return rivalWait({ clusterId, url });
 
     const members = await requestMembers(client, url);
     const isListed = (voter: Omit<Participant, "id">) =>
       members.some((one) => one.name === voter.name && one.peerUrls.some((url) => voter.peerUrls.includes(url)));
-    if (voters.length > 0 && voters.every(isListed)) return rivalQuarantine({ clusterId, url });
+    if (voters.length > 0 && voters.every(isListed)) return rivalWait({ clusterId, url });
   }
 
   return undefined;

@@ -9,7 +9,7 @@ import type { PeerClient } from "../../../ports/index.ts";
 import { type ForcedStartPorts, findSupersessions, firstInForce, readLastUpload } from "../../recovery/index.ts";
 import { copyOfSurvivor } from "../copies/describe-copy.ts";
 import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "../decide/data-rules.ts";
-import type { Quarantine } from "../decide/wait-causes.ts";
+import type { WaitRecord } from "../decide/wait-causes.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import { backupCheckMs } from "../joining-timing.ts";
 import type { Callers } from "../peers/callers.ts";
@@ -62,8 +62,8 @@ export async function gatherEvidence(
   return { ...facts, ...responses, join, acceptsShortLog: start !== "plain", superseded, backup };
 }
 
-/** Returns the quarantine that an old witness calls for, or a cluster beside which this member was restored alone. */
-async function findOtherHistory(inspection: Inspection, gathering: Gathering): Promise<Quarantine | undefined> {
+/** Returns the wait record that an old witness calls for, or a cluster beside which this member was restored alone. */
+async function findOtherHistory(inspection: Inspection, gathering: Gathering): Promise<WaitRecord | undefined> {
   const { survivor, directory, self, clusterId, placement, incarnations } = inspection;
   const { ports, client, callers, join } = gathering;
 

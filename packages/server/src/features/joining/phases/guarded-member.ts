@@ -13,7 +13,7 @@ import type { PeerGuard, PeerIdentity, PeerNetwork } from "../../../ports/index.
 import { formatId, formatLineage, parseId } from "../../../state/membership/index.ts";
 import type { DataCopy } from "../copies/data-copy.ts";
 import { copyOfMember } from "../copies/describe-copy.ts";
-import { copyQuarantine } from "../decide/wait-causes.ts";
+import { copyWait } from "../decide/wait-causes.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import { LastWrite } from "../files/last-write.ts";
 import { GenerationGuard } from "../guards/generation-guard.ts";
@@ -53,10 +53,10 @@ export class GuardedMember {
   #lastWrite: LastWrite | undefined;
 
   constructor(parts: GuardedParts) {
-    const { inspection, quarantine } = parts;
+    const { inspection, beginWait } = parts;
     this.#parts = parts;
     this.#identity = new IdentityCheck(parts);
-    this.generation = new GenerationGuard({ ...inspection, raftLog: inspection.history.raftLog, quarantine });
+    this.generation = new GenerationGuard({ ...inspection, raftLog: inspection.history.raftLog, beginWait });
   }
 
   get lastWriteMs(): number {
@@ -78,7 +78,7 @@ export class GuardedMember {
     startMember: StartMember<Ports, Started>,
     { ports, callbacks }: { readonly ports: Ports; readonly callbacks: MemberCallbacks },
   ): Promise<Started> {
-    const { options, inspection, isNew, client, quarantine } = this.#parts;
+    const { options, inspection, isNew, client, beginWait } = this.#parts;
     const { directory, notes, history } = inspection;
     const { raftLog } = history;
     const loggedIndex = raftLog.lastIndex();
@@ -99,7 +99,7 @@ export class GuardedMember {
 
     // The log guard is the last, so that it sees only peers whose identity has been accepted.
     const waitingVoters = isNew ? undefined : new WaitingVoters(member, { client, ownCopy: () => this.copy });
-    this.#logGuard = new LogGuard({ member, raftLog, isNew, waitingVoters, storedSamples: notes.samples, quarantine });
+    this.#logGuard = new LogGuard({ member, raftLog, isNew, waitingVoters, storedSamples: notes.samples, beginWait });
     guards.push(this.#logGuard);
     member.cluster.filterMessages(this.#logGuard);
     return member;
@@ -108,7 +108,7 @@ export class GuardedMember {
   /** Starts to accept join requests, and with `join` to watch the membership. */
   run({ join, onRemoved }: { join: JoinConfig | undefined; onRemoved(): void }): void {
     const { member, generation } = this;
-    const { ports, auth, inspection, quarantine } = this.#parts;
+    const { ports, auth, inspection, beginWait } = this.#parts;
     const client = ports.peerClient;
     const network = this.#network;
     assert(member !== undefined && network !== undefined, "only a member that was started runs");
@@ -122,7 +122,7 @@ export class GuardedMember {
     member.events.leaderChanged.subscribe(noteLeader);
 
     if (join === undefined) return;
-    const onCopy = (evidence: string) => quarantine(copyQuarantine(evidence));
+    const onCopy = (evidence: string) => beginWait(copyWait(evidence));
     void watchMembership(member, { urls: join.urls, client, network, generation, onRemoved, onCopy });
   }
 

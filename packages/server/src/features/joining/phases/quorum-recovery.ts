@@ -39,7 +39,7 @@ import { recoverCommand } from "../decide/choices.ts";
 import { decide } from "../decide/decide.ts";
 import { heedsMembers, type RecoveryEvidence } from "../decide/recovery-rules.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
-import { readQuarantine } from "../files/quarantine.ts";
+import { readWaitRecord } from "../files/wait-record.ts";
 import { hasMoved } from "../peers/addresses.ts";
 import type { StatusResponse } from "../peers/protocol.ts";
 import { findRecoveryPeers } from "../peers/recovery-peers.ts";
@@ -155,7 +155,7 @@ async function check(
     request,
     generationId: id,
     hasMoved: recorded.length === 0 || hasMoved(recorded, options.advertisePeerUrls),
-    quarantine: await readQuarantine(disk, dataDir),
+    waitRecord: await readWaitRecord(disk, dataDir),
     wasForced: (await readTextFile(disk, memberPaths(options).forcedMarker)) === dataDir,
   };
 
@@ -178,7 +178,7 @@ async function check(
   if (decision.kind === "begin" && request !== undefined && raisesRevision(clearance.loss, request))
     await requestBump(disk, dataDir, {
       knownRevision: 0,
-      hasRival: survivor.isQuarantined || clearance.loss === "accepted",
+      hasRival: survivor.isWaiting || clearance.loss === "accepted",
     });
 
   const keepsWholeLog = request !== undefined || clearance.loss === "none";

@@ -20,11 +20,11 @@ export const waitingReportSchema = v.object({
   /** A description of the data that the suggested command discards; empty if it discards none. */
   loses: v.string(),
   /**
-   * The absolute paths of a quarantined member's directories; `walDir` is empty without `--wal-dir`. Absent for any
+   * The absolute paths of a waiting member's directories; `walDir` is empty without `--wal-dir`. Absent for any
    * other wait, and in the reports of earlier releases.
    */
   directories: maybe(v.object({ dataDir: v.string(), walDir: v.string() })),
-  /** The histories and choices of a quarantined member. Absent like `directories`, and before release 1.3. */
+  /** The histories and choices of a waiting member. Absent like `directories`, and before release 1.3. */
   comparison: maybe(comparisonSchema),
 });
 

@@ -4,14 +4,14 @@ import { shellWord } from "../../../lib/shell-word.ts";
 import { type RecoveryOptions, requestRecovery } from "../../recovery/index.ts";
 import { type Choice, describeHistory, type History, recoverCommand } from "../decide/choices.ts";
 import { readLastWrite } from "../files/last-write.ts";
-import type { StoredQuarantine } from "../files/quarantine.ts";
+import type { StoredWaitRecord } from "../files/wait-record.ts";
 import { type ChoicePorts, choiceIn, choiceTable } from "./choice-table.ts";
 
 const joining = choiceIn(undefined, "cluster");
 const copying = choiceIn(undefined, "copy");
 
-/** Describes a quarantined directory, with the comparison of its server if that is running. */
-export function waitingLines(dataDir: string, { code, reason, comparison }: StoredQuarantine): string[] {
+/** Describes a waiting directory, with the comparison of its server if that is running. */
+export function waitingLines(dataDir: string, { code, reason, comparison }: StoredWaitRecord): string[] {
   const cause = `This member waits (${code}): ${reason}.`;
   if (comparison === undefined && code === "copy") return [cause, ...choiceLines(dataDir, [copying])];
   if (comparison === undefined)

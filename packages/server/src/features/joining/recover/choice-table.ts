@@ -8,7 +8,7 @@ import { bumpNotice, type RecoveryOptions, type RequestPorts, requestRecovery } 
 import { type Choice, type Keep, recoverCommand } from "../decide/choices.ts";
 import { causeOf } from "../decide/wait-causes.ts";
 import { requestJoin } from "../files/join-intent.ts";
-import { type StoredQuarantine, writeDecision, writeQuarantine } from "../files/quarantine.ts";
+import { type StoredWaitRecord, writeDecision, writeWaitRecord } from "../files/wait-record.ts";
 
 /** A restore that returns the lines for the operator, or its unmet condition, as a clause after "only if". */
 export type RestorePlan = (() => Promise<string[]>) | string;
@@ -31,16 +31,16 @@ export interface ChoiceOptions extends Pick<RecoveryOptions, "dataDir" | "walDir
 /** A choice that is being carried out. */
 interface Choosing {
   readonly options: ChoiceOptions;
-  /** The directory's quarantine, with a comparison only if its server is running. */
-  readonly waiting: StoredQuarantine | undefined;
+  /** The directory's wait record, with a comparison only if its server is running. */
+  readonly waiting: StoredWaitRecord | undefined;
   readonly choice: Choice;
 }
 
 interface ChoiceRow {
   readonly effect: string;
   readonly assumed: Omit<Choice, "keep">;
-  /** Returns why the choice cannot succeed on a quarantined directory. `offer` is its server's, if there is one. */
-  refusal?(waiting: StoredQuarantine, offer: Choice | undefined): string | undefined;
+  /** Returns why the choice cannot succeed on a waiting directory. `offer` is its server's, if there is one. */
+  refusal?(waiting: StoredWaitRecord, offer: Choice | undefined): string | undefined;
   /** Changes the directory, and returns the remaining steps for all hosts, in order. Rejects if that is refused. */
   carryOut(ports: ChoicePorts, choosing: Choosing): Promise<string[]>;
 }
@@ -144,9 +144,9 @@ export const choiceTable: Readonly<Record<Keep, ChoiceRow>> = {
   },
 };
 
-/** Returns a choice as it applies to a directory, and the reason if the directory's quarantine rules it out. */
+/** Returns a choice as it applies to a directory, and the reason if the directory's wait record rules it out. */
 export function choiceIn(
-  waiting: StoredQuarantine | undefined,
+  waiting: StoredWaitRecord | undefined,
   keep: Keep,
 ): Choice & { readonly refusal?: string | undefined } {
   const row = choiceTable[keep];
@@ -162,12 +162,12 @@ export function choiceIn(
   };
 }
 
-function startStep(waiting: StoredQuarantine | undefined): string {
+function startStep(waiting: StoredWaitRecord | undefined): string {
   return waiting?.comparison ? "The waiting server goes on by itself." : "Start the member with its usual flags.";
 }
 
 /**
- * Makes a stopped member that is not quarantined, or an empty directory, join as a new member once it reaches a leader.
+ * Makes a stopped member that is not waiting, or an empty directory, join as a new member once it reaches a leader.
  */
 export async function requestReplacement(disk: Disk, dataDir: string): Promise<void> {
   const { store, damagedStore, wal } = memberPaths({ dataDir });
@@ -176,7 +176,7 @@ export async function requestReplacement(disk: Disk, dataDir: string): Promise<v
 
   const reason = "an operator has chosen the cluster's data over this member's";
   const { loses } = choiceTable.cluster.assumed;
-  await writeQuarantine(disk, dataDir, { code: "replaced", reason, loses, mayKeepData: true, decision: "rejoin" });
+  await writeWaitRecord(disk, dataDir, { code: "replaced", reason, loses, mayKeepData: true, decision: "rejoin" });
 }
 
 /** Requests the quorum recovery that makes the member the only one, of its own cluster or of a separate one. */

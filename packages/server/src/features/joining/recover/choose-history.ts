@@ -7,7 +7,7 @@ import { waitMs } from "../../../lib/wait.ts";
 import type { Disk } from "../../../ports/index.ts";
 import { causeOf } from "../decide/wait-causes.ts";
 import { removeJoinRequest } from "../files/join-intent.ts";
-import { endQuarantine, readQuarantine, type StoredQuarantine, writeDecision } from "../files/quarantine.ts";
+import { readWaitRecord, removeWaitRecord, type StoredWaitRecord, writeDecision } from "../files/wait-record.ts";
 import { comparisonTiming } from "../joining-timing.ts";
 import { stoppedLines, waitingLines } from "./choice-lines.ts";
 import { type ChoiceOptions, type ChoicePorts, choiceIn, choiceTable } from "./choice-table.ts";
@@ -32,27 +32,27 @@ export async function chooseHistory(ports: ChoicePorts, options: ChoiceOptions):
 
 /** Withdraws a decision that the server has not carried out yet. Returns whether there was one. */
 export async function withdrawDecision(disk: Disk, dataDir: string): Promise<boolean> {
-  const quarantine = await readQuarantine(disk, dataDir);
-  if (quarantine?.decision === undefined) return removeJoinRequest(disk, dataDir);
+  const waitRecord = await readWaitRecord(disk, dataDir);
+  if (waitRecord?.decision === undefined) return removeJoinRequest(disk, dataDir);
 
-  if (quarantine.code === "replaced") await endQuarantine(disk, dataDir);
+  if (waitRecord.code === "replaced") await removeWaitRecord(disk, dataDir);
   else await writeDecision(disk, dataDir, undefined);
   return true;
 }
 
 /**
- * Returns the quarantine of the directory, with a comparison only if its server is running. Before `--keep this` is
+ * Returns the wait record of the directory, with a comparison only if its server is running. Before `--keep this` is
  * refused or removes the other members, it awaits the next comparison, because the operator may have just stopped or
  * started some. It does the same for `--keep backup`, which the operator may have just chosen on another member.
  */
 async function readWaiting(
   { disk, clock }: ChoicePorts,
   { dataDir, keep }: ChoiceOptions,
-): Promise<StoredQuarantine | undefined> {
+): Promise<StoredWaitRecord | undefined> {
   const endMs = clock.nowMs() + comparisonTiming.settleMs;
 
   for (let isFirst = true; ; isFirst = false) {
-    const stored = await readQuarantine(disk, dataDir);
+    const stored = await readWaitRecord(disk, dataDir);
     if (stored === undefined && !isFirst) throw new Error(`the member of ${dataDir} no longer waits`);
     if (stored === undefined) return undefined;
     if (Math.abs(clock.wallMs() - (stored.comparedMs ?? 0)) >= comparisonTiming.staleMs)

@@ -1,21 +1,21 @@
 /**
- * This member's knowledge of the named requests in the log (ADR 0037). A leader uses it to append each request at most
- * once, and every member uses it to give a further attempt the result of the first. Nothing here is replicated or
+ * This member's knowledge of the requests with an ID in the log (ADR 0037). A leader uses it to append each request at
+ * most once, and every member uses it to give a further attempt the result of the first. Nothing here is replicated or
  * stored.
  *
- * Invariant: `covers` is true for a position only if the window has every named request that was applied after that
- * position.
+ * Invariant: `covers` is true for a position only if the window has every request with an ID that was applied after
+ * that position.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Clock } from "../../ports/index.ts";
 import type { AppliedRequest, Outcome } from "../../state/apply/index.ts";
 import { type MvccStore, revisionHeader } from "../../state/mvcc/index.ts";
-import { digestOf, keyOf, type LogPosition, nameBytes, positionOf, type RequestName } from "./request-name.ts";
+import { type ClientRequestId, digestOf, keyOf, type LogPosition, nameBytes, positionOf } from "./client-request-id.ts";
 import { RequestWindow, recordBytes } from "./request-window.ts";
 import { ResultCache } from "./result-cache.ts";
 
-/** Bounds on the memory for named requests. */
-export interface NamedRequestLimits {
+/** Bounds on the memory for requests with an ID. */
+export interface RequestIdLimits {
   /** The number of recent requests whose IDs are known. */
   readonly windowCount: number;
   /** The total size of the cached results. */
@@ -23,14 +23,14 @@ export interface NamedRequestLimits {
 }
 
 /** Returns the bounds within a memory budget, which may be infinite. */
-export function namedRequestLimits(budgetBytes: number): NamedRequestLimits {
+export function requestIdLimits(budgetBytes: number): RequestIdLimits {
   return {
     windowCount: Math.min(2 ** 18, Math.ceil(budgetBytes / 2 / recordBytes)),
     resultBytes: Math.min(32 * 1024 * 1024, budgetBytes / 2),
   };
 }
 
-/** The error with which a named request was applied. Unlike other errors, it is the result of every attempt. */
+/** The error with which a request with an ID was applied. Unlike other errors, it is the result of every attempt. */
 export class FinalError extends Error {
   override readonly name = "FinalError";
 
@@ -39,9 +39,9 @@ export class FinalError extends Error {
   }
 }
 
-/** The header fields of a log entry that identify a named request. */
-export interface NamedHeader {
-  readonly name: RequestName;
+/** The header fields of a log entry that identify a request with an ID. */
+export interface HeaderWithId {
+  readonly name: ClientRequestId;
   readonly username: string;
 }
 
@@ -53,14 +53,14 @@ interface KeptResponse {
 }
 
 type Store = Pick<MvccStore, "appliedIndex" | "currentRevision" | "compactRevision">;
-type Options = NamedRequestLimits & { readonly seed: number; readonly clock: Pick<Clock, "nowMs"> };
+type Options = RequestIdLimits & { readonly seed: number; readonly clock: Pick<Clock, "nowMs"> };
 
-/** Remembers the recent named requests and their results. */
-export class NamedRequests {
+/** Remembers the recent requests with an ID and their results. */
+export class RequestIdHistory {
   readonly #store: Store;
   readonly #options: Options;
   readonly #results: ResultCache;
-  /** Created with the first record, so that a cluster without named requests needs no memory for them. */
+  /** Created with the first record, so that a cluster without requests with an ID needs no memory for them. */
   #window: RequestWindow | undefined;
   /** The index after which this process has seen every entry. */
   #startIndex = Number.POSITIVE_INFINITY;
@@ -94,9 +94,10 @@ export class NamedRequests {
   }
 
   /**
-   * Records a named request of the log. `applied` is undefined if the store already contained its effect at startup.
+   * Records a request with an ID of the log. `applied` is undefined if the store already contained its effect at
+   * startup.
    */
-  record(index: number, { name, username }: NamedHeader, applied: AppliedRequest | undefined): void {
+  record(index: number, { name, username }: HeaderWithId, applied: AppliedRequest | undefined): void {
     if (name.length < nameBytes) return;
     if (this.#appended.size > 0) this.#appended.delete(keyOf(name));
 
@@ -113,7 +114,7 @@ export class NamedRequests {
    * Returns whether the leader of `term` may append this request, and if so reserves its ID until it is applied or
    * released. The leader must have applied every entry of earlier terms. `commit` is its commit index.
    */
-  reserve(name: RequestName, { term, commit }: { readonly term: number; readonly commit: number }): boolean {
+  reserve(name: ClientRequestId, { term, commit }: { readonly term: number; readonly commit: number }): boolean {
     if (term !== this.#appendedTerm) this.#appended.clear();
     this.#appendedTerm = term;
     if (name.length < nameBytes) return false;
@@ -130,17 +131,17 @@ export class NamedRequests {
   }
 
   /** Releases the reservation of a request that was not appended after all. */
-  release(name: RequestName): void {
+  release(name: ClientRequestId): void {
     this.#appended.delete(keyOf(name));
   }
 
   /** Returns whether a request with this ID is known to be applied. */
-  has(name: RequestName): boolean {
+  has(name: ClientRequestId): boolean {
     return this.#window?.find(name) !== undefined;
   }
 
   /** Returns the outcome for an attempt whose ID is known to be applied, and otherwise undefined. */
-  outcomeOf({ name, username }: NamedHeader): Outcome | undefined {
+  outcomeOf({ name, username }: HeaderWithId): Outcome | undefined {
     const record = this.#window?.find(name);
     if (record === undefined) return undefined;
     if (record.username !== username || record.digest !== digestOf(name)) return failed(etcdError("requestIdReused"));

@@ -1,5 +1,5 @@
 /**
- * The rules for a quarantined data directory: serve, join as a new member, or wait for a choice (ADR 0036). `doctor`
+ * The rules for a wait record: serve, join as a new member, or wait for a choice (ADR 0036). `doctor`
  * and `etcdutl recover` print the result, so advice and behaviour cannot differ.
  *
  * Invariants:
@@ -19,11 +19,11 @@ import type { StatusResponse } from "../peers/protocol.ts";
 import { missedRecovery } from "../peers/rival-cluster.ts";
 import { isLeader } from "../peers/survey.ts";
 import { type Choice, type Comparison, type History, type Keep, mergeHistories } from "./choices.ts";
-import { causeOf, copyQuarantine, type Quarantine } from "./wait-causes.ts";
+import { causeOf, copyWait, type WaitRecord } from "./wait-causes.ts";
 
 /** All that a waiting server knows. */
 export interface WaitEvidence {
-  readonly quarantine: Quarantine;
+  readonly waitRecord: WaitRecord;
   readonly self: { readonly name: string; readonly peerUrls: readonly string[]; readonly hasJoinToken: boolean };
   /** The data in the directory; undefined if it cannot be read. */
   readonly own: DataCopy | undefined;
@@ -40,13 +40,13 @@ export interface WaitEvidence {
 /** The server must go on waiting. `suggested` is the choice to advise, if one is evident. */
 export interface Wait extends Comparison {
   readonly kind: "wait";
-  /** The quarantine to store. It is a new one if the evidence has shown a worse cause. */
-  readonly quarantine: Quarantine;
+  /** The wait record to store. It is a new one if the evidence has shown a worse cause. */
+  readonly waitRecord: WaitRecord;
   readonly reason: string;
   readonly suggested: Keep | undefined;
 }
 
-/** The next step of a server with a quarantined data directory. */
+/** The next step of a server with a wait record. */
 export type WaitDecision =
   | {
       readonly kind: "serve";
@@ -59,16 +59,16 @@ export type WaitDecision =
 
 /** Serves if an operator has chosen this data. */
 export function checkKeepData(evidence: WaitEvidence): WaitDecision | undefined {
-  const { quarantine, own } = evidence;
-  if (quarantine.decision !== "keepData") return undefined;
+  const { waitRecord, own } = evidence;
+  if (waitRecord.decision !== "keepData") return undefined;
 
-  const resumption = own && mayHaveForgotten(quarantine) ? resumptionOf(own, evidence) : undefined;
+  const resumption = own && mayHaveForgotten(waitRecord) ? resumptionOf(own, evidence) : undefined;
   return { kind: "serve", reason: "an operator has chosen this data", resumption, bump: bumpOf(evidence) };
 }
 
 /** Joins if an operator has chosen the cluster's data, as soon as that can succeed. */
 export function checkRejoin(evidence: WaitEvidence): WaitDecision | undefined {
-  const { code, decision, reason } = evidence.quarantine;
+  const { code, decision, reason } = evidence.waitRecord;
   if (decision !== "rejoin") return undefined;
   if (code === "removed" && evidence.listed !== undefined) return { kind: "join", reason, urls: [] };
 
@@ -83,12 +83,12 @@ export function checkRejoin(evidence: WaitEvidence): WaitDecision | undefined {
 
 /** Lets a reverted member resume once it has compared its data with that of all voters. */
 export function checkComparison(evidence: WaitEvidence): WaitDecision | undefined {
-  const { quarantine, own } = evidence;
-  if (own === undefined || causeOf(quarantine.code).endsBy !== "comparison") return undefined;
+  const { waitRecord, own } = evidence;
+  if (own === undefined || causeOf(waitRecord.code).endsBy !== "comparison") return undefined;
 
   // Remember a running original, or this copy would take its place as soon as it reboots.
   if (!isSeparate(own, evidence) && isOriginalRunning(own, evidence.responses))
-    return wait({ ...evidence, quarantine: copyQuarantine(`another process runs member ${own.memberId}`) });
+    return wait({ ...evidence, waitRecord: copyWait(`another process runs member ${own.memberId}`) });
 
   const doubt = doubtAboutResuming(own, evidence);
   if (doubt !== undefined) return wait(evidence, doubt);
@@ -102,32 +102,32 @@ export function checkComparison(evidence: WaitEvidence): WaitDecision | undefine
 
 /** Serves if the history that caused the wait no longer exists, and otherwise waits for a choice. */
 export function awaitChoice(evidence: WaitEvidence): WaitDecision {
-  const { quarantine, own } = evidence;
-  if (own === undefined) return wait(evidence, quarantine.code === "removed" ? undefined : "its data cannot be read");
+  const { waitRecord, own } = evidence;
+  if (own === undefined) return wait(evidence, waitRecord.code === "removed" ? undefined : "its data cannot be read");
 
-  const isOver = causeOf(quarantine.code).endsBy === "otherHistoryGone" && isOtherHistoryGone(own, evidence);
+  const isOver = causeOf(waitRecord.code).endsBy === "otherHistoryGone" && isOtherHistoryGone(own, evidence);
   if (!isOver) return wait(evidence);
 
   // The cluster of a plain `snapshot restore` keeps its revision, as in etcd.
-  const bump = quarantine.code === "second-cluster" ? undefined : bumpOf(evidence);
+  const bump = waitRecord.code === "second-cluster" ? undefined : bumpOf(evidence);
   return { kind: "serve", reason: "no member has the other history any more", bump };
 }
 
-/** Returns whether the decision on a quarantine depends on more than the quarantine itself. */
-export function needsEvidence(quarantine: Quarantine, { hasJoin }: { readonly hasJoin: boolean }): boolean {
-  if (quarantine.decision === "keepData") return mayHaveForgotten(quarantine);
-  return !(quarantine.decision === "rejoin" && quarantine.code === "removed" && hasJoin);
+/** Returns whether the decision on a wait record depends on more than the wait record itself. */
+export function needsEvidence(waitRecord: WaitRecord, { hasJoin }: { readonly hasJoin: boolean }): boolean {
+  if (waitRecord.decision === "keepData") return mayHaveForgotten(waitRecord);
+  return !(waitRecord.decision === "rejoin" && waitRecord.code === "removed" && hasJoin);
 }
 
-/** Returns the URLs of all members that have had the history which caused the quarantine, with those that show now. */
-export function rivalUrlsIn({ quarantine, self, own, responses }: WaitEvidence): string[] {
-  const rivals = copiesIn(responses).filter((copy) => own !== undefined && isRival(copy, { own, quarantine }));
+/** Returns the URLs of all members that have had the history which caused the wait record, with those that show now. */
+export function rivalUrlsIn({ waitRecord, self, own, responses }: WaitEvidence): string[] {
+  const rivals = copiesIn(responses).filter((copy) => own !== undefined && isRival(copy, { own, waitRecord }));
   const urls = rivals.flatMap(({ members }) => members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)));
-  return [...new Set([...(quarantine.rivalUrls ?? []), ...urls])].filter((url) => !self.peerUrls.includes(url));
+  return [...new Set([...(waitRecord.rivalUrls ?? []), ...urls])].filter((url) => !self.peerUrls.includes(url));
 }
 
 /** Returns whether a later run of the same member may have voted, or acknowledged entries. */
-function mayHaveForgotten({ code }: Quarantine): boolean {
+function mayHaveForgotten({ code }: WaitRecord): boolean {
   return code === "reverted" || code === "reverted-holder" || code === "copy" || code === "replaced";
 }
 
@@ -178,12 +178,12 @@ function resumptionOf(own: DataCopy, { responses, witnessTerm }: WaitEvidence): 
 }
 
 /** Returns the request to raise the revision, unless a leader shows that the cluster has gone on with this history. */
-function bumpOf({ quarantine, own, responses, backup }: WaitEvidence): BumpRequest | undefined {
-  if (quarantine.code === "replaced" || responses.some((one) => isLeader(one) && sharesHistory(one, own)))
+function bumpOf({ waitRecord, own, responses, backup }: WaitEvidence): BumpRequest | undefined {
+  if (waitRecord.code === "replaced" || responses.some((one) => isLeader(one) && sharesHistory(one, own)))
     return undefined;
 
   const revisions = [...copiesIn(responses), backup].map((copy) => copy?.revision ?? 0);
-  return { knownRevision: Math.max(...revisions), hasRival: !mayHaveForgotten(quarantine) };
+  return { knownRevision: Math.max(...revisions), hasRival: !mayHaveForgotten(waitRecord) };
 }
 
 /** Returns whether a responder has this history. A release before 1.3 shows only its cluster ID. */
@@ -193,9 +193,9 @@ function sharesHistory({ status }: StatusResponse, own: DataCopy | undefined): b
 
 /** Returns whether every member that had the other history has responded without it. Silence proves nothing. */
 function isOtherHistoryGone(own: DataCopy, evidence: WaitEvidence): boolean {
-  const { quarantine, responses, backup } = evidence;
+  const { waitRecord, responses, backup } = evidence;
   const isFree = ({ status }: StatusResponse) => {
-    if (status?.copy !== undefined) return !isRival(status.copy, { own, quarantine });
+    if (status?.copy !== undefined) return !isRival(status.copy, { own, waitRecord });
     return status?.state === "empty" || status?.state === "removed";
   };
   const isCleared = (url: string) => {
@@ -204,23 +204,23 @@ function isOtherHistoryGone(own: DataCopy, evidence: WaitEvidence): boolean {
   };
 
   // The writes of a recovered cluster outlive its members if it has uploaded them.
-  if (quarantine.rivalId === undefined && backup !== undefined)
+  if (waitRecord.rivalId === undefined && backup !== undefined)
     if (backup.laterTimeline !== undefined || backup.index > longestOwn(own, responses).log.end.index) return false;
 
   const urls = rivalUrlsIn(evidence);
   return urls.length > 0 && urls.every(isCleared);
 }
 
-/** Returns whether a copy has the history that caused the quarantine: that of another cluster, or of a recovery. */
-function isRival(copy: DataCopy, { own, quarantine }: { own: DataCopy; quarantine: Quarantine }): boolean {
-  if (quarantine.rivalId !== undefined) return copy.clusterId === quarantine.rivalId;
+/** Returns whether a copy has the history that caused the wait record: that of another cluster, or of a recovery. */
+function isRival(copy: DataCopy, { own, waitRecord }: { own: DataCopy; waitRecord: WaitRecord }): boolean {
+  if (waitRecord.rivalId !== undefined) return copy.clusterId === waitRecord.rivalId;
   return copy.clusterId === own.clusterId && copy.generation !== own.generation;
 }
 
 function wait(evidence: WaitEvidence, detail?: string): Wait {
-  const { quarantine, responses } = evidence;
+  const { waitRecord, responses } = evidence;
   const seesLeader = responses.some(isLeader) && !isElsewhere(evidence);
-  const isEvident = leaderToJoin(evidence) !== undefined || seesLeader || quarantine.code === "removed";
+  const isEvident = leaderToJoin(evidence) !== undefined || seesLeader || waitRecord.code === "removed";
 
   // The first choice is the one to advise: joining a leader, or else whatever can succeed now and keeps the most.
   const rank = ({ keep, condition }: Choice) => {
@@ -229,20 +229,20 @@ function wait(evidence: WaitEvidence, detail?: string): Wait {
   };
   const choices = choicesOf(evidence).sort((left, right) => rank(left) - rank(right));
 
-  const reason = detail === undefined ? quarantine.reason : `${quarantine.reason}; ${detail}`;
+  const reason = detail === undefined ? waitRecord.reason : `${waitRecord.reason}; ${detail}`;
   const suggested = isEvident ? "cluster" : undefined;
-  return { kind: "wait", quarantine, reason, suggested, choices, histories: historiesOf(evidence) };
+  return { kind: "wait", waitRecord, reason, suggested, choices, histories: historiesOf(evidence) };
 }
 
 function choicesOf(evidence: WaitEvidence): Choice[] {
-  const { quarantine, own, responses, backup } = evidence;
+  const { waitRecord, own, responses, backup } = evidence;
   const cluster: Choice = {
     keep: "cluster",
     loses: lossOfJoining(evidence),
     condition: joinCondition(evidence),
     isAlone: false,
   };
-  if (own === undefined || causeOf(quarantine.code).keptBy === "never") return [cluster];
+  if (own === undefined || causeOf(waitRecord.code).keptBy === "never") return [cluster];
 
   const choices: Choice[] = [keepingThis(own, evidence), cluster];
   const hasLeader = responses.some(isLeader);
@@ -255,8 +255,8 @@ function choicesOf(evidence: WaitEvidence): Choice[] {
 }
 
 /** Describes what the member gives up if it joins. A leader with the same history has all of its committed writes. */
-function lossOfJoining({ quarantine, own, responses }: WaitEvidence): string {
-  if (quarantine.loses !== "" || quarantine.code === "removed") return quarantine.loses;
+function lossOfJoining({ waitRecord, own, responses }: WaitEvidence): string {
+  if (waitRecord.loses !== "" || waitRecord.code === "removed") return waitRecord.loses;
 
   const leaders = responses.filter(isLeader);
   return leaders.length > 0 && leaders.every((one) => sharesHistory(one, own))
@@ -265,14 +265,14 @@ function lossOfJoining({ quarantine, own, responses }: WaitEvidence): string {
 }
 
 /** Returns the choice of this member's own history. */
-function keepingThis(own: DataCopy, { quarantine, responses }: WaitEvidence): Choice {
-  const { keptBy } = causeOf(quarantine.code);
+function keepingThis(own: DataCopy, { waitRecord, responses }: WaitEvidence): Choice {
+  const { keptBy } = causeOf(waitRecord.code);
   const holders = [own, ...copiesIn(responses).filter((copy) => areCompatible(own, copy))];
   const voters = votersOf(longestOwn(own, responses));
   const present = voters.filter(({ id }) => holders.some(({ memberId }) => memberId === id));
 
   const hasMajority = 2 * present.length > voters.length;
-  const restarts = quarantine.mayKeepData === true && (keptBy === "restart" || (keptBy === "majority" && hasMajority));
+  const restarts = waitRecord.mayKeepData === true && (keptBy === "restart" || (keptBy === "majority" && hasMajority));
   const loses = restarts ? "every write that the members with this history lack" : "every write that this member lacks";
 
   return { keep: "this", loses, condition: obstacleToKeeping(own, { responses, restarts }), isAlone: !restarts };

@@ -1,12 +1,12 @@
 /**
- * The results of the most recent named requests, by log index, within limits on their size and age. The cache stores
- * copies, because a response consists of views into larger buffers, which it would keep alive.
+ * The results of the most recent requests with an ID, by log index, within limits on their size and age. The cache
+ * stores copies, because a response consists of views into larger buffers, which it would keep alive.
  */
 import { RangeRequest } from "@etcd-ts/proto";
 import type { Clock } from "../../ports/index.ts";
 import type { AppliedResponses, Outcome } from "../../state/apply/index.ts";
 import type { MvccStore, TxnParts } from "../../state/mvcc/index.ts";
-import type { NamedField } from "./request-name.ts";
+import type { FieldWithId } from "./client-request-id.ts";
 
 /** The approximate heap size of a result's objects, and of one byte array, without their content. */
 const overheadBytes = { result: 200, array: 120, error: 1_000 } as const;
@@ -18,7 +18,7 @@ const resultShareMax = 1 / 8;
  */
 const ageMaxMs = 5 * 60_000;
 
-type Response = AppliedResponses[NamedField];
+type Response = AppliedResponses[FieldWithId];
 
 interface CachedResult extends Outcome {
   readonly sizeBytes: number;

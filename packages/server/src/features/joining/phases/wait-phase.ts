@@ -1,5 +1,5 @@
 /**
- * The wait of a server with a quarantined data directory. It inspects the directory once. Every second it then gathers
+ * The wait of a server with a wait record. It inspects the directory once. Every second it then gathers
  * the evidence, lets `decide.ts` decide, and publishes the result.
  *
  * The server holds the lock of the directory only for moments, so `etcdutl` can export or recover it meanwhile.
@@ -21,16 +21,10 @@ import type { DataCopy } from "../copies/data-copy.ts";
 import { copyOfSurvivor, readStoredNotes } from "../copies/describe-copy.ts";
 import { recoverCommand } from "../decide/choices.ts";
 import { decide } from "../decide/decide.ts";
-import {
-  needsEvidence,
-  rivalUrlsIn,
-  type Wait,
-  type WaitDecision,
-  type WaitEvidence,
-} from "../decide/quarantine-rules.ts";
-import type { Quarantine } from "../decide/wait-causes.ts";
+import type { WaitRecord } from "../decide/wait-causes.ts";
+import { needsEvidence, rivalUrlsIn, type Wait, type WaitDecision, type WaitEvidence } from "../decide/wait-rules.ts";
 import { initialUrlsOf } from "../files/join-intent.ts";
-import { readQuarantine, type StoredQuarantine, updateQuarantine } from "../files/quarantine.ts";
+import { readWaitRecord, type StoredWaitRecord, updateWaitRecord } from "../files/wait-record.ts";
 import { comparisonTiming, surveyMs } from "../joining-timing.ts";
 import { hasSameItems, type StatusResponse } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
@@ -54,15 +48,15 @@ export interface WaitParts {
   beginRecovery(): Promise<boolean>;
 }
 
-/** The decision that has ended a wait, and the quarantine that it applies to. */
-export type WaitOutcome = Exclude<WaitDecision, Wait> & { readonly quarantine: Quarantine };
+/** The decision that has ended a wait, and the wait record that it applies to. */
+export type WaitOutcome = Exclude<WaitDecision, Wait> & { readonly waitRecord: WaitRecord };
 
 const backupPollMs = 30_000;
 /** The maximum number of peer URLs that are asked, apart from those of `--join`. */
 const urlsMax = 64;
 
 /** One wait of one server. Call `run` once. */
-export class QuarantineWait {
+export class WaitPhase {
   /** The data in the directory, which the server shows to its peers; undefined unless it has been read. */
   own: DataCopy | undefined;
   readonly #parts: WaitParts;
@@ -75,29 +69,29 @@ export class QuarantineWait {
     this.#parts = parts;
   }
 
-  /** Waits without a limit. Resolves with undefined if there is no quarantine, or a quorum recovery has begun. */
+  /** Waits without a limit. Resolves with undefined if there is no wait record, or a quorum recovery has begun. */
   async run(): Promise<WaitOutcome | undefined> {
     const { ports, options, waiting, beginRecovery } = this.#parts;
 
     for (; ; await waitMs(ports.clock, comparisonTiming.pollMs)) {
-      const quarantine = await readQuarantine(ports.disk, options.dataDir);
-      if (quarantine === undefined || (await beginRecovery())) return waiting.clear().then(() => undefined);
+      const waitRecord = await readWaitRecord(ports.disk, options.dataDir);
+      if (waitRecord === undefined || (await beginRecovery())) return waiting.clear().then(() => undefined);
 
-      const evidence = await this.#gather(quarantine);
-      const decision = decide("quarantined", evidence);
-      if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, quarantine }));
+      const evidence = await this.#gather(waitRecord);
+      const decision = decide("waiting", evidence);
+      if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, waitRecord }));
 
-      await this.#store(quarantine, { decision, evidence });
+      await this.#store(waitRecord, { decision, evidence });
       await this.#publish(decision);
     }
   }
 
-  async #gather(quarantine: Quarantine): Promise<WaitEvidence> {
+  async #gather(waitRecord: WaitRecord): Promise<WaitEvidence> {
     const { options, joinUrls, hasJoinToken } = this.#parts;
     const self = { name: options.name, peerUrls: options.advertisePeerUrls, hasJoinToken };
-    if (!needsEvidence(quarantine, { hasJoin: joinUrls !== undefined }))
+    if (!needsEvidence(waitRecord, { hasJoin: joinUrls !== undefined }))
       return {
-        quarantine,
+        waitRecord,
         self,
         listed: joinUrls && [],
         own: undefined,
@@ -109,7 +103,7 @@ export class QuarantineWait {
     if (!this.#isInspected) await this.#inspect();
     const { own } = this;
     const initial = joinUrls === undefined ? initialUrlsOf(options) : [];
-    const all = [...peerUrlsOf(own?.members), ...(quarantine.rivalUrls ?? []), ...initial];
+    const all = [...peerUrlsOf(own?.members), ...(waitRecord.rivalUrls ?? []), ...initial];
     const unlisted = all.filter((url) => !joinUrls?.includes(url));
     const [listed, known] = await Promise.all([this.#survey(joinUrls ?? []), this.#survey(unlisted.slice(0, urlsMax))]);
 
@@ -120,7 +114,7 @@ export class QuarantineWait {
 
     const responses = [...listed, ...known, ...further];
     const backup = responses.some(isLeader) ? undefined : await this.#backupEnd();
-    return { quarantine, self, own, responses, backup, listed: joinUrls && listed, witnessTerm: this.#witnessTerm };
+    return { waitRecord, self, own, responses, backup, listed: joinUrls && listed, witnessTerm: this.#witnessTerm };
   }
 
   /** Reads the data directory. If it is corrupt, `own` stays undefined, and the member can only join again. */
@@ -170,7 +164,7 @@ export class QuarantineWait {
   }
 
   /** Stores the comparison and the rival's URLs. It skips that while a tool has the lock, or if the disk is full. */
-  async #store(stored: StoredQuarantine, { decision, evidence }: { decision: Wait; evidence: WaitEvidence }) {
+  async #store(stored: StoredWaitRecord, { decision, evidence }: { decision: Wait; evidence: WaitEvidence }) {
     const { ports, options } = this.#parts;
     const { disk, clock } = ports;
     const comparison = { histories: decision.histories, choices: decision.choices };
@@ -178,15 +172,15 @@ export class QuarantineWait {
 
     const isRecent = Math.abs(clock.wallMs() - (stored.comparedMs ?? 0)) < comparisonTiming.refreshMs;
     const isSame = JSON.stringify(comparison.choices) === JSON.stringify(stored.comparison?.choices);
-    if (isRecent && isSame && decision.quarantine === stored && hasSameItems(rivalUrls, stored.rivalUrls ?? [])) return;
+    if (isRecent && isSame && decision.waitRecord === stored && hasSameItems(rivalUrls, stored.rivalUrls ?? [])) return;
 
     try {
       const lock = await disk.lockDirectory(options.dataDir);
       try {
-        // A tool may have replaced the data since the quarantine was read.
-        if ((await readQuarantine(disk, options.dataDir)) === undefined) return;
-        await updateQuarantine(disk, options.dataDir, {
-          ...decision.quarantine,
+        // A tool may have replaced the data since the wait record was read.
+        if ((await readWaitRecord(disk, options.dataDir)) === undefined) return;
+        await updateWaitRecord(disk, options.dataDir, {
+          ...decision.waitRecord,
           rivalUrls,
           comparison,
           comparedMs: clock.wallMs(),
@@ -199,7 +193,7 @@ export class QuarantineWait {
     }
   }
 
-  #publish({ quarantine: { code }, reason, suggested, histories, choices }: Wait): Promise<void> {
+  #publish({ waitRecord: { code }, reason, suggested, histories, choices }: Wait): Promise<void> {
     const { waiting, directories } = this.#parts;
     const step = {
       command: recoverCommand(directories.dataDir, suggested),

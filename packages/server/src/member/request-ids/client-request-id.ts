@@ -14,7 +14,7 @@ import { allocateBytes } from "@etcd-ts/proto";
 import { updateCrc32c } from "../../storage/wal/index.ts";
 
 /** An encoded name of at least `nameBytes`. */
-export type RequestName = Uint8Array;
+export type ClientRequestId = Uint8Array;
 
 /** The size of an encoded name. */
 export const nameBytes = 32;
@@ -35,7 +35,7 @@ const digitValues = Int8Array.from({ length: 128 }, (_, code) =>
 const digestSeeds = { put: 1, deleteRange: 2, txn: 3, leaseGrant: 4, leaseRevoke: 5 } as const;
 
 /** A type of request that may carry an ID. */
-export type NamedField = keyof typeof digestSeeds;
+export type FieldWithId = keyof typeof digestSeeds;
 
 /** A point in a cluster's history. Every copy of a request comes after the position that its client sent. */
 export interface LogPosition {
@@ -44,15 +44,15 @@ export interface LogPosition {
 }
 
 /** A write as its client sent it. */
-export interface NamedWrite {
+export interface WriteWithId {
   readonly id: string;
   readonly position: LogPosition;
-  readonly field: NamedField;
+  readonly field: FieldWithId;
   readonly message: Uint8Array;
 }
 
 /** Returns the name of a write, or undefined if its ID is not 32 hexadecimal digits. Hyphens are ignored. */
-export function encodeName({ id, position, field, message }: NamedWrite): RequestName | undefined {
+export function encodeRequestId({ id, position, field, message }: WriteWithId): ClientRequestId | undefined {
   const name = allocateBytes(nameBytes);
   if (!writeId(name, id)) return undefined;
 
@@ -63,27 +63,27 @@ export function encodeName({ id, position, field, message }: NamedWrite): Reques
 }
 
 /** Returns the 32-bit word with this number. Words 0 to 3 are the ID. */
-export function wordOf(name: RequestName, word: number): number {
+export function wordOf(name: ClientRequestId, word: number): number {
   return readInteger(name, 4 * word);
 }
 
 /** Returns the checksum of the request's type and message. */
-export function digestOf(name: RequestName): number {
+export function digestOf(name: ClientRequestId): number {
   return readInteger(name, digestAt);
 }
 
 /** Returns the position that the client sent. */
-export function positionOf(name: RequestName): LogPosition {
+export function positionOf(name: ClientRequestId): LogPosition {
   return { index: readWideInteger(name, indexAt), revision: readWideInteger(name, revisionAt) };
 }
 
 /** Returns a string that identifies the ID, for use as a key. */
-export function keyOf(name: RequestName): string {
+export function keyOf(name: ClientRequestId): string {
   const unit = (at: number) => name[at]! | (name[at + 1]! << 8);
   return String.fromCharCode(unit(0), unit(2), unit(4), unit(6), unit(8), unit(10), unit(12), unit(14));
 }
 
-function writeId(name: RequestName, id: string): boolean {
+function writeId(name: ClientRequestId, id: string): boolean {
   let digits = 0;
   let byte = 0;
 
@@ -99,21 +99,21 @@ function writeId(name: RequestName, id: string): boolean {
   return digits === idDigits;
 }
 
-function writeInteger(name: RequestName, at: number, value: number): void {
+function writeInteger(name: ClientRequestId, at: number, value: number): void {
   for (let i = 0; i < 4; i++) name[at + i] = value >>> (8 * i);
 }
 
-function writeWideInteger(name: RequestName, at: number, value: number): void {
+function writeWideInteger(name: ClientRequestId, at: number, value: number): void {
   const high = Math.floor(value / 2 ** 32);
   writeInteger(name, at, value);
   name[at + 4] = high;
   name[at + 5] = high >>> 8;
 }
 
-function readInteger(name: RequestName, at: number): number {
+function readInteger(name: ClientRequestId, at: number): number {
   return name[at]! | (name[at + 1]! << 8) | (name[at + 2]! << 16) | (name[at + 3]! << 24);
 }
 
-function readWideInteger(name: RequestName, at: number): number {
+function readWideInteger(name: ClientRequestId, at: number): number {
   return (readInteger(name, at) >>> 0) + (name[at + 4]! | (name[at + 5]! << 8)) * 2 ** 32;
 }

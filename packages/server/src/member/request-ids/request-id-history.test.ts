@@ -7,13 +7,13 @@ import { tryReadLogRequest } from "../../state/apply/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { BareCluster } from "../testing/index.ts";
-import { NamedRequests } from "./named-requests.ts";
-import { encodeName, type LogPosition } from "./request-name.ts";
+import { encodeRequestId, type LogPosition } from "./client-request-id.ts";
+import { RequestIdHistory } from "./request-id-history.ts";
 
 /** Returns a put with this ID. It asks for the previous value, so that its result needs the cache. */
 function putOf(id: number, position: LogPosition) {
   const message = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), prevKv: true }));
-  return { message, name: encodeName({ id: `${id}`.padStart(32, "0"), position, field: "put", message })! };
+  return { message, name: encodeRequestId({ id: `${id}`.padStart(32, "0"), position, field: "put", message })! };
 }
 
 const isPut = ({ data }: Entry) => tryReadLogRequest(data)?.field === "put";
@@ -49,7 +49,7 @@ async function fixture(count = 3, options: Partial<MemberOptions> = {}) {
   };
   const leader = leaderHost.member!;
   const send = (member: Member, put: Put) => outcomeOf(attempt(member, put));
-  return { cluster, leaderHost, leader, followers, position: leader.local.named.position, outcomeOf, pass, send };
+  return { cluster, leaderHost, leader, followers, position: leader.local.idHistory.position, outcomeOf, pass, send };
 }
 
 test("attempts at all members in the same turn are applied once, and get the same result", async () => {
@@ -81,11 +81,11 @@ test("a write is applied once, at whatever point its leader is cut off and later
 
 test("a position from before the window is refused, and an evicted result is reported as lost", async () => {
   const { leader, followers, position, send } = await fixture(3, {
-    namedRequestLimits: { windowCount: 20, resultBytes: 4_096 },
+    requestIdLimits: { windowCount: 20, resultBytes: 4_096 },
   });
   const puts: Put[] = [];
   for (let id = 0; id < 21; id++) {
-    puts.push(putOf(id, leader.local.named.position));
+    puts.push(putOf(id, leader.local.idHistory.position));
     await send(leader, puts[id]!);
   }
 
@@ -113,18 +113,18 @@ test("a restarted member knows the IDs in its WAL, and accepts a position from b
 });
 
 test("after a restore, a position is refused if the restored data is newer, whatever its index", () => {
-  const named = new NamedRequests(
+  const idHistory = new RequestIdHistory(
     { appliedIndex: 3, currentRevision: 8, compactRevision: 0 },
     { windowCount: 4, resultBytes: 0, seed: 0, clock: { nowMs: () => 0 } },
   );
-  named.startAt(3);
+  idHistory.startAt(3);
 
   const leader = { term: 2, commit: 100 };
-  assert.equal(named.reserve(putOf(1, { index: 50, revision: 7 }).name, leader), false);
-  assert.equal(named.reserve(putOf(1, { index: 50, revision: 8 }).name, leader), true);
+  assert.equal(idHistory.reserve(putOf(1, { index: 50, revision: 7 }).name, leader), false);
+  assert.equal(idHistory.reserve(putOf(1, { index: 50, revision: 8 }).name, leader), true);
 });
 
-test("a named write never reaches a leader in a form that an earlier release would append", async (t) => {
+test("a write with an ID never reaches a leader in a form that an earlier release would append", async (t) => {
   const { cluster, followers, position, send } = await fixture();
   const follower = followers[0]!;
   const carry = t.mock.method(cluster.network, "carry");
@@ -137,5 +137,5 @@ test("a named write never reaches a leader in a form that an earlier release wou
 
   const sent = carry.mock.calls.map(({ arguments: [message] }) => message);
   const withPut = sent.filter(({ from, entries }) => from === follower.memberId && entries.some(isPut));
-  assert.deepEqual(new Set(withPut.map(({ type }) => type)), new Set([forwardTypes.namedForward]));
+  assert.deepEqual(new Set(withPut.map(({ type }) => type)), new Set([forwardTypes.forwardWithIds]));
 });

@@ -1,5 +1,5 @@
 /**
- * Appends batches that contain named requests, on the leader (ADR 0037). No other code appends such requests.
+ * Appends batches that contain requests with an ID, on the leader (ADR 0037). No other code appends such requests.
  *
  * A request that may already be in the log is replaced by an entry without effect, which keeps the proposer's ID. When
  * the proposer applies that entry, it has also applied any earlier copy, and so can look up the result.
@@ -7,24 +7,24 @@
 import { emptyBytes, wrapInternalRequest } from "@etcd-ts/proto";
 import type { ProposeResult, RawNode } from "@etcd-ts/raft";
 import { tryReadLogRequest } from "../../state/apply/index.ts";
-import type { NamedRequests } from "../named/named-requests.ts";
-import type { RequestName } from "../named/request-name.ts";
+import type { ClientRequestId } from "../request-ids/client-request-id.ts";
+import type { RequestIdHistory } from "../request-ids/request-id-history.ts";
 
-/** Dependencies of `NamedAppender`: the Raft core, and the known requests. */
-export interface NamedAppenderParts {
+/** Dependencies of `DeduplicatingAppender`: the Raft core, and the known requests. */
+export interface DeduplicatingAppenderParts {
   readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
-  readonly named: Pick<NamedRequests, "reserve" | "release">;
+  readonly idHistory: Pick<RequestIdHistory, "reserve" | "release">;
   /** Called when a leader that was found not ready has become ready. */
   onReady(): void;
 }
 
-/** Appends each named request at most once. */
-export class NamedAppender {
-  readonly #parts: NamedAppenderParts;
+/** Appends each request with an ID at most once. */
+export class DeduplicatingAppender {
+  readonly #parts: DeduplicatingAppenderParts;
   #appliedTerm = 0;
   #isAwaited = false;
 
-  constructor(parts: NamedAppenderParts) {
+  constructor(parts: DeduplicatingAppenderParts) {
     this.#parts = parts;
   }
 
@@ -49,22 +49,22 @@ export class NamedAppender {
 
   /** Appends a batch, all or none. Call it only on the leader. */
   proposeBatch(batch: readonly Uint8Array[]): ProposeResult {
-    const { node, named } = this.#parts;
+    const { node, idHistory } = this.#parts;
     if (!this.checkReady()) return "dropped";
 
     const status = node.basicStatus();
-    const reserved: RequestName[] = [];
+    const reserved: ClientRequestId[] = [];
     const checked = batch.map((data) => {
       const request = tryReadLogRequest(data);
       if (request === undefined || "request" in request || request.name === undefined) return data;
-      if (!named.reserve(request.name, status)) return withoutEffect(request.id);
+      if (!idHistory.reserve(request.name, status)) return withoutEffect(request.id);
 
       reserved.push(request.name);
       return data;
     });
 
     const result = node.proposeBatch(checked);
-    if (result === "dropped") for (const name of reserved) named.release(name);
+    if (result === "dropped") for (const name of reserved) idHistory.release(name);
     return result;
   }
 }

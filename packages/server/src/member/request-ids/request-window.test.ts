@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { digestOf, encodeName, positionMax, positionOf } from "./request-name.ts";
+import { digestOf, encodeRequestId, positionMax, positionOf } from "./client-request-id.ts";
 import { RequestWindow } from "./request-window.ts";
 
 const write = { position: { index: 1, revision: 2 }, field: "put", message: Uint8Array.of(1, 2, 3) } as const;
-const nameOf = (id: number) => encodeName({ ...write, id: id.toString(16).padStart(32, "0") })!;
+const nameOf = (id: number) => encodeRequestId({ ...write, id: id.toString(16).padStart(32, "0") })!;
 
 test("a name has the stored layout: ID, checksum, index and revision", () => {
   const position = { index: 0x0102_0304_0506, revision: positionMax };
-  const name = encodeName({ ...write, id: "00112233-4455-6677-8899-AABBCCDDEEFF", position })!;
+  const name = encodeRequestId({ ...write, id: "00112233-4455-6677-8899-AABBCCDDEEFF", position })!;
   const hex = Array.from(name, (byte) => byte.toString(16).padStart(2, "0")).join("");
 
   assert.match(hex, /^00112233445566778899aabbccddeeff[0-9a-f]{8}060504030201ffffffffffff$/);
@@ -18,7 +18,7 @@ test("a name has the stored layout: ID, checksum, index and revision", () => {
 
 test("an ID that is not 32 hexadecimal digits has no name", () => {
   for (const id of ["", "a".repeat(31), "a".repeat(33), `${"a".repeat(31)}g`, `${"a".repeat(31)}é`]) {
-    assert.equal(encodeName({ ...write, id }), undefined, id);
+    assert.equal(encodeRequestId({ ...write, id }), undefined, id);
   }
 });
 

@@ -1,11 +1,11 @@
 /**
- * The most recent named requests of the log, found by ID. Every member adds a record for each one that it applies, so
- * the records live in typed arrays and cause no garbage collection.
+ * The most recent requests with an ID of the log, found by ID. Every member adds a record for each one that it applies,
+ * so the records live in typed arrays and cause no garbage collection.
  *
  * Records are numbered from 1, and a new one overwrites the oldest. Each hash bucket is a chain from newer to older
  * records, which ends at the first overwritten number, so that eviction changes no links.
  */
-import { digestOf, type RequestName, wordOf } from "./request-name.ts";
+import { type ClientRequestId, digestOf, wordOf } from "./client-request-id.ts";
 
 const idWords = 4;
 const wordsPerRecord = idWords + 1;
@@ -30,7 +30,7 @@ export interface FoundRecord extends RequestRecord {
   readonly digest: number;
 }
 
-/** A hash table of the last `capacity` named requests. */
+/** A hash table of the last `capacity` requests with an ID. */
 export class RequestWindow {
   readonly #capacity: number;
   readonly #seed: number;
@@ -62,7 +62,7 @@ export class RequestWindow {
   }
 
   /** Adds a record, and evicts the oldest if the window is full. Call it in log order. */
-  add(name: RequestName, { index, username, revision }: RequestRecord): void {
+  add(name: ClientRequestId, { index, username, revision }: RequestRecord): void {
     const slot = this.#count++ % this.#capacity;
     const row = slot * columns.count;
     const numbers = this.#numbers;
@@ -80,7 +80,7 @@ export class RequestWindow {
   }
 
   /** Returns the record with the ID of this name, if the window has one. */
-  find(name: RequestName): FoundRecord | undefined {
+  find(name: ClientRequestId): FoundRecord | undefined {
     const numbers = this.#numbers;
     const evicted = Math.max(0, this.#count - this.#capacity);
 
@@ -100,14 +100,14 @@ export class RequestWindow {
     return undefined;
   }
 
-  #hasId(slot: number, name: RequestName): boolean {
+  #hasId(slot: number, name: ClientRequestId): boolean {
     for (let word = 0; word < idWords; word++) {
       if (this.#words[slot * wordsPerRecord + word] !== wordOf(name, word)) return false;
     }
     return true;
   }
 
-  #bucketOf(name: RequestName): number {
+  #bucketOf(name: ClientRequestId): number {
     let hash = this.#seed;
     for (let word = 0; word < idWords; word++) {
       hash = Math.imul(hash ^ wordOf(name, word), 0x85ebca6b);

@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { wrapInternalRequest } from "@etcd-ts/proto";
 import { type BasicStatus, noBytes, type ProposeResult } from "@etcd-ts/raft";
 import { v2Entry, v3Entry } from "../testing/log-entries.ts";
-import { NamedAppender } from "./named-appender.ts";
+import { DeduplicatingAppender } from "./deduplicating-appender.ts";
 
 /** Returns a put whose name consists of this byte. */
-function namedPut(headerId: bigint, byte: number): Uint8Array {
+function putWithId(headerId: bigint, byte: number): Uint8Array {
   return wrapInternalRequest({ headerId, field: "put", raw: noBytes, name: new Uint8Array(32).fill(byte) });
 }
 
@@ -15,7 +15,7 @@ function fixture() {
   const core = { result: "accepted" as ProposeResult, readyCount: 0 };
   const appended: (readonly Uint8Array[])[] = [];
   const reserved = new Set<number | undefined>();
-  const appender = new NamedAppender({
+  const appender = new DeduplicatingAppender({
     node: {
       basicStatus: () => ({ term: 3 }) as BasicStatus,
       proposeBatch: (batch) => {
@@ -23,7 +23,7 @@ function fixture() {
         return core.result;
       },
     },
-    named: {
+    idHistory: {
       reserve: ([byte]) => !reserved.has(byte) && reserved.add(byte).has(byte),
       release: ([byte]) => assert.ok(reserved.delete(byte), "only a reserved name is released"),
     },
@@ -32,9 +32,9 @@ function fixture() {
   return { appender, core, appended, reserved };
 }
 
-test("a leader appends no named request before it has applied an entry of its term, and then asks for it once", () => {
+test("a leader appends no request with an ID before it has applied an entry of its term, and then asks for it once", () => {
   const { appender, core, appended } = fixture();
-  assert.deepEqual([appender.proposeBatch([namedPut(1n, 1)]), appended], ["dropped", []]);
+  assert.deepEqual([appender.proposeBatch([putWithId(1n, 1)]), appended], ["dropped", []]);
 
   const readyCounts = [2, 3, 3].map((term) => {
     appender.applied(term);
@@ -54,10 +54,10 @@ test("a leader that has refused no request asks for none", () => {
 
 test("a second request with the same name becomes an entry without effect, and all other entries stay as they are", () => {
   const { appender, appended, reserved } = fixture();
-  const unchanged = [namedPut(5n, 1), v3Entry("put").data, v2Entry("PUT", "/1/a").data, Uint8Array.of(0xff)];
+  const unchanged = [putWithId(5n, 1), v3Entry("put").data, v2Entry("PUT", "/1/a").data, Uint8Array.of(0xff)];
   appender.applied(3);
 
-  assert.equal(appender.proposeBatch([...unchanged, namedPut(6n, 1)]), "accepted");
+  assert.equal(appender.proposeBatch([...unchanged, putWithId(6n, 1)]), "accepted");
   assert.deepEqual(appended, [[...unchanged, wrapInternalRequest({ headerId: 6n, field: "range", raw: noBytes })]]);
   assert.deepEqual([...reserved], [1]);
 });
@@ -65,8 +65,8 @@ test("a second request with the same name becomes an entry without effect, and a
 test("a batch that Raft drops releases the names that it has reserved, and no others", () => {
   const { appender, core, reserved } = fixture();
   appender.applied(3);
-  appender.proposeBatch([namedPut(1n, 1)]);
+  appender.proposeBatch([putWithId(1n, 1)]);
 
   core.result = "dropped";
-  assert.deepEqual([appender.proposeBatch([namedPut(2n, 1), namedPut(3n, 2)]), [...reserved]], ["dropped", [1]]);
+  assert.deepEqual([appender.proposeBatch([putWithId(2n, 1), putWithId(3n, 2)]), [...reserved]], ["dropped", [1]]);
 });

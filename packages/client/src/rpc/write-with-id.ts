@@ -9,7 +9,7 @@ import { grpcCodes, methodRulesOf, requestMetadata, wireErrors } from "@etcd-ts/
 import { Backoff } from "./backoff.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
-import type { RequestName } from "./credentials.ts";
+import type { ClientRequestId } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
 import { leavesDoubt, nextStep } from "./resend-rules.ts";
 import { isStaleToken } from "./retry-rules.ts";
@@ -18,14 +18,14 @@ import { type CallContext, type Naming, UnaryCall, type UnaryRequest } from "./u
 const backoff = { minMs: 25, maxMs: 500 } as const;
 
 /** An in-flight write with a request ID, including all its attempts. */
-export class NamedWrite<Response> implements Naming<Response> {
+export class WriteWithId<Response> implements Naming<Response> {
   #context: CallContext;
   readonly #request: UnaryRequest<Response>;
   readonly #randomId: () => string;
   readonly #startedMs: number;
   /** The name that the application has chosen. The write is never sent under another, or without one. */
-  readonly #ownName: RequestName | undefined;
-  #name: RequestName | undefined;
+  readonly #ownName: ClientRequestId | undefined;
+  #name: ClientRequestId | undefined;
   /** The error of the latest attempt that has ended and may take effect. */
   #doubt: EtcdError | undefined;
   #refusalCount = 0;
@@ -46,7 +46,7 @@ export class NamedWrite<Response> implements Naming<Response> {
     new UnaryCall(this.#context, this.#request, this).start();
   }
 
-  nameFor(attempt: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined {
+  nameFor(attempt: UnaryCall<Response>, position: string | undefined): ClientRequestId | EtcdError | undefined {
     if (this.#ownName === undefined && this.#doubt === undefined) {
       // Nothing can take effect yet, so this attempt is free to choose.
       this.#name = position === undefined ? undefined : { id: this.#randomId(), position };
@@ -115,7 +115,7 @@ export class NamedWrite<Response> implements Naming<Response> {
     refusing?.client?.position.expire();
     this.#name = undefined;
     if (error.code === "requestIdTooOld" && this.#restartCount++ === 0) this.#resend(undefined, 0);
-    else this.#continueUnnamed();
+    else this.#continueWithoutId();
   }
 
   /**
@@ -124,13 +124,13 @@ export class NamedWrite<Response> implements Naming<Response> {
    */
   #giveUp(cause: EtcdError): void {
     const isRepeatable = this.#ownName === undefined && methodRulesOf(this.#request.method.path).retry === "repeat";
-    if (isRepeatable && !this.#isOverdue) return this.#continueUnnamed();
+    if (isRepeatable && !this.#isOverdue) return this.#continueWithoutId();
 
     const text = `the request may or may not have been applied: a further attempt failed with "${cause.message}"`;
     this.#request.reject(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: cause.endpoint, cause }));
   }
 
-  #continueUnnamed(): void {
+  #continueWithoutId(): void {
     new UnaryCall(this.#context, this.#remaining()).start();
   }
 
@@ -145,7 +145,7 @@ export class NamedWrite<Response> implements Naming<Response> {
 }
 
 /** Returns the request ID and position in a call's metadata, if it has an ID. The member reports a missing position. */
-function ownNameIn({ metadata }: CallOptions): RequestName | undefined {
+function ownNameIn({ metadata }: CallOptions): ClientRequestId | undefined {
   if (metadata === undefined) return undefined;
 
   const values = new Map(Object.entries(metadata).map(([name, value]) => [name.toLowerCase(), value]));

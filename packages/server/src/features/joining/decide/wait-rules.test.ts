@@ -5,8 +5,8 @@ import { type DataCopy, dataCopySchema, encodeCopy } from "../copies/data-copy.t
 import { parseLogSummary } from "../copies/log-summary.ts";
 import { type PeerStatus, type StatusResponse, statusOf } from "../peers/protocol.ts";
 import { decide } from "./decide.ts";
-import type { WaitEvidence } from "./quarantine-rules.ts";
-import { type Quarantine, revertedQuarantine, type WaitCode, waitCauses } from "./wait-causes.ts";
+import { revertedWait, type WaitCode, type WaitRecord, waitCauses } from "./wait-causes.ts";
+import type { WaitEvidence } from "./wait-rules.ts";
 
 const urlOf = (id: string) => `http://m${id}:2380`;
 const listed = (id: string, isVoter = true) => ({ id, name: `m${id}`, peerUrls: [urlOf(id)], isVoter });
@@ -36,8 +36,8 @@ const leader = { ...third, status: { ...third.status!, isLeader: true } };
 
 function decisionOf(more: Partial<WaitEvidence>) {
   const self = { name: "m1", peerUrls: [urlOf("1")], hasJoinToken: false };
-  const base = { quarantine: revertedQuarantine("old"), self, own: copy("1", "2:10,2:10,2:5"), backup: undefined };
-  return decide("quarantined", { ...base, responses: [second, third], listed: [], witnessTerm: 0, ...more });
+  const base = { waitRecord: revertedWait("old"), self, own: copy("1", "2:10,2:10,2:5"), backup: undefined };
+  return decide("waiting", { ...base, responses: [second, third], listed: [], witnessTerm: 0, ...more });
 }
 
 function waitOf(more: Partial<WaitEvidence>) {
@@ -53,20 +53,20 @@ test("a reverted member goes on above every known term, and behind the longest l
 });
 
 test("a member that goes on raises the revision above all copies, unless a leader has its history", () => {
-  const chosen = (code: WaitCode): Quarantine => ({ code, reason: "", loses: "", decision: "keepData" });
+  const chosen = (code: WaitCode): WaitRecord => ({ code, reason: "", loses: "", decision: "keepData" });
 
   for (const [evidence, bump] of [
     [{}, { knownRevision: 29, hasRival: false }],
     [{ responses: [second, leader] }, undefined],
     [
-      { quarantine: chosen("reverted"), backup: { index: 90, revision: 80, timeMs: 0 } },
+      { waitRecord: chosen("reverted"), backup: { index: 90, revision: 80, timeMs: 0 } },
       { knownRevision: 80, hasRival: false },
     ],
     [
-      { quarantine: chosen("generation"), responses: [] },
+      { waitRecord: chosen("generation"), responses: [] },
       { knownRevision: 0, hasRival: true },
     ],
-    [{ quarantine: chosen("replaced") }, undefined],
+    [{ waitRecord: chosen("replaced") }, undefined],
   ] as const) {
     const decision = decisionOf(evidence);
     assert.deepEqual(decision.kind === "serve" && decision.bump, bump);
@@ -97,21 +97,21 @@ for (const [when, evidence, reason] of doubts)
   test(`a reverted member waits if ${when}`, () => assert.match(waitOf(evidence).reason, reason));
 
 test("a reverted member that has seen its original running waits as a copy from then on", () => {
-  const { quarantine } = waitOf({ responses: [second, third, peer(copy("1", "2:10,2:10"))] });
-  assert.equal(waitOf({ quarantine }).quarantine.code, "copy");
+  const { waitRecord } = waitOf({ responses: [second, third, peer(copy("1", "2:10,2:10"))] });
+  assert.equal(waitOf({ waitRecord }).waitRecord.code, "copy");
 });
 
 test("no other cause ends by itself while nothing shows that the other history is gone", () => {
   for (const code of Object.keys(waitCauses) as WaitCode[]) {
-    if (code !== "reverted") waitOf({ quarantine: { code, reason: "", loses: "writes", mayKeepData: true } });
+    if (code !== "reverted") waitOf({ waitRecord: { code, reason: "", loses: "writes", mayKeepData: true } });
   }
 });
 
 test("joining is suggested and carried out only with a leader, and loses nothing only if that has the same history", () => {
-  const quarantine: Quarantine = { ...revertedQuarantine("old"), decision: "rejoin" };
+  const waitRecord: WaitRecord = { ...revertedWait("old"), decision: "rejoin" };
   assert.equal(waitOf({ responses: [third] }).suggested, undefined);
-  assert.match(waitOf({ quarantine }).reason, /once --join leads to a leader/);
-  assert.equal(decisionOf({ quarantine, listed: [leader] }).kind, "join");
+  assert.match(waitOf({ waitRecord }).reason, /once --join leads to a leader/);
+  assert.equal(decisionOf({ waitRecord, listed: [leader] }).kind, "join");
 
   const lossWith = (response: StatusResponse) =>
     waitOf({ responses: [response], listed: [response] }).choices[0]!.loses;
@@ -125,7 +125,7 @@ test("a member resumes above a term that it may have won with the witness alone"
 });
 
 test("without --join, a member joins the leader among its peers, unless it is a copy or lacks the join token", () => {
-  const chosen = { quarantine: { ...revertedQuarantine("old"), decision: "rejoin" }, listed: undefined } as const;
+  const chosen = { waitRecord: { ...revertedWait("old"), decision: "rejoin" }, listed: undefined } as const;
   const decision = decisionOf({ ...chosen, responses: [leader] });
   assert.deepEqual(decision.kind === "join" && decision.urls, ["3", "1", "2"].map(urlOf));
 
@@ -136,13 +136,13 @@ test("without --join, a member joins the leader among its peers, unless it is a 
 });
 
 test("keeping the data restarts a majority, and recovers a minority", () => {
-  const quarantine: Quarantine = { code: "fenced", reason: "", loses: "writes", mayKeepData: true };
+  const waitRecord: WaitRecord = { code: "fenced", reason: "", loses: "writes", mayKeepData: true };
   const keeping = (responses: StatusResponse[]) =>
-    waitOf({ quarantine, responses }).choices.find(({ keep }) => keep === "this")!;
+    waitOf({ waitRecord, responses }).choices.find(({ keep }) => keep === "this")!;
 
   assert.equal(keeping([second]).isAlone, false);
   assert.equal(keeping([]).isAlone, true);
-  const diverged = waitOf({ quarantine: { ...quarantine, code: "diverged" } });
+  const diverged = waitOf({ waitRecord: { ...waitRecord, code: "diverged" } });
   assert.match(diverged.choices.find(({ keep }) => keep === "this")!.condition, /it has more/);
   assert.match(keeping([peer(copy("3", "3:9,3:9", { generation: "g" }), { isLeader: true })]).condition, /m3.*stopped/);
 

@@ -25,7 +25,7 @@ import { methods } from "./request-of.ts";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { World } from "./world.ts";
 
-const namedKinds: ReadonlySet<AnyCall["kind"]> = new Set(["put", "delete", "txn", "grant", "revoke"] as const);
+const kindsWithId: ReadonlySet<AnyCall["kind"]> = new Set(["put", "delete", "txn", "grant", "revoke"] as const);
 /**
  * The delays before a further attempt. The short ones race with the first attempt, and the long ones outlast a fault.
  */
@@ -34,8 +34,8 @@ const attemptsMax = 4;
 
 type Result = Answer<AnyCall["response"]>;
 
-/** Dependencies and settings of `NamedWrites`. */
-export interface NamedWritesParts {
+/** Dependencies and settings of `WritesWithIds`. */
+export interface WritesWithIdsParts {
   readonly world: World;
   readonly network: Network;
   readonly seed: number;
@@ -62,20 +62,20 @@ interface Write {
 }
 
 /** Sends some of a schedule's writes with request IDs. */
-export class NamedWrites {
-  readonly #parts: NamedWritesParts;
-  /** The position that the previous named write has used. */
+export class WritesWithIds {
+  readonly #parts: WritesWithIdsParts;
+  /** The position that the previous write with an ID has used. */
   #position: string | undefined;
   #isStopped = false;
 
-  constructor(parts: NamedWritesParts) {
+  constructor(parts: WritesWithIdsParts) {
     this.#parts = parts;
   }
 
   /** Sends a call with a request ID, if it is chosen for that. Returns false if the caller must send it. */
   send(call: AnyCall, life: Life, done: WriteDone): boolean {
     const { seed, percent, network } = this.#parts;
-    if (this.#isStopped || !namedKinds.has(call.kind) || !network.checksRequestIds(call.host)) return false;
+    if (this.#isStopped || !kindsWithId.has(call.kind) || !network.checksRequestIds(call.host)) return false;
 
     // Each step has its own random source, so that shrinking a schedule does not change the remaining writes.
     const random = new SeededRandom(seed * 100_003 + call.step);
@@ -166,7 +166,7 @@ export class NamedWrites {
  * depend on that.
  */
 function positionOf({ member }: Life): string {
-  const { index, revision } = member!.local.named.position;
+  const { index, revision } = member!.local.idHistory.position;
   return `${member!.clusterId.toString(16)}-${index}-${revision}`;
 }
 
