@@ -12,6 +12,7 @@
  * membership change takes effect only when its commit index is durable (`change-commits.ts`).
  * Source: Raft thesis, section 10.2.1 (writing to the leader's disk in parallel).
  */
+
 import {
   appendThread,
   applyThread,
@@ -26,6 +27,7 @@ import {
   type Snapshot,
   type WitnessRequest,
 } from "@etcd-ts/raft";
+import { asError } from "../../lib/as-error.ts";
 import { type Clock, forwardTypes, isForward, type PeerNetwork } from "../../ports/index.ts";
 import type { LogWriter, WalBatch } from "../../storage/wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
@@ -496,8 +498,4 @@ export class RaftDriver {
     this.stop();
     this.#parts.onFatal(error);
   }
-}
-
-function asError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

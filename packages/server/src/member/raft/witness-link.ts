@@ -2,7 +2,9 @@
  * Connects the Raft core to the witness (ADR 0030): runs its requests against the stored record, and proposes changes
  * of the replicated setting. The function that reads and writes the record is supplied through `connect`.
  */
+
 import { type ConfChange, type Message, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
+import { asError } from "../../lib/as-error.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import {
   formatId,
@@ -166,9 +168,7 @@ export class WitnessLink {
     const timeout = clock.setTimer(timeoutMs, () => finish(new Error("the request timed out")));
     this.#timeouts.add(timeout);
     const update = this.#update ?? (() => Promise.reject(new Error("this member has no client for the witness")));
-    update(witness, (payload) => stepWitness(payload, request)).then(finish, (error) =>
-      finish(error instanceof Error ? error : new Error(String(error))),
-    );
+    update(witness, (payload) => stepWitness(payload, request)).then(finish, (error) => finish(asError(error)));
   }
 
   /** Logs a failed request, unless the previous request failed too. */

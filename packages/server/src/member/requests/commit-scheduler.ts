@@ -7,6 +7,7 @@
  * Bounds: while twice `stagedBytesMax` is staged, `overloaded` is true and the member submits no new proposals, so
  * staged writes stay bounded on a slow disk. A failed commit is fatal, because the store may no longer match the log.
  */
+import { asError } from "../../lib/as-error.ts";
 import type { Backend, Clock, Histogram, Timer } from "../../ports/index.ts";
 
 /** The backend to commit, and the callbacks for the outcome. */
@@ -107,7 +108,7 @@ export class CommitScheduler {
       await this.#parts.backend.commit();
       this.#parts.durationSeconds.observe((this.#parts.clock.nowMs() - startedMs) / 1000);
     } catch (error) {
-      this.#parts.onFatal(error instanceof Error ? error : new Error(String(error)));
+      this.#parts.onFatal(asError(error));
       throw error;
     } finally {
       this.#running = undefined;

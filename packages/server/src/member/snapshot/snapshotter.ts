@@ -10,7 +10,9 @@
  * If disk space, file descriptors or memory run out, the snapshot is postponed and the member continues: the WAL still
  * has every entry.
  */
+
 import { type ConfState, type MemoryStorage, noBytes, type Snapshot } from "@etcd-ts/raft";
+import { asError } from "../../lib/as-error.ts";
 import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Histogram, Logger } from "../../ports/index.ts";
 import type { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
@@ -272,7 +274,3 @@ async function* bounded(tree: TreePieces): AsyncGenerator<Uint8Array> {
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array> {}
-
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
-}
