@@ -127,8 +127,7 @@ export class RaftDriver {
 
     const send = (message: Message) => this.#outbox.send(message);
     const appender = new DeduplicatingAppender({
-      node: parts.node,
-      idHistory: parts.idHistory,
+      ...parts,
       onReady: () => this.#resumeRequestsWithIds(),
     });
     this.#appender = appender;
