@@ -3,6 +3,7 @@
  * heartbeats never wait for each other, and opens a fourth while it writes or loads a checkpoint, or trims. The driver
  * is loaded on the first connection.
  */
+
 import { createHash } from "node:crypto";
 import {
   type AppendRequest,
@@ -24,6 +25,7 @@ import {
   type Timers,
 } from "../../features/journal/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { ClockSteps } from "./clock-steps.ts";
 import { compress, decompress } from "./compression.ts";
 import type { OpenConnection } from "./connect.ts";
 import { Connection, inSchema, type Primary, quoted, type Statement, StatementError } from "./connection.ts";
@@ -95,6 +97,7 @@ interface PostgresJournalOptions {
 
 /** A journal in PostgreSQL. `JournalDatabase` documents the methods. */
 export class PostgresJournal implements JournalDatabase {
+  readonly #clockSteps = new ClockSteps();
   readonly location: string;
   readonly #log: Logger;
   readonly #writer: Connection;
@@ -213,9 +216,9 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   async pulse({ id, session, info, ttlMs }: Omit<Heartbeat, "takesOver">): Promise<Pulse> {
-    const rows = await this.#writer
-      .query<PulseRow>(this.#sql.pulse, [signed(id), signed(session), info, ttlMs])
-      .catch(async (error) => Promise.reject(await this.#afterFailedWrite(error)));
+    const rows = await this.#observeClock(() =>
+      this.#writer.query<PulseRow>(this.#sql.pulse, [signed(id), signed(session), info, ttlMs]),
+    ).catch(async (error) => Promise.reject(await this.#afterFailedWrite(error)));
     const [first] = rows;
     if (first === undefined) throw new JournalError(`the journal at ${this.location} has been deleted`);
 
@@ -267,7 +270,8 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   async readTimers(): Promise<Timers> {
-    const read = () => this.#control.query<Record<"name" | "value" | "seconds", string>>(this.#sql.readTimers);
+    const read = () =>
+      this.#observeClock(() => this.#control.query<Record<"name" | "value" | "seconds", string>>(this.#sql.readTimers));
     await this.#checkPrivileges(["etcd_timers"]);
 
     try {
@@ -299,12 +303,27 @@ export class PostgresJournal implements JournalDatabase {
 
   async heartbeat({ id, session, info, ttlMs, takesOver }: Heartbeat): Promise<readonly ServerRecord[] | "taken"> {
     const values = [signed(id), signed(session), info, ttlMs, takesOver];
-    const rows = await this.#control
-      .query<Record<keyof ServerRecord, string>>(this.#sql.heartbeat, values)
-      .catch(async (error) => Promise.reject(await this.#afterEviction(error)));
+    const rows = await this.#observeClock(() =>
+      this.#control.query<Record<keyof ServerRecord, string>>(this.#sql.heartbeat, values),
+    ).catch(async (error) => Promise.reject(await this.#afterEviction(error)));
     const servers = rows.map((row) => ({ id: unsigned(row.id), session: unsigned(row.session), info: row.info }));
     const others = servers.filter((server) => server.id !== id);
     return others.length < servers.length ? others : "taken";
+  }
+
+  get sinceClockStepMs(): number {
+    return performance.now() - this.#clockSteps.lastMs;
+  }
+
+  /** Runs a query whose rows have the database's time, and checks that time for a step. */
+  async #observeClock<Rows extends readonly object[]>(query: () => Promise<Rows>): Promise<Rows> {
+    const sentMs = performance.now();
+    const rows = await query();
+
+    const [row] = rows;
+    if (row !== undefined && "now_seconds" in row)
+      this.#clockSteps.observe({ databaseMs: 1000 * Number(row.now_seconds), sentMs, receivedMs: performance.now() });
+    return rows;
   }
 
   async removeServers(self?: Pick<ServerRecord, "id" | "session">): Promise<void> {

@@ -42,6 +42,8 @@ export const hintChannel = "etcd_journal";
 export const lockTimeoutMs = 2_000;
 
 const readBatchesMax = 1_000;
+/** The column of every statement whose result depends on the database's clock. */
+const timeColumn = "extract(epoch FROM now()) AS now_seconds";
 const readBytesMax = 4 * 1024 * 1024;
 /**
  * Number of log indexes whose batches one statement deletes. This also bounds the number of rows that the statement
@@ -118,7 +120,8 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
         ON CONFLICT (id) DO UPDATE SET session = excluded.session, expires_at = excluded.expires_at, info = excluded.info
         WHERE kept.session = excluded.session OR $5::boolean
         RETURNING id, session, info)
-      SELECT id, session, info FROM own UNION ALL SELECT id, session, info FROM etcd_servers WHERE id <> $1::bigint AND expires_at > now()`,
+      SELECT id, session, info, ${timeColumn} FROM own
+      UNION ALL SELECT id, session, info, ${timeColumn} FROM etcd_servers WHERE id <> $1::bigint AND expires_at > now()`,
     },
     removeServers: {
       text: `DELETE FROM etcd_servers WHERE ((id = $1 AND session = $2) OR expires_at < now() - interval '1 minute')
@@ -147,7 +150,7 @@ function pulseStatement({ bounded, instance }: { readonly bounded: string; reado
           info = CASE WHEN expires_at > now() + $4::bigint * interval '1 millisecond' THEN info ELSE $3::text END
         WHERE id = $1::bigint AND session = $2::bigint AND EXISTS (SELECT 1 FROM probed) RETURNING id)
       SELECT probed.*, EXISTS (SELECT 1 FROM own) AS has_row, other.id AS other_id, other.session, other.info,
-        extract(epoch FROM other.expires_at - now()) AS left_seconds
+        extract(epoch FROM other.expires_at - now()) AS left_seconds, ${timeColumn}
       FROM probed LEFT JOIN etcd_servers other ON other.id <> $1::bigint AND other.expires_at > now()`,
   };
 }
@@ -170,7 +173,9 @@ function headStatements(bounded: string) {
 
 function timerStatements(bounded: string) {
   return {
-    readTimers: { text: "SELECT name, value, extract(epoch FROM now() - started_at) AS seconds FROM etcd_timers" },
+    readTimers: {
+      text: `SELECT name, value, extract(epoch FROM now() - started_at) AS seconds, ${timeColumn} FROM etcd_timers`,
+    },
     // The head's row lock orders this statement with the append that begins the next term.
     writeTimers: {
       name: "etcd_write_timers",

@@ -173,6 +173,8 @@ export interface JournalDatabase {
    * often.
    */
   readonly hasHints: boolean;
+  /** The time since the database's clock was last seen to step forward. Absent if it cannot, and infinite before. */
+  readonly sinceClockStepMs?: number;
   /** Sets the listener for hints that another writer has appended up to an index. Hints may be lost. */
   onHint(listener: (hint: { readonly writer: bigint; readonly index: number }) => void): void;
   /**

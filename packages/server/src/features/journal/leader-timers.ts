@@ -109,6 +109,8 @@ export class LeaderTimers {
     const isCaughtUp = (await catchUp(core.requests)) === undefined;
     const isComplete = await this.#findChanges(timers);
     const sinceOutageMs = core.local.ports.clock.nowMs() - journal.outageMs;
+    // An age that spans a step of the database's clock is too high.
+    const ageMsMax = Math.min(sinceOutageMs, database.sinceClockStepMs ?? sinceOutageMs);
 
     for (const id of lessor.leases()) if (!timers.has(leasePrefix + id)) this.#changed.add(id);
     for (const [name, { ageMs }] of timers) {
@@ -118,7 +120,7 @@ export class LeaderTimers {
       if (!isComplete || !lessor.exists(id)) this.#changed.add(id);
       if (this.#changed.has(id) || !isCaughtUp || !this.#isLeading) continue;
 
-      const elapsed = { elapsedMs: Math.min(ageMs, sinceOutageMs), graceMs: core.local.options.electionMs };
+      const elapsed = { elapsedMs: Math.min(ageMs, ageMsMax), graceMs: core.local.options.electionMs };
       if (lessor.backdate(id, elapsed)) this.#overdue.add(id);
     }
 

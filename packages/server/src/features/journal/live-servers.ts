@@ -216,7 +216,9 @@ export class LiveServers {
     }
 
     const hasLeader = leaderId === id || (others.has(leaderId) && others.get(leaderId)!.isBehind !== true);
-    if (isCurrent && !hasLeader) journal.claim(term, id);
+    // A step of the database's clock expires every row, so give the leader the time to renew its own.
+    const mayBeAlive = leaderId !== 0n && (database.sinceClockStepMs ?? ttlMs) < ttlMs;
+    if (isCurrent && !hasLeader && !mayBeAlive) journal.claim(term, id);
   }
 
   /**
