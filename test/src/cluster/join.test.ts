@@ -186,3 +186,39 @@ test("a member restored as its own cluster waits for an operator, and rejoins af
   assert.match(pages.join(""), /^etcd_ts_automatic_actions_total\{action="replace",result="ok"\} 1$/m);
   await Promise.all(processes.map((one) => one.stop()));
 });
+
+for (const usesJoin of [true, false]) {
+  test(`a majority that returns after a restore waits, ${usesJoin ? "with" : "without"} --join`, async (t) => {
+    const directory = freshDirectory(t);
+    const nodes = await nodesIn(directory, 3);
+    const [survivor, ...others] = nodes as [Node, Node, Node];
+    const urls = nodes.map(({ peerUrl }) => peerUrl);
+    const flags = usesJoin
+      ? [`--join=${urls.join()}`, "--bootstrap-expect=3"]
+      : [`--initial-cluster=${urls.map((url, at) => `m${at}=${url}`).join()}`];
+    const original = nodes.map((node) => node.start(...flags));
+    await Promise.all(original.map((one) => one.serving()));
+
+    const snapshot = join(directory, "snapshot.db");
+    await ctl.at(survivor.clientUrl).output("snapshot save", snapshot);
+    await Promise.all(original.map((one) => one.kill("SIGKILL")));
+    await etcdutl.output("recover --keep backup --data-dir", survivor.dataDir, "--snapshot", snapshot);
+    const restored = survivor.start(...flags);
+    await restored.serving();
+    await ctl.at(survivor.clientUrl).output("put key new");
+
+    const returned = others.map((node) => node.start(...flags));
+    await Promise.all(returned.map((one) => mentions([one], "replaces this one")));
+
+    await etcdutl.output("recover --keep cluster --data-dir", others[0].dataDir);
+    await eventually(
+      "a returned member has the restored data",
+      async () => {
+        return (await ctl.at(others[0].clientUrl).output("get key")) === "key\nnew\n" || undefined;
+      },
+      60_000,
+    );
+    assert.doesNotMatch(restored.stderr, /waiting for an operator/);
+    await Promise.all([restored, ...returned].map((one) => one.kill("SIGKILL")));
+  });
+}

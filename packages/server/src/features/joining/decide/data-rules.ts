@@ -148,7 +148,7 @@ export function checkFormerPeers({ former, clusterId }: RestartEvidence): Restar
   return undefined;
 }
 
-/** Obeys an old witness, or a cluster beside which this member was restored alone. */
+/** Obeys an old witness, a restored peer, or a cluster beside which this member was restored alone. */
 export function checkOtherHistory({ superseded }: RestartEvidence): RestartDecision | undefined {
   return superseded && wait(superseded);
 }

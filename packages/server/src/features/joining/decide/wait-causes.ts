@@ -64,6 +64,12 @@ export const waitCauses = {
     mayHaveOwnWrites: false,
     keptBy: "restart",
   },
+  restored: {
+    summary: "You chose `--keep backup` on another member, which now runs as a new cluster.",
+    endsBy: "nothing",
+    mayHaveOwnWrites: true,
+    keptBy: "majority",
+  },
   diverged: {
     summary: "It has committed writes that the cluster lost through a reverted disk or a copied witness.",
     endsBy: "nothing",
@@ -218,6 +224,18 @@ export function rivalWait({ clusterId, url }: { readonly clusterId: string; read
       `this server belongs to cluster ${clusterId}, which was seen at ${url}, but its data was restored or ` +
       "bootstrapped as another cluster",
     loses: "all keys in this data directory",
+    mayKeepData: true,
+    rivalId: clusterId,
+    rivalUrls: [url],
+  };
+}
+
+/** Returns the `WaitRecord` for a member whose cluster the restored cluster `clusterId` has replaced. */
+export function restoredWait({ clusterId, url }: { readonly clusterId: string; readonly url: string }): WaitRecord {
+  return {
+    code: "restored",
+    reason: `the member at ${url} was restored from a backup, and its cluster ${clusterId} replaces this one`,
+    loses: "this member's writes that the restored cluster lacks, which are set aside in its data directory",
     mayKeepData: true,
     rivalId: clusterId,
     rivalUrls: [url],

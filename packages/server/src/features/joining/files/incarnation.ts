@@ -33,12 +33,16 @@ const recordSchema = v.object({
   peers: v.fallback(v.record(v.string(), incarnationSchema), {}),
   /** The IDs of other clusters that list this server as their member, and that an operator has decided to ignore. */
   ignoredClusters: listOf(v.string()),
+  /** The ID of the cluster whose data a restore in place has replaced in this directory. */
+  replacedCluster: maybe(v.string()),
   /** The terms on which the member last went on after its data was reverted. They bind every later start. */
   resumption: maybe(v.object({ term: v.number(), end: v.object({ index: v.number(), term: v.number() }) })),
 });
 
 /** The incarnations that a data directory stores. */
 export type IncarnationRecord = Readonly<v.InferOutput<typeof recordSchema>>;
+
+type Directory = Pick<MemberOptions, "dataDir">;
 
 const ancestorsMax = 15;
 
@@ -88,12 +92,12 @@ export function parseIncarnation(text = ""): Incarnation | undefined {
 }
 
 /** Returns the stored record. Fields that are missing or malformed are returned as undefined or empty. */
-export async function readIncarnations(disk: Disk, options: MemberOptions): Promise<IncarnationRecord> {
+export async function readIncarnations(disk: Disk, options: Directory): Promise<IncarnationRecord> {
   return v.parse(recordSchema, fieldsOf(await readTextFile(disk, memberPaths(options).incarnation)));
 }
 
 /** Stores the record atomically and durably. */
-export function writeIncarnations(disk: Disk, options: MemberOptions, record: IncarnationRecord): Promise<void> {
+export function writeIncarnations(disk: Disk, options: Directory, record: IncarnationRecord): Promise<void> {
   const own = record.own && formatIncarnation(record.own);
   const peers = Object.fromEntries(
     Object.entries(record.peers).map(([id, one]) => [id, one && formatIncarnation(one)]),

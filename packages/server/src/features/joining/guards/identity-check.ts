@@ -8,7 +8,8 @@ import { formatId } from "../../../state/membership/index.ts";
 import { copyWait, revertedWait, type WaitRecord } from "../decide/wait-causes.ts";
 import { type IncarnationRecord, nextIncarnation, writeIncarnations } from "../files/incarnation.ts";
 import type { Callers } from "../peers/callers.ts";
-import { findRival } from "../peers/rival-cluster.ts";
+import { findRival, missedRestore } from "../peers/rival-cluster.ts";
+import { peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import type { Inspection } from "../phases/inspect-directory.ts";
 import { IncarnationGuard, type Verdict } from "./incarnation-guard.ts";
 
@@ -80,24 +81,19 @@ export class IdentityCheck implements PeerGuard {
   }
 
   /**
-   * Until the member stops, periodically records the peers' incarnations and examines any other cluster that connects
-   * to the member.
+   * Until the member stops, periodically records the peers' incarnations, and examines any other cluster that connects
+   * to the member or runs at a peer's address.
    */
   watch(member: Member): void {
-    const { clock } = this.#parts.ports;
     this.#member = member;
 
-    let dueMs = clock.nowMs();
-    member.events.ticked.subscribe(() => {
-      // Skip the checks without a leader: the member then commits nothing, and may be the first of several to be
+    repeatCheck(member, () => this.#checkAbsentPeers(member));
+    repeatCheck(member, () => {
+      // Skip these checks without a leader: the member then commits nothing, and may be the first of several to be
       // restored.
-      if (clock.nowMs() < dueMs || member.leaderId === 0n || member.lifetime.isOver) return;
+      if (member.leaderId === 0n) return undefined;
       this.#guard?.tick();
-
-      dueMs = Number.POSITIVE_INFINITY;
-      void this.#checkCallers(member).then(() => {
-        dueMs = clock.nowMs() + tickMs;
-      });
+      return this.#checkCallers(member);
     });
   }
 
@@ -109,8 +105,19 @@ export class IdentityCheck implements PeerGuard {
     if (urls.length === 0) return;
 
     const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
-    const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap });
+    const replaced = { clusterId: incarnations.replacedCluster, by: clusterId };
+    const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap, replaced });
     if (rival !== undefined && !lifetime.isOver) beginWait(rival);
+  }
+
+  /** A restored peer never connects, because its new cluster does not list this member. */
+  async #checkAbsentPeers({ membership, memberId, cluster, lifetime }: Member): Promise<void> {
+    const { client, inspection, beginWait } = this.#parts;
+    const absent = membership.members.filter(({ id }) => id !== memberId && !cluster.connectionOf(id).isConnected);
+    if (absent.length === 0) return;
+
+    const record = missedRestore(await surveyPeers(client, peerUrlsOf(absent), { isDirect: true }), inspection);
+    if (record !== undefined && !lifetime.isOver) beginWait(record);
   }
 
   #saveLater(record: IncarnationRecord): void {
@@ -137,6 +144,20 @@ export class IdentityCheck implements PeerGuard {
       return false;
     }
   }
+}
+
+/** Runs a check until the member stops, with a pause after each run. One that returns undefined has not run. */
+function repeatCheck({ ports: { clock }, events, lifetime }: Member, check: () => Promise<void> | undefined): void {
+  let dueMs = clock.nowMs();
+  events.ticked.subscribe(() => {
+    const running = clock.nowMs() < dueMs || lifetime.isOver ? undefined : check();
+    if (running === undefined) return;
+
+    dueMs = Number.POSITIVE_INFINITY;
+    void running.then(() => {
+      dueMs = clock.nowMs() + tickMs;
+    });
+  });
 }
 
 function waitRecordOf(verdict: Verdict, peerId: string): WaitRecord {

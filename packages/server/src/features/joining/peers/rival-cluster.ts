@@ -15,7 +15,7 @@ import {
   parseLineage,
   type ReadonlyMember,
 } from "../../../state/membership/index.ts";
-import { rivalWait, type WaitRecord } from "../decide/wait-causes.ts";
+import { restoredWait, rivalWait, type WaitRecord } from "../decide/wait-causes.ts";
 import type { Participant, StatusResponse } from "./protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "./survey.ts";
 
@@ -47,6 +47,18 @@ export function missedRecovery(
   return generationsBeyond(parseLineage(theirs.generation) ?? [], own.generations)[0];
 }
 
+/** Returns the wait record for a server whose peer runs on a restore that has replaced their cluster. */
+export function missedRestore(
+  responses: readonly StatusResponse[],
+  { clusterId, incarnations }: { clusterId: string; incarnations: { readonly ignoredClusters: readonly string[] } },
+): WaitRecord | undefined {
+  for (const { url, status } of responses) {
+    if (status?.replacedCluster !== clusterId || incarnations.ignoredClusters.includes(status.clusterId)) continue;
+    return restoredWait({ clusterId: status.clusterId, url });
+  }
+  return undefined;
+}
+
 /** The URLs to query, and this server's own cluster. */
 export interface RivalSearch {
   readonly urls: readonly string[];
@@ -63,6 +75,8 @@ export interface RivalSearch {
   readonly isLoneBootstrap: boolean;
   /** The URLs that the operator has named as this server's peers. A cluster there need not list this server. */
   readonly peerUrls?: readonly string[];
+  /** The cluster that this server's restore has replaced. It is a rival only if an operator has chosen it since. */
+  readonly replaced?: { readonly clusterId: string | undefined; readonly by: string };
 }
 
 /**
@@ -71,12 +85,13 @@ export interface RivalSearch {
  */
 export async function findRival(
   client: PeerClient,
-  { urls, voters, ignoredIds, isLoneBootstrap, peerUrls = [] }: RivalSearch,
+  { urls, voters, ignoredIds, isLoneBootstrap, peerUrls = [], replaced }: RivalSearch,
 ): Promise<WaitRecord | undefined> {
   for (const response of await surveyPeers(client, urls)) {
     const url = response.status?.self?.peerUrls[0];
     const clusterId = otherClusterAt(response, ignoredIds, { needsQuorum: !isLoneBootstrap });
     if (clusterId === undefined || url === undefined) continue;
+    if (clusterId === replaced?.clusterId && !response.status?.ignoredClusters.includes(replaced.by)) continue;
     if (peerUrls.includes(response.url)) return rivalWait({ clusterId, url });
 
     const members = await requestMembers(client, url);

@@ -14,7 +14,7 @@ import type { JoinConfig } from "../files/join-intent.ts";
 import { backupCheckMs } from "../joining-timing.ts";
 import type { Callers } from "../peers/callers.ts";
 import type { Requester, StatusResponse } from "../peers/protocol.ts";
-import { findRival } from "../peers/rival-cluster.ts";
+import { findRival, missedRestore } from "../peers/rival-cluster.ts";
 import { peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import type { Inspection } from "./inspect-directory.ts";
 
@@ -46,7 +46,7 @@ export async function gatherEvidence(
   const requester = { id: facts.self.id, clusterId: facts.clusterId };
   const memberUrls = peerUrlsOf(facts.members);
   const unlisted = join === undefined ? [] : memberUrls.filter((url) => !join.urls.includes(url));
-  const [listed, known, former, superseded, backup] = await Promise.all([
+  const [listed, known, former, otherHistory, backup] = await Promise.all([
     ask(join?.urls ?? [], requester),
     ask(hasLeftPeers(facts) ? memberUrls : unlisted, requester),
     ask(start === "forced" ? [] : facts.formerUrls, { wantsCopy: true }),
@@ -58,6 +58,9 @@ export async function gatherEvidence(
 
   const recorded = listed.flatMap(({ status }) => (status?.clusterId === facts.clusterId ? status.requesterUrls : []));
   const atRecorded = await ask(recorded, {});
+  const restored = start === "forced" ? undefined : missedRestore([...listed, ...known], inspection);
+  const superseded = otherHistory ?? restored;
+
   const responses = { listed, known, former, atRecorded };
   return { ...facts, ...responses, join, acceptsShortLog: start !== "plain", superseded, backup };
 }

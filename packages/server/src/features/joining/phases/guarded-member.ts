@@ -132,7 +132,7 @@ export class GuardedMember {
     const { inspection, auth } = this.#parts;
     assert(member !== undefined, "only a member that was started has a status");
     const { membership, options } = member;
-    const { placement, clusterId, self } = inspection;
+    const { placement, clusterId, self, incarnations } = inspection;
 
     const needsJoinToken = wantsCopy && (await auth.refusal(member, "")) !== undefined;
     const isLeader = await confirmLeadership(member);
@@ -148,6 +148,8 @@ export class GuardedMember {
       self,
       clusterId,
       clusterName: placement?.clusterName ?? clusterNameOf(options),
+      replacedCluster: incarnations.replacedCluster,
+      ignoredClusters: incarnations.ignoredClusters,
       incarnation: this.#identity.token,
       initialMembers: placement?.isBootstrap ? placement.members : [],
       removalCause: membership.removalCause(id),
