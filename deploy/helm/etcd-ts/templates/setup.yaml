@@ -1,5 +1,6 @@
 {{- /*
-The setup pod generates the missing Secrets, applies the declared users and roles, becomes ready, and sleeps. It is a
+The setup pod generates the missing Secrets, applies the declared users and roles, and becomes ready. A restore brings
+back earlier users and starts a new log, so the pod applies them again if the cluster ID changes or the index falls. It is a
 Deployment, because every tool replaces that pod when its template changes. A finished Job would not run again when a commit
 is reverted, and `kubectl apply` knows no hooks.
 */}}
@@ -147,14 +148,28 @@ spec:
             - -c
             - |
               until etcdutl chart-secrets "$SECRETS"; do sleep 5; done
-              {{- if or $users $isDeclared }}
-              until printf %s "$ACCESS" | etcdctl auth apply - {{- if $auth.prune }} --prune --allow-empty{{ end }}; do sleep 5; done
-              {{- end }}
+              apply() { printf %s "$ACCESS" | etcdctl auth apply - {{- if $auth.prune }} --prune --allow-empty{{ end }}; }
+              read_status() {
+                status=`etcdctl endpoint status -w fields` || return
+                id=${status#*ClusterID\" : } index=${status#*RaftIndex\" : }
+                id=${id%%[!0-9]*} index=${index%%[!0-9]*}
+              }
               {{- if $isDeclared }}
+              until apply && read_status; do sleep 5; done
               until case `etcdctl auth status` in *"Status: true"*) true ;; *) false ;; esac; do sleep 5; done
+              touch /tmp/done
+              while last_id=$id last_index=$index; do
+                until sleep 15 && read_status; do :; done
+                [ "$id" = "$last_id" ] && [ "$index" -ge "$last_index" ] && continue
+                until apply && read_status; do sleep 5; done
+              done
+              {{- else }}
+              {{- if $users }}
+              until apply; do sleep 5; done
               {{- end }}
               touch /tmp/done
               exec sleep infinity
+              {{- end }}
           env:
             {{- include "etcd-ts.variables" . | nindent 12 }}
             - { name: SECRETS, value: {{ toJson $plan | quote }} }
