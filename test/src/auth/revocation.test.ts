@@ -1,6 +1,6 @@
 /** The access matrix after a revocation: each kind of stream, with each kind of credential. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { EtcdClient, type EtcdError } from "@etcd-ts/client";
@@ -69,7 +69,8 @@ async function* watch(client: EtcdClient): AsyncGenerator<string> {
 
 for (const [kind, flag] of Object.entries(tokenKinds)) {
   test(`with ${kind} tokens, a change of access ends exactly the streams that may no longer read`, async (t) => {
-    const member = await SecuredMember.start(dir, [`--auth-token=${flag}`]);
+    const auditLog = join(dir, `audit-${kind}`);
+    const member = await SecuredMember.start(dir, [`--auth-token=${flag}`, `--audit-log=${auditLog}`]);
     await member.v3("auth/enable");
     const proxy = await startProxy(["--endpoints", member.address]);
     t.after(() => proxy.stop());
@@ -126,6 +127,7 @@ for (const [kind, flag] of Object.entries(tokenKinds)) {
         change,
       );
     }
+    assert.match(readFileSync(auditLog, "utf8"), /"user":"alice".*"api":"json","kind":"watch".*"result":"denied"/);
   });
 }
 

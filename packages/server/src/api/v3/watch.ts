@@ -15,7 +15,7 @@ import {
 } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import type { Client } from "../../member/index.ts";
-import type { OpenRead } from "../../state/auth/index.ts";
+import type { NamedKeys, OpenRead } from "../../state/auth/index.ts";
 import type { WatchAccess, WatchSink, WatchStream } from "../../state/mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
@@ -50,6 +50,7 @@ class WatchCall {
   #read: OpenRead | undefined;
   /** Cancels the wait of a new watch for memory; set only during that wait. Later requests wait too. */
   #abandonWait: (() => boolean) | undefined;
+  #hasWarned = false;
 
   constructor(router: V3Router, member: V3Member, call: StreamCall) {
     this.#router = router;
@@ -119,7 +120,7 @@ class WatchCall {
     const call = this.#call;
     const refusal = refusalOf(this.#router, call, request) ?? lackOfMemory ?? this.#allowance.refusal();
     this.#member.admission.watchCreated({
-      api: (call.peer as CallPeer).gateway === undefined ? "grpc" : "json",
+      api: apiOf(call),
       client: () => this.#router.callers.clientOf(call),
       keys: request,
       denial: refusal,
@@ -147,14 +148,30 @@ class WatchCall {
       version: () => openReads.version,
       refusalOf: (keys) =>
         this.#read && openReads.allows(this.#read, keys) ? undefined : formatStatus(etcdError("permissionDenied")),
-      onCancelled: () => this.#allowance.hold(this.#stream.size),
+      onCancelled: (keys, reason) => this.#reportCancelled(keys, reason),
     };
+  }
+
+  /** Records a watch that has lost its permission, because some client libraries do not report that. */
+  #reportCancelled(keys: NamedKeys, denial: string): void {
+    const { callers, log } = this.#router;
+    const client = { ...callers.clientOf(this.#call), user: this.#read?.login.username ?? "" };
+    this.#allowance.hold(this.#stream.size);
+    this.#member.admission.watchCreated({ api: apiOf(this.#call), client: () => client, keys, denial });
+
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    log.warn("cancelled a watch whose user has lost the permission", { user: client.user, address: client.address });
   }
 
   #end(status: Parameters<StreamCall["end"]>[0]): void {
     this.close();
     this.#call.end(status);
   }
+}
+
+function apiOf({ peer }: StreamCall): "grpc" | "json" {
+  return (peer as CallPeer).gateway === undefined ? "grpc" : "json";
 }
 
 /**

@@ -175,14 +175,15 @@ export class HubStream implements WatchStream, WatcherStream {
     const access = this.#access;
     if (access === undefined || watcher.authorizedAt === access.version()) return true;
 
-    const refusal = access.refusalOf(requestedKeysOf(watcher.range));
+    const keys = requestedKeysOf(watcher.range);
+    const refusal = access.refusalOf(keys);
     if (refusal === undefined) {
       watcher.authorizedAt = access.version();
       return true;
     }
 
     this.#cancel(watcher, refusal);
-    access.onCancelled();
+    access.onCancelled(keys, refusal);
     return false;
   }
 

@@ -33,7 +33,7 @@ export interface WatchAccess {
   /** Returns the reason for cancelling a watch on these keys, or undefined if it may receive events. */
   refusalOf(keys: Pick<WatchRequest, "key" | "rangeEnd">): string | undefined;
   /** Reports that a watch was cancelled for such a reason. */
-  onCancelled(): void;
+  onCancelled(keys: Pick<WatchRequest, "key" | "rangeEnd">, reason: string): void;
 }
 
 /** One client's stream of watches, as returned by `WatchHub.openStream`. After `close`, its methods do nothing. */
