@@ -12,6 +12,7 @@ import { checkImage } from "./image.ts";
 import { checkMonitoring } from "./monitoring.ts";
 import { output } from "./programs.ts";
 import { checkReproducible } from "./reproducible.ts";
+import { checkSetupScript } from "./setup-script.ts";
 import { checkSystemdUnit } from "./systemd.ts";
 
 /** Timeout of the slow checks, which build a release or start dozens of pods. */
@@ -40,6 +41,7 @@ export const main = defineSuite({
       name: "addons: symbol versions",
       run: async () => void (await output([process.execPath, join(workingTree, "scripts/symbol-versions.mjs")])),
     },
+    { name: "setup script", needs: ["helm"], run: checkSetupScript },
     { name: "systemd unit", needs: ["systemd-analyze"], run: ({ dir }) => checkSystemdUnit(dir) },
     {
       name: "image: build steps and entry point",

@@ -76,6 +76,29 @@ export const embeddedChecks: ChecksOn<PostgresProcess> = {
     assert.equal((await postgres.query("SELECT 1 FROM etcd_head WHERE trimmed_index > 0", database)).length, 1);
   },
 
+  "a lock outlives a forward step of the database's clock, and the next leader": async (t, postgres) => {
+    const database = await postgres.createDatabase();
+    const setClock = (offset: string) =>
+      postgres.query(
+        `CREATE OR REPLACE FUNCTION public.now() RETURNS timestamptz RETURN pg_catalog.now() + interval '${offset}'`,
+        database,
+      );
+    await postgres.query(`ALTER DATABASE ${database} SET search_path = public, pg_catalog`);
+    await setClock("0");
+
+    const first = await embed(t, { postgres: postgres.url(database) });
+    const client = (await embed(t, { postgres: postgres.url(database) })).client();
+    const lock = await client.lock("job", { ttlSeconds: 600 });
+    const hasTimer = "SELECT 1 FROM etcd_timers WHERE name LIKE 'lease/%'";
+    await eventually("the lock has a timer", async () => (await postgres.query(hasTimer, database))[0]);
+
+    await setClock("1 hour");
+    await first.stop();
+    await eventually("the next leader accepts a write", () => client.put("short", "1", { ttlSeconds: 3 }));
+    await eventually("it has expired a lease", async () => (await client.get("short")) === undefined || undefined);
+    await client.put("a", "1", { guard: lock.guard });
+  },
+
   "clients, locks and mirrors outlive the loss of entries without a change": async (t, postgres) => {
     const database = await postgres.createDatabase();
     const url = postgres.url(database);
