@@ -76,6 +76,12 @@ async function createAndDelete(page: Page): Promise<void> {
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Name").fill("app/made-here");
   await dialog.getByLabel("Value").fill("1");
+
+  await dialog.getByLabel("Time to live (TTL)").selectOption("seconds");
+  const seconds = dialog.getByLabel("TTL in seconds", { exact: true });
+  for (const key of ["End", "Backspace", "Backspace", "3", "0", "0"]) await seconds.press(key);
+  assert.equal(await seconds.inputValue(), "300");
+
   await dialog.getByRole("button", { name: "Create" }).click();
   const pane = page.getByRole("region", { name: "Key app/made-here" });
   await pane.getByRole("button", { name: "Delete" }).click();

@@ -35,7 +35,7 @@ export function LifetimeField({ hasOne, lifetime, onChange }: LifetimeFieldOptio
           aria-label="TTL in seconds"
           min={1}
           required
-          value={lifetime}
+          defaultValue={lifetime}
           onInput={(event) => onChange(Math.max(1, Math.round(event.currentTarget.valueAsNumber) || 1))}
         />
       )}

@@ -52,7 +52,11 @@ export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
       class="editor"
       onSubmit={submit}
       onKeyDown={(event) => {
-        if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) submit(event);
+        if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
+          // Unlike `submit`, this validates the fields first.
+          event.preventDefault();
+          event.currentTarget.requestSubmit();
+        }
       }}
     >
       <textarea
