@@ -375,7 +375,7 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     await assert.rejects(journal.create(initial), /a restore is not complete/);
   },
 
-  "new tables get no default grants": async (t, { postgres }) => {
+  "new tables get no default grants, and an added one gets those of the journal": async (t, { postgres }) => {
     const database = await postgres.createDatabase();
     await postgres.query("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO app, PUBLIC", database);
     await connect(t, postgres.url(database)).create(initial);
@@ -383,6 +383,12 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
 
     const sql = "SELECT DISTINCT grantee FROM information_schema.table_privileges WHERE table_name LIKE 'etcd%'";
     assert.deepEqual(await postgres.query(sql, database), [{ grantee: "postgres" }]);
+
+    await postgres.query("GRANT SELECT ON etcd_head TO app", database);
+    await connect(t, postgres.url(database)).readTimers();
+    const granted = `SELECT privilege_type FROM information_schema.table_privileges
+      WHERE table_name = 'etcd_timers' AND grantee = 'app'`;
+    assert.deepEqual(await postgres.query(granted, database), [{ privilege_type: "SELECT" }]);
   },
 
   "a missing database or privilege is named": async (t, { postgres, address }) => {

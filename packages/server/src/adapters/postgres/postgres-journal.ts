@@ -281,6 +281,7 @@ export class PostgresJournal implements JournalDatabase {
         await this.#tryOptional(optional.revokeDefaultGrants(["etcd_timers"]));
         return read();
       });
+      await this.#tryOptional(optional.copyGrants("etcd_timers"));
       return new Map(rows.map(({ name, value, seconds }) => [name, { value, ageMs: 1000 * Number(seconds) }]));
     } catch (error) {
       if (!hasState(error, sqlStates.noPrivilege)) throw error;

@@ -265,6 +265,16 @@ export const optional = {
       LOOP EXECUTE 'REVOKE ALL ON ${names.join(", ")} FROM ' || name; END LOOP;
     END $$`,
   }),
+  /** Gives a table that was added to a journal the grants of that journal, without which a role's `pg_dump` fails. */
+  copyGrants: (table: string): Statement => ({
+    text: `DO $$ DECLARE missing record; BEGIN
+      FOR missing IN
+        SELECT grantee, privilege_type FROM pg_class, aclexplode(relacl) WHERE oid = 'etcd_head'::regclass
+        EXCEPT SELECT grantee, privilege_type FROM pg_class, aclexplode(relacl) WHERE oid = '${table}'::regclass
+      LOOP EXECUTE 'GRANT ' || missing.privilege_type || ' ON ${table} TO '
+        || CASE missing.grantee WHEN 0 THEN 'PUBLIC' ELSE missing.grantee::regrole::text END; END LOOP;
+    END $$`,
+  }),
   /** Selects the schema of the journal that a server without the setting `schema` would use. */
   defaultSchema: {
     text: `SELECT relnamespace::regnamespace AS name FROM pg_class WHERE oid = to_regclass('"etcd_head"')`,
