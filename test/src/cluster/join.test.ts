@@ -202,7 +202,8 @@ for (const usesJoin of [true, false]) {
     const snapshot = join(directory, "snapshot.db");
     await ctl.at(survivor.clientUrl).output("snapshot save", snapshot);
     await Promise.all(original.map((one) => one.kill("SIGKILL")));
-    await etcdutl.output("recover --keep backup --data-dir", survivor.dataDir, "--snapshot", snapshot);
+    for (let repetition = 0; repetition < 2; repetition++)
+      await etcdutl.output("recover --keep backup --data-dir", survivor.dataDir, "--snapshot", snapshot);
     const restored = survivor.start(...flags);
     await restored.serving();
     await ctl.at(survivor.clientUrl).output("put key new");

@@ -160,6 +160,25 @@ test("a rollback takes a time, and so does --keep backup, even on a corrupt stor
   assert.match((await runProgram(bin("etcdctl"), get)).stdout, /"revision":20000000\d\d,/);
 });
 
+test("a restore can be repeated before the member starts, and says which clients it cannot make reload", async (t) => {
+  const folder = freshDirectory(t);
+  const url = `file://${freshDirectory(t)}`;
+  const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`, `--wal-dir=${folder}/wal`] });
+  const [member] = members;
+  await put(member, "new");
+  await uploaded(url, 3);
+  await etcdctl.at(member).output("snapshot save", `${folder}/file`);
+  await member.process!.stop();
+
+  assert.match(await recover(member, "--keep=backup"), /restart v2 clients/);
+  await recover(member, "--keep=backup", "--to-revision=2");
+  await cluster.run(member);
+  assert.deepEqual([await has(member, "old"), await has(member, "new")], [true, false]);
+
+  const flags = [`--snapshot=${folder}/file`, "--name=m", `--initial-advertise-peer-urls=${member.peerUrl}`];
+  assert.match(await recover({ dataDir: freshDirectory(t) }, "--keep=backup", ...flags), /revisions can repeat/);
+});
+
 test("recover refuses contradictory flags and a directory without data", async (t) => {
   const dataDir = freshDirectory(t);
   for (const [flags, error] of [

@@ -4,7 +4,14 @@
  */
 
 import { moveAside, type RestorePlan, recordFormerPeers } from "../../features/joining/index.ts";
-import { bumpNotice, type Locations, locationsOf, readSurvivor, revisionBump } from "../../features/recovery/index.ts";
+import {
+  bumpNotice,
+  type Locations,
+  locationsOf,
+  readSurvivor,
+  recordLocations,
+  revisionBump,
+} from "../../features/recovery/index.ts";
 import { memberPaths, type RestoreOptions } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -23,6 +30,10 @@ export interface BackupChoice
   /** Restores a snapshot file, to use instead of the continuous backup. */
   readonly restoreFile?: ((member: RestoreOptions) => Promise<void>) | undefined;
 }
+
+const unknownRevisionWarning =
+  "Warning: the last revision of this member is unknown. If the cluster was recovered or restored after this " +
+  "snapshot was saved, revisions can repeat: then restart all clients that watch or cache keys.";
 
 type Restoring = BackupChoice & { readonly dataDir: string };
 
@@ -60,6 +71,9 @@ export async function planRestore(ports: OfflinePorts, choice: Restoring): Promi
     await restoreFile?.(member);
     const lines =
       restoreFile || url === undefined ? [] : await restoreTimeline({ ...choice, ports, url, keyFile }, member);
+
+    // The operator may repeat the command before the member has started and recorded these itself.
+    await recordLocations(disk, scratch.dataDir, { walDir, backupUrl: url, keyFile, name, peerUrls });
     if (survivor !== undefined) await recordFormerPeers(disk, scratch.dataDir, survivor);
 
     // A separate WAL may have outlived the data directory, and is set aside together with the folder `member`.
@@ -71,7 +85,7 @@ export async function planRestore(ports: OfflinePorts, choice: Restoring): Promi
       );
 
     await install(disk, { scratch, dataDir, walDir });
-    return [...lines, bumpNotice];
+    return [...lines, bumpNotice, ...(restoreFile && survivor === undefined ? [unknownRevisionWarning] : [])];
   };
 }
 

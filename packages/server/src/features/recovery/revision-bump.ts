@@ -20,7 +20,7 @@ export const revisionBump = 1_000_000_000;
 /** The consequence of a bump, for the operator. */
 export const bumpNotice =
   `Revisions continue at least ${revisionBump} higher, so that watchers and caches reload. ` +
-  "Earlier revisions of keys can no longer be read.";
+  "Earlier revisions of keys can no longer be read. The v2 index is not raised, so restart v2 clients that watch.";
 
 const retryMs = 1_000;
 /** Number of failed attempts per log line. They have no limit, because clients would miss writes without the bump. */

@@ -105,7 +105,7 @@ export class IdentityCheck implements PeerGuard {
     if (urls.length === 0) return;
 
     const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
-    const replaced = { clusterId: incarnations.replacedCluster, by: clusterId };
+    const replaced = { ids: incarnations.replacedClusters, by: clusterId };
     const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap, replaced });
     if (rival !== undefined && !lifetime.isOver) beginWait(rival);
   }

@@ -53,7 +53,8 @@ export function missedRestore(
   { clusterId, incarnations }: { clusterId: string; incarnations: { readonly ignoredClusters: readonly string[] } },
 ): WaitRecord | undefined {
   for (const { url, status } of responses) {
-    if (status?.replacedCluster !== clusterId || incarnations.ignoredClusters.includes(status.clusterId)) continue;
+    if (!status?.replacedClusters.includes(clusterId)) continue;
+    if (incarnations.ignoredClusters.includes(status.clusterId)) continue;
     return restoredWait({ clusterId: status.clusterId, url });
   }
   return undefined;
@@ -75,8 +76,8 @@ export interface RivalSearch {
   readonly isLoneBootstrap: boolean;
   /** The URLs that the operator has named as this server's peers. A cluster there need not list this server. */
   readonly peerUrls?: readonly string[];
-  /** The cluster that this server's restore has replaced. It is a rival only if an operator has chosen it since. */
-  readonly replaced?: { readonly clusterId: string | undefined; readonly by: string };
+  /** The clusters that this server's restores have replaced. One is a rival only if an operator has chosen it since. */
+  readonly replaced?: { readonly ids: readonly string[]; readonly by: string };
 }
 
 /**
@@ -91,7 +92,7 @@ export async function findRival(
     const url = response.status?.self?.peerUrls[0];
     const clusterId = otherClusterAt(response, ignoredIds, { needsQuorum: !isLoneBootstrap });
     if (clusterId === undefined || url === undefined) continue;
-    if (clusterId === replaced?.clusterId && !response.status?.ignoredClusters.includes(replaced.by)) continue;
+    if (replaced?.ids.includes(clusterId) && !response.status?.ignoredClusters.includes(replaced.by)) continue;
     if (peerUrls.includes(response.url)) return rivalWait({ clusterId, url });
 
     const members = await requestMembers(client, url);

@@ -148,7 +148,7 @@ export class GuardedMember {
       self,
       clusterId,
       clusterName: placement?.clusterName ?? clusterNameOf(options),
-      replacedCluster: incarnations.replacedCluster,
+      replacedClusters: incarnations.replacedClusters,
       ignoredClusters: incarnations.ignoredClusters,
       incarnation: this.#identity.token,
       initialMembers: placement?.isBootstrap ? placement.members : [],
