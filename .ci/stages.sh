@@ -21,7 +21,7 @@ declare -A needs=(
   [abuse]="etcd node-lts"
   [backup]="curl etcd etcdctl kube-apiserver openssl rclone"
   [chaos]="etcd etcdctl ip pgbouncer postgresql"
-  [clients]="curl etcd etcdctl openssl patroni postgresql python3-etcd python3-etcd3"
+  [clients]="curl etcd etcdctl go ip nft openssl patroni postgresql python3-etcd python3-etcd3"
   [conformance]="curl ip openssl"
   [dashboard]="chromium openssl"
   [deploy]="curl docker-compose helm ip kube-apiserver openssl postgresql promtool rclone systemd-analyze"
@@ -96,7 +96,7 @@ stage_upgrade() {
 }
 
 stage_clients() {
-  step suite clients
+  step suite clients --sample
 }
 
 stage_journal() {

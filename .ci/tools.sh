@@ -4,6 +4,10 @@
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/etcd-ts"
 export PATH="$PATH:/usr/sbin:$cache/tools/bin:$cache/tools-minio/bin:$cache/tools-kubectl/bin:$cache/tools-coredns/bin"
 
+# The oldest Go that builds the newest Go etcd. If CI installs it, it must precede an older one on the PATH.
+go_version=1.26
+export PATH="$cache/go-$go_version/path:$PATH"
+
 # The active LTS of Node, in a folder that holds nothing else: the tests need the system's openssl, not conda-forge's.
 export ETCD_TS_NODE_LTS="$cache/node-26/path/node"
 
@@ -14,6 +18,7 @@ declare -A debian_packages=(
   [etcd]=etcd-server
   [etcdctl]=etcd-client
   [ip]=iproute2
+  [nft]=nftables
   [nghttp]=nghttp2-client
   [promtool]=prometheus
   [python3-grpc]=python3-grpcio
@@ -33,6 +38,7 @@ declare -A debian_services=(
 is_installed() {
   case $1 in
     cni-plugins) [ -x /usr/lib/cni/bridge ] ;;
+    go) printf '%s\n' "go$go_version" "$(go env GOVERSION)" | sort --version-sort --check ;;
     node-lts) [ -x "$ETCD_TS_NODE_LTS" ] ;;
     postgresql) compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
     python3-*) /usr/bin/python3 -c "import ${1#python3-}" ;;
@@ -84,6 +90,11 @@ install_tools() {
         install_from_conda_forge tools rclone kubernetes-helm kubernetes-server=1.34 docker-compose
         ;;
       coredns) install_from_conda_forge tools-coredns coredns ;;
+      go)
+        install_from_conda_forge "go-$go_version" "go-nocgo=$go_version"
+        mkdir -p "$cache/go-$go_version/path"
+        ln -sf ../bin/go "$cache/go-$go_version/path/go"
+        ;;
       minio) install_from_conda_forge tools-minio minio-server ;;
       kubectl) install_from_conda_forge tools-kubectl kubernetes-client=1.34 ;;
       node-lts)

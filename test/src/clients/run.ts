@@ -27,6 +27,7 @@ import { compareGenerated } from "./generated-etcdctl.ts";
 import { checkNpmEtcd3 } from "./npm-etcd3.ts";
 import { compareEtcdctl } from "./own-etcdctl.ts";
 import { checkPatroni } from "./patroni.ts";
+import { routineDays, routineOptions } from "./routine-days/index.ts";
 
 /**
  * Default options. `--etcdctl` is the Go etcdctl to compare ours with; `--seed` and `--lines` select the generated
@@ -42,11 +43,14 @@ const goEtcd = ["etcd", "etcdctl"];
 /** Runs the clients suite, and returns the exit code. */
 export const main = defineSuite({
   name: "clients",
-  options: defaults,
+  options: { ...defaults, ...routineOptions },
   concurrency: 3,
-  checks: ({ options }) => {
+  checks: ({ options, isSample }) => {
     assert.ok(options.lines > 0 && options.cuts > 0, "--lines and --cuts must be at least 1");
-    return [...ownEtcdctlChecks(options), ...etcdctlChecks(options), ...libraryChecks(options)];
+
+    // The routine days choose their servers by commit, so they say nothing about another binary.
+    const days = options.exec === defaults.exec ? [routineDays(options, isSample)] : [];
+    return [...days, ...ownEtcdctlChecks(options), ...etcdctlChecks(options), ...libraryChecks(options)];
   },
 });
 
@@ -59,7 +63,6 @@ function ownEtcdctlChecks({ exec: binary, etcdctl: real, seed, lines }: Settings
     {
       name: "own etcdctl",
       needs: [real],
-      isInSample: false,
       timeoutMs: 20 * 60_000,
       run: async () => {
         const { count, differences } = await compareEtcdctl(binary, { ours: [ownEtcdctl], real: [real] });
@@ -86,7 +89,6 @@ function ownEtcdctlChecks({ exec: binary, etcdctl: real, seed, lines }: Settings
     {
       name: "v2 own etcdctl",
       needs: ["etcdctl"],
-      isInSample: false,
       run: () =>
         compare(
           withServer(binary, (server) => showAllV2(server, ownEtcdctl)),

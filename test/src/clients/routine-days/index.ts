@@ -1,0 +1,2 @@
+export { routineDays } from "./check.ts";
+export { routineOptions } from "./compare.ts";
