@@ -264,8 +264,8 @@ describe("memory limits", () => {
     assert.equal(link.peer.sections().at(-1)?.fields["grpc-status"], "8");
   });
 
-  it("the server stops reading from a peer that never reads, and closes the connection after writeStallMs", () => {
-    const link = RawLink.greeted({ writeStallMs: 5000, connectionWindowSize: 8 * 1024 * 1024 }, [[4, 2 ** 30]]);
+  it("the server stops reading from a peer that never reads, and closes the connection after a minute", () => {
+    const link = RawLink.greeted({ connectionWindowSize: 8 * 1024 * 1024 }, [[4, 2 ** 30]]);
     link.peer.number(FrameType.windowUpdate, 0, 2 ** 30);
     link.settle();
     const message = new Uint8Array(10_000);
@@ -277,7 +277,9 @@ describe("memory limits", () => {
     }
     assert.equal(link.serverEnd.isPaused, true);
     assert.ok(link.serverEnd.queuedBytes < 600_000, `${link.serverEnd.queuedBytes} bytes wait`);
-    link.clock.advance(6000);
+    link.clock.advance(59_000);
+    assert.equal(link.server.connectionCount, 1);
+    link.clock.advance(2_000);
     assert.equal(link.server.connectionCount, 0);
   });
 

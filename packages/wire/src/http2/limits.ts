@@ -100,7 +100,7 @@ export const defaultLimits: WireLimits = {
   requestDeadlineMs: 120_000,
   sendStallMs: 60_000,
   sendRateMin: 16 * 1024,
-  writeStallMs: 30_000,
+  writeStallMs: 60_000,
   keepaliveIntervalMs: 2 * 3_600_000,
   keepaliveTimeoutMs: 20_000,
   idleTimeoutMs: Number.POSITIVE_INFINITY,
