@@ -5,6 +5,9 @@ import threading
 import time
 from urllib.parse import urlparse
 
+# Without a pending call, gRPC advances a reconnection only at this interval. The default of 5 s outlasts the observation.
+os.environ["GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS"] = "200"
+
 import etcd3
 
 env = os.environ
@@ -21,6 +24,8 @@ client = etcd3.client(
     user=env["APP_USER"] or None,
     password=env["APP_PASSWORD"] or None,
     timeout=10,
+    # Otherwise the backoff grows while a member is down, and the outcome depends on how busy the machine is.
+    grpc_options=[("grpc.max_reconnect_backoff_ms", 1000)],
 )
 
 
