@@ -87,6 +87,8 @@ stage_integration() {
 stage_node_lts() {
   step on_lts tests wire/src/adapters/ process/tls. process/client-tls. process/start-stop. lmdb/lmdb-backend. \
     test/src/cluster/cluster. process/daemon. process/certificate-table. process/proxy-tls.
+  # A selection of only unit tests runs from the sources.
+  step on_lts tests --kind unit member/raft/ client/src/rpc/
   step with_threads tests adapters/threads/ process/io-threads. process/websocket. process/client-tls. process/start-stop.
 }
 
