@@ -53,6 +53,15 @@ test("a grant entry is applied as in etcd, and the next grant removes the duplic
   assert.deepEqual(types(), [READ]);
 });
 
+test("an identical grant leaves the auth revision as it is", async () => {
+  const { api } = await fixture();
+  await api.ask(Auth.RoleGrantPermission, onPrefix(READ));
+  const { revision } = api.member.auth.store;
+
+  await api.ask(Auth.RoleGrantPermission, onPrefix(READ));
+  assert.equal(api.member.auth.store.revision, revision);
+});
+
 test("of two concurrent grants for one range, only one remains", async () => {
   const { api, types } = await fixture();
   await Promise.all([WRITE, READ].map((type) => api.ask(Auth.RoleGrantPermission, onPrefix(type))));
@@ -67,6 +76,7 @@ test("a user who may not change roles does not revoke a permission by granting a
   await api.ask(Auth.AuthEnable);
 
   const { token } = await api.ask(Auth.Authenticate, { name: "u", password: "password" });
-  await assert.rejects(api.ask(Auth.RoleGrantPermission, onPrefix(READ), { token }), { code: "permissionDenied" });
+  for (const type of [READ, READWRITE])
+    await assert.rejects(api.ask(Auth.RoleGrantPermission, onPrefix(type), { token }), { code: "permissionDenied" });
   assert.deepEqual(types(), [READWRITE]);
 });

@@ -8,6 +8,7 @@ import { AuthRoleGrantPermissionRequest, AuthRoleRevokePermissionRequest, authpb
 import { equalBytes } from "../../lib/bytes.ts";
 import type { ProposeOptions } from "../../member/index.ts";
 import type { AppliedResponses } from "../../state/apply/index.ts";
+import { nobody } from "../../state/auth/index.ts";
 import { caughtUp } from "./log-in.ts";
 import type { V3Member } from "./v3-member.ts";
 
@@ -31,6 +32,13 @@ export async function grantPermission(
     isSameRange(held) && held.permType !== perm.permType && perm.permType !== authpb.PermissionType.READWRITE;
 
   await caughtUp(member);
+
+  // Configuration management repeats its grants on every run. A new auth revision would outdate every JWT.
+  const held = withSameKey()?.filter(isSameRange) ?? [];
+  const isHeld = held.length > 0 && held.every(({ permType }) => permType === perm.permType);
+  if (isHeld && member.auth.authorizer.refusalUnlessRoot(options.by ?? nobody) === undefined)
+    return { header: member.header(member.store.currentRevision) };
+
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // The order of permissions with the same key is not relied on, because Go etcd sorts them with an unstable
     // algorithm.
