@@ -119,7 +119,7 @@ export const programs = {
     "self-management": compiled("test/dist/self-management/run.js"),
     service: compiled("test/dist/service/run.js"),
     settings: compiled("test/dist/settings/run.js"),
-    sim: compiled("test/dist/sim/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
+    sim: compiled("test/dist/sim/runner/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
     soak: compiled("test/dist/soak/run.js"),
     traces: script("traces.mjs"),
     upgrade: compiled("test/dist/upgrade/run.js"),

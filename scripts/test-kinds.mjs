@@ -14,14 +14,14 @@ export const allKinds = [...quickKinds, "simulation", "integration"];
  * need CPU time, and have no real-time deadline.
  */
 const simulationPaths = [
-  /^test\/dist\/sim\/(?!model\/)/,
+  /^test\/dist\/sim\/(?!checks\/v3\/)/,
   /^packages\/raft\/dist\/testing\/simulation\//,
   /^packages\/server\/dist\/(features\/scenarios\/|member\/start\/all-or-nothing\.|storage\/wal\/crash\.)/,
 ];
 
 /** Matches the folders that hold only unit tests, although they are outside `packages/` or import an adapter. */
 const unitPath =
-  /^(test\/dist\/(tidy|sim\/model)|packages\/server\/dist\/(api|config|features\/journal|adapters\/memory))\//;
+  /^(test\/dist\/(tidy|sim\/checks\/v3)|packages\/server\/dist\/(api|config|features\/journal|adapters\/memory))\//;
 
 /**
  * Matches the imports that give access to processes or the network: some Node modules, and all but the in-memory

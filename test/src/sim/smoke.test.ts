@@ -1,8 +1,8 @@
 /** A few short schedules for `npm test`. The other test files here and `npm run suite -- sim` run many more. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPlan } from "./create-plan.ts";
-import { runPlan } from "./run-plan.ts";
+import { createPlan } from "./models/schedule/create-plan.ts";
+import { runPlan } from "./models/schedule/run-plan.ts";
 
 const seconds = 6;
 const schedules = [

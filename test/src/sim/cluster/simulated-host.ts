@@ -1,0 +1,437 @@
+/**
+ * One simulated host: its drives, and the member that runs on them across restarts. A process that dies loses its
+ * memory. A supervisor restarts it until the member is removed, after which the host waits for new drives and a new
+ * membership. Faults and mutations are injected from outside.
+ */
+
+import {
+  type HttpRoute,
+  type Logger,
+  type Member,
+  type MemberOptions,
+  type MemberPorts,
+  registerV3,
+  startMember,
+  type V2Dialect,
+} from "@etcd-ts/server";
+import {
+  DiskError,
+  type DiskOperation,
+  type FakeDisk,
+  Joining,
+  type MemoryDisk,
+  RecordedMetrics,
+  SeededRandom,
+  WalCorruptionError,
+} from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError, isBug } from "../checks/bugs.ts";
+import type { Excuse } from "../checks/excuses.ts";
+import { checkAtMostOnce } from "../checks/invariants/at-most-once.ts";
+import { Drives, type DriveUser } from "../host/drives.ts";
+import { LocalCalls, type Tampering } from "../host/local-calls.ts";
+import { ProcessClock } from "../host/process-clock.ts";
+import { openV2 } from "../host/v2-door.ts";
+import type { Network } from "./network.ts";
+import type { World } from "./world.ts";
+
+/** How a process ends: a power cut, a kill, or a graceful shutdown. */
+export type CrashKind = "power" | "kill" | "stop";
+
+/**
+ * A deliberate bug in a member, which the checks must detect. It is injected again each time the host's process starts.
+ */
+export interface Mutation {
+  /** Replaces the member's ports; `store` is the disk of its backend. */
+  ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
+  tampering?(): Tampering;
+  /** Modifies a member that has just started. */
+  member?(member: Member, life: Life): void;
+  v2?(route: HttpRoute, life: Life): HttpRoute;
+}
+
+/** Watches a host's processes from outside, without changing them. */
+export interface HostObserver {
+  /** Called when a member has started. `disk` is its process's view of the disk. */
+  started?(member: Member, disk: FakeDisk): void;
+  /** Called just before the process ends, whether or not its member has started. */
+  ending?(): void;
+  diskOperation?(operation: DiskOperation): void;
+}
+
+/** Settings and dependencies of a simulated host. */
+export interface SimulatedHostParts {
+  readonly world: World;
+  readonly seed: number;
+  /** The options of an initial member; undefined for a spare host that is added later. */
+  readonly options: MemberOptions | undefined;
+  readonly index: number;
+  readonly network: Network;
+  readonly v2Dialect: V2Dialect;
+  readonly mutation?: Mutation | undefined;
+  /** The value of `--memory-limit`, from which the member derives the sizes of its buffers. */
+  readonly memoryLimitBytes?: number | undefined;
+  readonly observers?: readonly HostObserver[];
+  /** The journal that the member runs on, or undefined if it uses Raft. */
+  readonly journal?: HostJournal | undefined;
+  /** Called each time the host's process has started and begun to serve clients. */
+  onServing(life: Life): void;
+  onEnd(life: Life): void;
+  /** Called when the host's member has been removed from the cluster. */
+  onRemoved(): void;
+  /** Called to report a violation. */
+  onComplaint(text: string): void;
+}
+
+/**
+ * The journal that a simulated host uses in place of Raft. It starts the host's member, and lists the failures that are
+ * expected of it.
+ */
+export interface HostJournal {
+  start(
+    host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
+    member: { readonly ports: MemberPorts; readonly options: MemberOptions },
+  ): Promise<Member>;
+  /** Returns the errors with which a member may exit in its current state, without the exit counting as a violation. */
+  excuses(life: Life): readonly Excuse[];
+}
+
+/** One run of the member's process. */
+export interface Life {
+  readonly number: number;
+  readonly clock: ProcessClock;
+  readonly calls: LocalCalls;
+  /** A logger that reports a violation when a bug is logged. */
+  readonly log: Logger;
+  member: Member | undefined;
+  /** The v2 API; undefined until the member has started. */
+  v2: HttpRoute | undefined;
+  serving: boolean;
+  /** The errors with which disk operations of this process have failed. */
+  readonly diskErrors: Set<"ENOSPC" | "EIO">;
+}
+
+/** A stub for password hashing. Simulated users authenticate with certificates, so passwords are not needed. */
+const noPasswords = { hash: async () => "", matches: async () => false };
+const peerAuth = { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth: false };
+const restartMs = 250;
+/** Time for which the host stays down while its disk is corrupted. */
+const damageMs = 10;
+
+const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
+const ioError: Excuse = { name: "exit on an I/O error", errorClass: DiskError, message: /EIO/ };
+const flippedBit: Excuse = { name: "no start after a flipped bit", errorClass: WalCorruptionError };
+const failedJoins: readonly Excuse[] = [
+  { name: "join without a reachable peer", errorClass: Error, message: /^cannot fetch cluster info from peer urls/ },
+  {
+    name: "join through a lagging peer",
+    errorClass: Error,
+    message: /^error validating peerURLs|has already been bootstrapped$|report different IDs for this member/,
+  },
+];
+
+/** A machine with its drives, on which a member runs across many restarts. */
+export class SimulatedHost {
+  readonly #parts: SimulatedHostParts;
+  readonly #random: SeededRandom;
+  readonly #drives: Drives;
+  readonly #observers: readonly HostObserver[];
+  /** The member's start options; undefined while the host is not a member. */
+  #options: MemberOptions | undefined;
+  /** Whether the host is a new member that has not served yet. While its log is empty, each start joins again. */
+  #isJoining = false;
+  /** Whether a bit was flipped on the host's current drives. */
+  #isDamaged = false;
+  #life: Life | undefined;
+  #lives = 0;
+  #stopping: Life | undefined;
+  /** Whether the member's next start uses `--force-new-cluster`. */
+  #forced = false;
+  /** The earliest time at which the process may be restarted. */
+  #downUntilMs = 0;
+
+  constructor(parts: SimulatedHostParts) {
+    this.#parts = parts;
+    this.#random = new SeededRandom(parts.seed);
+    this.#drives = new Drives(this.#random);
+    this.#observers = parts.observers ?? [];
+    this.#options = parts.options;
+  }
+
+  /** The running process, serving or not. */
+  get life(): Life | undefined {
+    return this.#life;
+  }
+
+  get lives(): number {
+    return this.#lives;
+  }
+
+  /** Whether the host is a member, so that its process runs or will run. */
+  get wanted(): boolean {
+    return this.#options !== undefined;
+  }
+
+  /** Starts the host's process, and retries after transient failures. */
+  start(): void {
+    const options = this.#options;
+    if (this.#life !== undefined || options === undefined) return;
+    const { world, index, journal } = this.#parts;
+    if (world.clock.nowMs() < this.#downUntilMs) {
+      world.clock.setTimer(this.#downUntilMs - world.clock.nowMs(), () => this.start());
+      return;
+    }
+    const life = this.#newLife();
+    this.#life = life;
+    const ports = this.#ports(life);
+    const onFatal = (error: Error) => this.#failed(life, error);
+    const starting =
+      journal?.start({ index, life, onFatal }, { ports, options }) ?? this.#startOnRaft(life, ports, options);
+    starting.then(
+      (member) => this.#started(life, member),
+      (error) => this.#failed(life, error),
+    );
+  }
+
+  /** Ends the process in the given way, and starts it again after `downMs`. */
+  crash(how: CrashKind, downMs: number): void {
+    const life = this.#life;
+    this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + downMs);
+    if (life === undefined) return;
+    if (how === "stop" && life.member !== undefined) this.#stop(life, life.member);
+    else this.#end(life, how);
+  }
+
+  /** Ends the process in the given way. The next start uses `--force-new-cluster`. */
+  forceNewCluster(how: CrashKind): void {
+    this.#forced = true;
+    this.crash(how, 0);
+  }
+
+  /** Kills the host's process, forgets its member settings, and gives it empty drives. */
+  retire(): void {
+    this.#options = undefined;
+    if (this.#life !== undefined) this.#end(this.#life, "kill");
+    this.#drives.replace();
+    this.#isDamaged = false;
+  }
+
+  /** Kills the process, and starts it again on new drives. */
+  wipe(): void {
+    const options = this.#options;
+    this.retire();
+    this.#options = options;
+    this.start();
+  }
+
+  /** Makes the host join a running cluster. */
+  join(options: MemberOptions): void {
+    this.#options = options;
+    this.#isJoining = true;
+    this.start();
+  }
+
+  /**
+   * Kills the process and flips a bit in its WAL or a snapshot. From now on the member may refuse to start because of
+   * corruption.
+   */
+  damage(): void {
+    this.#isDamaged = true;
+    this.crash("kill", damageMs);
+    void this.#drives.damage();
+  }
+
+  /** Schedules a power cut for `operations` disk operations from now. */
+  cutPowerAfter(operations: number): void {
+    this.#drives.cutPowerAfter(operations);
+  }
+
+  /** Makes one disk operation fail with EIO, `operations` from now. */
+  failDiskAfter(operations: number): void {
+    this.#drives.failAfter(operations);
+  }
+
+  /** Adds up to `delayMs` to every disk operation, for `forMs`. */
+  slowDown({ delayMs, forMs }: { delayMs: number; forMs: number }): void {
+    this.#drives.slowDown(delayMs);
+    this.#parts.world.clock.setTimer(forMs, () => this.#drives.slowDown(0));
+  }
+
+  /** Makes the disk full for `forMs`. */
+  fillUp(forMs: number): void {
+    this.#drives.fillUp(true);
+    this.#parts.world.clock.setTimer(forMs, () => this.#drives.fillUp(false));
+  }
+
+  /** Ends all faults of this host. */
+  heal(): void {
+    this.#drives.heal();
+    this.#downUntilMs = 0;
+    this.#life?.clock.resume();
+  }
+
+  /** Pauses the process for `forMs`, as SIGSTOP does. */
+  pause(forMs: number): void {
+    const life = this.#life;
+    if (life === undefined) return;
+    life.clock.pause();
+    this.#parts.world.clock.setTimer(forMs, () => life.clock.resume());
+  }
+
+  /** Runs the production start. No fault but a flipped bit may make it doubt the data, not even a power cut. */
+  async #startOnRaft(life: Life, ports: MemberPorts, settings: MemberOptions): Promise<Member> {
+    const { network, index } = this.#parts;
+    const options = { ...settings, forceNewCluster: this.#forced, join: undefined, peerAuth };
+    const joining = new Joining(startMember, { ports, options });
+    const doubted = (reason: string | undefined) => {
+      if (!this.#isDamaged && !life.clock.dead) this.#parts.onComplaint(`the member doubts intact data: ${reason}`);
+    };
+
+    network.listen(index, { life, respond: (request) => joining.respond(request) });
+    joining.waiting.onChanged = async (isWaiting) => void (isWaiting && doubted(joining.waiting.report?.reason));
+    void joining.ended.then((ending) => {
+      if (ending === "removed") return this.#removed(life);
+      doubted("a guard has stopped it");
+      this.#end(life, "kill");
+    });
+
+    const member = await joining.start({ onFatal: (error) => this.#failed(life, error) });
+    if (member.options.terms?.resumption !== undefined) doubted("it has resumed as if its disk was reverted");
+    joining.run(member);
+    return member;
+  }
+
+  #newLife(): Life {
+    this.#lives++;
+    const clock = new ProcessClock(this.#parts.world.clock, () => this.#end(life, "power"));
+    const calls = new LocalCalls(this.#parts.mutation?.tampering?.());
+    const life: Life = {
+      number: this.#lives,
+      clock,
+      calls,
+      log: bugReportingLogger((text) => {
+        if (!clock.dead) this.#parts.onComplaint(text);
+      }),
+      member: undefined,
+      v2: undefined,
+      serving: false,
+      diskErrors: new Set(),
+    };
+    const disk = this.#drives.attach(this.#userOf(life));
+    void disk.whenOff.then(() => this.#end(life, "power"));
+    return life;
+  }
+
+  #userOf(life: Life): DriveUser {
+    const onTrouble: DriveUser["onTrouble"] = (code) => life.diskErrors.add(code);
+    const onOperation = (operation: DiskOperation) => {
+      for (const observer of this.#observers) observer.diskOperation?.(operation);
+    };
+    return { clock: life.clock, onTrouble, onOperation };
+  }
+
+  #ports(life: Life): MemberPorts {
+    const ports: MemberPorts = {
+      clock: life.clock,
+      random: this.#random,
+      disk: this.#drives.disk,
+      log: life.log,
+      metrics: new RecordedMetrics(),
+      openBackend: () => this.#drives.openBackend(this.#userOf(life)),
+      openNetwork: (self) => this.#parts.network.open(this.#parts.index, life, self),
+      memory: memoryOf(this.#parts.memoryLimitBytes),
+      peerClient: this.#parts.network.clientOf(this.#parts.index, life),
+    };
+    return this.#parts.mutation?.ports?.(ports, this.#drives.store) ?? ports;
+  }
+
+  #started(life: Life, member: Member): void {
+    if (life.clock.dead) return;
+    life.member = member;
+    checkAtMostOnce(member, this.#parts.onComplaint);
+    for (const observer of this.#observers) observer.started?.(member, this.#drives.disk);
+    const login = { passwords: noPasswords, random: this.#random, clock: life.clock, trustsCertificates: true };
+    registerV3(life.calls, { member, log: life.log, login });
+    const { mutation, v2Dialect } = this.#parts;
+    const v2 = openV2({ member, clock: life.clock, log: life.log, dialect: v2Dialect });
+    life.v2 = mutation?.v2?.(v2, life) ?? v2;
+    mutation?.member?.(member, life);
+    // If no leader is found, let the member accept clients in isolation, as `ListenerOpening` does in a real process.
+    const { leaders, isolation } = member.cluster;
+    const stopWatching = leaders.onMissing(() => void (isolation.isActive || isolation.begin()));
+    member.published().then(
+      () => {
+        if (life.clock.dead) return;
+        stopWatching();
+        isolation.end();
+        life.serving = true;
+        this.#isJoining = false;
+        this.#forced = false;
+        this.#parts.onServing(life);
+      },
+      (error) => life.log.warn("failed to publish the member", { error }),
+    );
+  }
+
+  #failed(life: Life, error: Error): void {
+    if (life.clock.dead) return;
+    if (this.#drives.disk.isOff && !isBug(error)) return this.#end(life, "power");
+
+    const isExpected = this.#parts.world.excuses.accept(error, this.#excusesOf(life));
+    if (!isExpected) this.#parts.onComplaint(`the member ended by itself: ${describeError(error)}`);
+
+    this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + restartMs);
+    this.#end(life, "kill");
+  }
+
+  /** Returns the errors that the faults injected so far can explain. */
+  #excusesOf(life: Life): Excuse[] {
+    const excuses = [...(this.#parts.journal?.excuses(life) ?? [])];
+    if (life.diskErrors.has("ENOSPC")) excuses.push(fullDisk);
+    if (life.diskErrors.has("EIO")) excuses.push(ioError);
+    if (this.#isJoining) excuses.push(...failedJoins);
+    if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit);
+    return excuses;
+  }
+
+  #removed(life: Life): void {
+    if (life.clock.dead) return;
+    this.#options = undefined;
+    this.#end(life, "kill");
+    this.#parts.onRemoved();
+  }
+
+  #stop(life: Life, member: Member): void {
+    if (this.#stopping === life) return;
+    this.#stopping = life;
+    this.#close(life);
+    member.stop().then(
+      () => this.#end(life, "kill"),
+      (error) => this.#parts.onComplaint(`stop failed: ${error.stack}`),
+    );
+  }
+
+  /** Closes the clients' connections to this process run. */
+  #close(life: Life): void {
+    if (!life.serving) return;
+    life.serving = false;
+    this.#parts.onEnd(life);
+  }
+
+  #end(life: Life, how: CrashKind): void {
+    if (life.clock.dead) return;
+    for (const observer of this.#observers) observer.ending?.();
+    this.#close(life);
+    life.clock.kill();
+    this.#drives.detach(how === "power");
+    this.#life = undefined;
+    this.start();
+  }
+}
+
+/** Returns the memory of a process that has a limit, and is always far below it. */
+function memoryOf(limitBytes: number | undefined): MemberPorts["memory"] {
+  if (limitBytes === undefined) return undefined;
+
+  const use = { anonymousBytes: 0, mappedBytes: 0, bufferBytes: 0, heapShare: 0 };
+  return { limitBytes, measure: () => use, collect() {}, releaseMappedPages() {} };
+}

@@ -1,0 +1,127 @@
+/**
+ * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their
+ * responses. A write may arrive after its sender has given up or crashed.
+ */
+import { decodeWitnessRecord } from "@etcd-ts/raft";
+import type { Member } from "@etcd-ts/server";
+import { SeededRandom } from "@etcd-ts/server/testing";
+import type { WitnessSpec } from "../models/schedule/step.ts";
+import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
+import type { World } from "./world.ts";
+
+const latencyMs = 25;
+const bootstrapRetryMs = 100;
+const conflictsMax = 8;
+
+/** The parts of the simulation that `WitnessSimulation` uses. */
+export interface WitnessSimulationParts {
+  readonly world: World;
+  readonly seed: number;
+  hosts(): readonly SimulatedHost[];
+}
+
+/** The witness records of one schedule, and the simulated network to them. */
+export class WitnessSimulation {
+  readonly #parts: WitnessSimulationParts;
+  readonly #random: SeededRandom;
+  readonly #records = new Map<bigint, Uint8Array>();
+  readonly #cutUntilMs: number[] = [];
+  #weather = { lossShare: 0, delayMs: 0, untilMs: 0 };
+
+  constructor(parts: WitnessSimulationParts) {
+    this.#parts = parts;
+    this.#random = new SeededRandom(parts.seed + 11_000_000);
+  }
+
+  /**
+   * Whether a leader reports the witness as released, so that the cluster survives the loss of any half of its members.
+   */
+  get isReleased(): boolean {
+    return this.#parts.hosts().some(({ life }) => life?.member?.cluster.witness?.role === "released");
+  }
+
+  /** Returns whether a witness record lets this leader count the witness, or may have before a later term took it. */
+  supports(leader: { readonly id: bigint; readonly term: number }): boolean {
+    return [...this.#records.values()].some((payload) => {
+      const { term, writer, isHeld } = decodeWitnessRecord(payload)!;
+      return term > leader.term || (term === leader.term && writer === leader.id && isHeld);
+    });
+  }
+
+  /**
+   * Extends `mutation` so that a host's member connects to this witness at each start, and configures it as
+   * `--witness-url` does.
+   */
+  connecting(index: number, mutation: Mutation | undefined): Mutation {
+    const member: Mutation["member"] = (started, life) => {
+      started.cluster.witness!.connect(({ id }, step) => this.#update({ index, life, id }, step));
+      this.#bootstrap(started, life);
+      mutation?.member?.(started, life);
+    };
+    return { ...mutation, member };
+  }
+
+  /** Runs a step on a host. */
+  do(spec: WitnessSpec, index: number): void {
+    const nowMs = this.#parts.world.clock.nowMs();
+    const { life } = this.#parts.hosts()[index]!;
+    const link = life?.member?.cluster.witness;
+    if (spec.kind === "witnessCut") for (const host of spec.hosts) this.#cutUntilMs[host] = nowMs + spec.forMs;
+    else if (spec.kind === "witnessWeather") this.#weather = { ...spec, untilMs: nowMs + spec.forMs };
+    else life?.clock.enter(() => void (spec.kind === "witnessSet" ? link?.set(this.#create()) : link?.remove()));
+  }
+
+  /** Clears all network faults between members and the witness. */
+  heal(): void {
+    this.#cutUntilMs.length = 0;
+    this.#weather.untilMs = 0;
+  }
+
+  #create(): { id: bigint; url: string } {
+    const id = BigInt(this.#records.size + 1);
+    this.#records.set(id, new Uint8Array(0));
+    return { id, url: "file:///witness" };
+  }
+
+  #bootstrap(member: Member, life: Life): void {
+    const link = member.cluster.witness!;
+    if (link.wasEverSet) return;
+    if (member.isLeader) void link.set(this.#create(), { onlyFirst: true });
+    life.clock.setTimer(bootstrapRetryMs, () => this.#bootstrap(member, life));
+  }
+
+  async #update(
+    { index, life, id }: { index: number; life: Life; id: bigint },
+    step: (payload: Uint8Array) => Uint8Array | undefined,
+  ): Promise<Uint8Array> {
+    for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
+      const read = await this.#call({ index, life }, () => this.#records.get(id)!);
+      const next = step(read);
+      if (next === undefined) return read;
+      const swap = () => this.#records.get(id) === read && this.#records.set(id, next).has(id);
+      if (await this.#call({ index, life }, swap)) return next;
+    }
+    throw new Error("too many conflicts");
+  }
+
+  /**
+   * Simulates a request to the witness store, which executes `run`. Half of the lost requests reject at once, and the
+   * others never settle.
+   */
+  #call<Result>({ index, life }: { index: number; life: Life }, run: () => Result): Promise<Result> {
+    const { clock } = this.#parts.world;
+    return new Promise((resolve, reject) => {
+      const travel = (arrive: () => void) => {
+        const { lossShare, delayMs } =
+          clock.nowMs() < this.#weather.untilMs ? this.#weather : { lossShare: 0, delayMs: 0 };
+        const isLost = clock.nowMs() < (this.#cutUntilMs[index] ?? 0) || this.#random.below(1000) < lossShare;
+        if (!isLost) clock.setTimer(1 + this.#random.below(latencyMs + delayMs), arrive);
+        else if (this.#random.below(2) === 0) life.clock.setTimer(1, () => reject(new Error("connection reset")));
+      };
+      travel(() => {
+        const result = run();
+        travel(() => life.clock.enter(() => resolve(result)));
+      });
+    });
+  }
+}

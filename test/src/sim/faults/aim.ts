@@ -1,0 +1,121 @@
+/**
+ * Aimed faults. A fault at a random time rarely falls between a write and its fsync, or into an election. An aim waits
+ * for the next such moment on any host, and strikes that host at once.
+ */
+import { InternalRaftRequest } from "@etcd-ts/proto";
+import { type Entry, EntryType, type Message, MessageType } from "@etcd-ts/raft";
+import type { DiskOperation } from "@etcd-ts/server/testing";
+import type { Network } from "../cluster/network.ts";
+import type { HostObserver } from "../cluster/simulated-host.ts";
+import type { World } from "../cluster/world.ts";
+import type { AimSpec, Moment, Step } from "../models/schedule/step.ts";
+
+/** The time after which an aim whose moment has not come is dropped. */
+const armedMs = 6_000;
+
+/** The parts of the simulation that `Aims` uses. */
+export interface AimsParts {
+  readonly world: World;
+  readonly network: Network;
+  run(step: Step): void;
+}
+
+/** An aim that waits for its moment. */
+interface Armed {
+  readonly spec: AimSpec;
+  readonly step: Step;
+  readonly untilMs: number;
+  /** The number of occurrences of the moment that are still to be passed over. */
+  skip: number;
+}
+
+/** The armed aims of one schedule. */
+export class Aims {
+  readonly #parts: AimsParts;
+  #armed: Armed[] = [];
+  /** Incremented by `heal`, to cancel the strikes that are still delayed. */
+  #epoch = 0;
+
+  constructor(parts: AimsParts) {
+    this.#parts = parts;
+    parts.network.sendListeners.push((host, message) => {
+      if (this.#armed.length > 0) for (const moment of momentsOfMessage(message)) this.#reached(moment, host);
+    });
+  }
+
+  /** Returns the observer to give to the host with this index. */
+  observerOf(host: number): HostObserver {
+    return {
+      started: ({ events }) => events.membersChanged.subscribe(() => this.#reached("changeApplied", host)),
+      diskOperation: (operation) => {
+        if (this.#armed.length > 0) this.#reached(momentOfOperation(operation), host);
+      },
+    };
+  }
+
+  /** Starts waiting for an aim's moment. */
+  arm(spec: AimSpec, step: Step): void {
+    this.#armed.push({ spec, step, skip: spec.skip, untilMs: this.#parts.world.clock.nowMs() + armedMs });
+  }
+
+  /** Drops all aims, and the strikes that have not happened yet. */
+  heal(): void {
+    this.#armed = [];
+    this.#epoch++;
+  }
+
+  #reached(moment: Moment | undefined, host: number): void {
+    const nowMs = this.#parts.world.clock.nowMs();
+    const due = this.#armed.filter((armed) => armed.spec.moment === moment && armed.skip-- === 0);
+    this.#armed = this.#armed.filter(({ skip, untilMs }) => skip >= 0 && nowMs < untilMs);
+
+    for (const { spec, step } of due) {
+      for (const { afterMs, what, isElsewhere } of spec.strikes)
+        this.#strike({ ...step, what, host: isElsewhere === true ? step.host : host }, afterMs);
+    }
+  }
+
+  #strike(step: Step, afterMs: number | undefined): void {
+    const { world, run } = this.#parts;
+    if (afterMs === undefined) return run(step);
+
+    const epoch = this.#epoch;
+    world.clock.setTimer(afterMs, () => {
+      if (epoch === this.#epoch) run(step);
+    });
+  }
+}
+
+function momentsOfMessage({ type, reject, entries }: Message): Moment[] {
+  if (type === MessageType.app) return entries.flatMap(momentOfEntry);
+  if (type === MessageType.heartbeat) return ["heartbeat"];
+  if (type === MessageType.vote) return ["campaign"];
+  if (type === MessageType.voteResp && !reject) return ["vote"];
+  if (type === MessageType.appResp && !reject) return ["acknowledgement"];
+  if (type === MessageType.snap) return ["snapshotSent"];
+  if (type === MessageType.timeoutNow) return ["transfer"];
+  return type === MessageType.readIndex ? ["read"] : [];
+}
+
+function momentOfEntry({ type, data }: Entry): Moment[] {
+  if (type !== EntryType.normal) return ["changeSent"];
+  if (data.length === 0) return ["firstAppend"];
+  return isLeaseCheckpoint(data) ? ["checkpointSent"] : [];
+}
+
+function isLeaseCheckpoint(data: Uint8Array): boolean {
+  try {
+    return InternalRaftRequest.decode(data).leaseCheckpoint !== undefined;
+  } catch {
+    // The entries of the v2 API have another message type.
+    return false;
+  }
+}
+
+function momentOfOperation({ kind, path }: DiskOperation): Moment | undefined {
+  if (kind === "write" && path.endsWith(".wal")) return "walWrite";
+  if (kind === "open" && path.endsWith(".wal")) return "walOpen";
+  if (kind === "rename" && path.endsWith(".wal")) return "walCut";
+  if (kind === "create" && path.includes(".store")) return "snapshotReceived";
+  return kind === "create" && /\.snap\b/.test(path) ? "snapshotSaved" : undefined;
+}

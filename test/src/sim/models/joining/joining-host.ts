@@ -1,0 +1,162 @@
+/** One machine of the joining model: a volume and a server process of the operations model, without a supervisor. */
+
+import type { Logger, Member, MemberPorts, PeerIdentity } from "@etcd-ts/server";
+import {
+  type FakeDisk,
+  type LogFields,
+  type RecoveryOptions,
+  type RecoveryResult,
+  requestRecovery,
+  type ServerConfig,
+} from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../../checks/bugs.ts";
+import type { Excuse, Excuses } from "../../checks/excuses.ts";
+import { hostOf } from "../../cluster/link-network.ts";
+import type { ProcessMutation } from "../../host/process-mutation.ts";
+import { type Infrastructure, ServerProcess } from "../../host/server-process.ts";
+import { dataDir, Volume } from "../../host/volume.ts";
+import { toolPortsOf } from "../operations/recover-tool.ts";
+
+/** The simulated environment that all hosts share, and the callbacks through which they report events. */
+export interface HostSurroundings extends Infrastructure {
+  readonly complaints: string[];
+  readonly excuses: Excuses;
+  /** Returns whether the next message is lost. */
+  loses(): boolean;
+  optionsOf(host: JoiningHost): Partial<ServerConfig>;
+  log(host: JoiningHost, line: { readonly message: string; readonly fields: LogFields | undefined }): void;
+  /** Called when the host is about to contact its peers with the member and cluster IDs in `self`. */
+  identified(host: JoiningHost, self: PeerIdentity): void;
+  started(host: JoiningHost, member: Member): void;
+}
+
+/** The errors with which a server deliberately refuses to start. */
+const refusals: readonly Excuse[] = [
+  { name: "refused join", errorClass: Error, message: /refused the join request/ },
+  { name: "no start on a copied data directory", errorClass: Error, message: /this data directory is a copy/ },
+];
+
+/** A machine that can be started, killed, wiped and moved to another URL. */
+export class JoiningHost {
+  readonly name: string;
+  url: string;
+  /** The options of this host, which override the options that all hosts share. */
+  options: Partial<ServerConfig> = {};
+  volume: Volume;
+  process: ServerProcess | undefined;
+  /** The error message with which the member last refused to start. */
+  refusal: string | undefined;
+  readonly #world: HostSurroundings;
+
+  constructor(world: HostSurroundings, { name, url }: { readonly name: string; readonly url: string }) {
+    this.name = name;
+    this.url = url;
+    this.#world = world;
+    this.volume = new Volume(world.random);
+  }
+
+  get host(): string {
+    return hostOf(this.url);
+  }
+
+  get disk(): FakeDisk {
+    return this.volume.disk;
+  }
+
+  get member(): Member | undefined {
+    return this.process?.member;
+  }
+
+  /** The content of `member/join.json`, or an empty string if the file does not exist. */
+  get intent(): string {
+    return this.volume.textOf(`${dataDir}/member/join.json`);
+  }
+
+  /** Starts the server unless it is running. It exits by itself when it is refused or removed. */
+  start(): void {
+    if (this.process !== undefined) return;
+    const world = this.#world;
+    const { name, url, host, volume } = this;
+    const { clock, random, network, storage } = world;
+
+    const onExit = (error?: Error) => {
+      if (this.disk.isOff && !isBug(error)) return;
+      if (error === undefined) return this.kill();
+
+      if (this.member === undefined && world.excuses.accept(error, refusals)) this.refusal = error.message;
+      else world.complaints.push(`${name} failed: ${describeError(error)}`);
+      this.kill();
+    };
+
+    const argv = [
+      `--name=${name}`,
+      `--data-dir=${dataDir}`,
+      `--initial-advertise-peer-urls=${url}`,
+      `--advertise-client-urls=http://${host}:2379`,
+      `--join=${url}`,
+    ];
+    const settings = { ...world.optionsOf(this), ...this.options };
+    this.process = new ServerProcess(
+      { clock, random, network, storage, mutation: this.#probes() },
+      { host, volume, argv, settings, log: this.#logger(), onExit },
+    );
+  }
+
+  /** Ends the process at once. A power cut also loses what was not fsynced. */
+  kill({ isPowerCut = false } = {}): void {
+    if (this.process === undefined) return;
+    this.process.end();
+    this.process = undefined;
+    this.volume.detach({ isPowerCut });
+  }
+
+  /** Runs `etcdutl recover-quorum` on the disk. */
+  async recover(options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult["outcome"]> {
+    const ports = { ...toolPortsOf(this.#world, this), log: this.#logger() };
+    return (await requestRecovery(ports, { ...options, dataDir })).outcome;
+  }
+
+  /** Kills the process and replaces the disk with an empty one. */
+  wipe(): void {
+    this.kill();
+    this.volume = new Volume(this.#world.random);
+  }
+
+  /** Returns the world's mutation, with the hooks that feed its checks and lose Raft messages. */
+  #probes(): ProcessMutation {
+    const world = this.#world;
+    const { disk } = this;
+
+    return {
+      ports: (common) => {
+        const ports = (world.mutation?.ports?.(common) ?? common) as typeof common & MemberPorts;
+        const openNetwork = (self: PeerIdentity) => {
+          if (disk === this.disk) world.identified(this, self);
+          const network = logHandlerErrors(ports.openNetwork(self), ports.log);
+          const send = network.send.bind(network);
+          network.send = (message) => (world.loses() ? undefined : send(message));
+          return network;
+        };
+        return { ...ports, openNetwork };
+      },
+      member: (member) => {
+        world.started(this, member);
+        world.mutation?.member?.(member);
+      },
+    };
+  }
+
+  /** Returns a logger that is silent once its process is killed, which replaces the handle of the disk. */
+  #logger(): Logger {
+    const world = this.#world;
+    const { disk } = this;
+    const bugs = bugReportingLogger((text) => {
+      if (disk === this.disk) world.complaints.push(`${this.name}: ${text}`);
+    });
+    const write = (message: string, fields?: LogFields) => {
+      bugs.info(message, fields);
+      if (disk === this.disk) world.log(this, { message, fields });
+    };
+    return { ...bugs, info: write, warn: write, error: write };
+  }
+}

@@ -1,0 +1,260 @@
+/** Tests that a recovered cluster which has gained voters still stops when an operator chooses another history. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatId, requestRejoin } from "@etcd-ts/server/testing";
+import { dataDir } from "../../host/volume.ts";
+import type { Machine } from "../operations/machine.ts";
+import { Terminal } from "../operations/terminal.ts";
+import {
+  abandonedWithLateMember,
+  allWait,
+  copyOn,
+  grownRecovery,
+  keepData,
+  partitionedSites,
+  problemsAt,
+} from "./witness-site.ts";
+
+const overruled = /automatic action .*overrule-fence/;
+
+/** Returns a recovered cluster that waits as `abandoned`, beside an old majority that serves. */
+async function abandonedRecovery() {
+  const cluster = await grownRecovery();
+  await keepData(cluster.majority);
+  await allWait(cluster.site, cluster.recovered, "abandoned");
+  return cluster;
+}
+
+test("all running members of an abandoned recovery wait, and stay empty until they can join the old cluster", async () => {
+  const { site, leader, survivor, recovered } = await abandonedRecovery();
+  await site.put(leader, "kept");
+
+  for (const { volume } of recovered) await requestRejoin(volume.disk, { dataDir, keepsData: false });
+  await site.pass(30_000);
+  assert.ok(recovered.every(({ member }) => member === undefined));
+
+  site.isolate(...recovered.slice(1));
+  await site.until(() => survivor.member !== undefined && site.has(survivor, "kept"));
+});
+
+test("an abandoned recovery that is started again without its survivor elects no leader", async () => {
+  const { site, majority, recovered } = await grownRecovery();
+  const heirs = recovered.slice(1);
+  for (const machine of recovered) machine.stop();
+  await keepData(majority);
+  await site.logged(overruled);
+
+  site.log.length = 0;
+  for (const machine of heirs) machine.start();
+  await allWait(site, heirs, "abandoned");
+  assert.doesNotMatch(site.log.join("\n"), /elected leader/);
+});
+
+test("doctor does not wait for the next periodic check to find that its cluster is abandoned", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const { cutOff } = site.world.storage;
+  for (const { host } of recovered) cutOff.add(host);
+  await keepData(majority);
+  await site.logged(overruled);
+
+  cutOff.clear();
+  void survivor.member!.doctor.examine();
+  await site.pass(500);
+  assert.ok(recovered.every(({ member }) => member === undefined));
+  await allWait(site, recovered, "abandoned");
+});
+
+test("each rejoin --keep-data on a majority stops the other side, however often the operator changes sides", async () => {
+  const { site, leader, survivor, majority, recovered } = await abandonedRecovery();
+
+  for (let round = 0; round < 2; round++) {
+    await site.put(leader, `old ${round}`);
+    await keepData(recovered);
+    await allWait(site, majority);
+
+    await site.pass(25_000);
+    await site.put(survivor, `recovered ${round}`);
+    await keepData(majority);
+    await allWait(site, recovered, "abandoned");
+  }
+});
+
+test("rejoin --keep-data on a minority of an abandoned recovery leaves the old cluster alone", async () => {
+  const { site, leader, survivor } = await abandonedRecovery();
+  await keepData([survivor]);
+  await site.pass(45_000);
+  await site.put(leader, "kept");
+  assert.equal(survivor.member?.leaderId, 0n);
+});
+
+test("a member that was down while its cluster overruled the abandonment does not wait, and neither does a new one", async () => {
+  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember();
+  await keepData([survivor, early]);
+  await allWait(site, majority);
+
+  late.start();
+  await site.put(survivor, "resumed");
+  await site.put(late, "later");
+  early.replaceVolume();
+  await site.until(() => early.process?.isListening === true);
+  await site.put(early, "last");
+  await site.pass(25_000);
+  assert.ok(recovered.every(({ member }) => member?.serving));
+});
+
+test("a later recovery on an old member stops the recovered cluster before it serves", async () => {
+  const { site, leader, recovered } = await grownRecovery();
+  const { lines } = await site.recover(leader, { acceptsLoss: true });
+  assert.match(lines.join(" "), /whose cluster would STOP/);
+
+  await site.startAlone(leader);
+  assert.deepEqual(
+    recovered.map(({ process }) => process?.waiting?.code),
+    ["fenced", "fenced", "fenced"],
+  );
+});
+
+test("a recovery on a member of an abandoned recovery is refused, and stops the old cluster if it accepts the loss", async () => {
+  const { site, majority, recovered } = await abandonedRecovery();
+  const heir = recovered[1]!;
+  assert.match((await site.recover(heir)).plan!.refusal!, /has abandoned .*--accept-data-loss/);
+
+  const { lines } = await site.recover(heir, { acceptsLoss: true });
+  assert.match(lines.join(" "), /STOPS that cluster/);
+  await site.startAlone(heir);
+  await allWait(site, majority);
+  await site.put(heir, "later");
+});
+
+test("a cluster that was recovered a second time still stops when its first recovery is abandoned", async () => {
+  const { site, majority, recovered } = await grownRecovery();
+  const heir = recovered[1]!;
+  for (const machine of recovered) machine.stop();
+  await site.recover(heir);
+  await site.startAlone(heir);
+
+  await keepData(majority);
+  await allWait(site, [heir], "abandoned");
+});
+
+test("a drill on a copy of an abandoned member serves, and leaves the old cluster alone", async () => {
+  const { site, leader, survivor } = await abandonedRecovery();
+  const drill = copyOn(site, survivor.volume.copy());
+  await site.recover(drill, { isDrill: true });
+  await site.startAlone(drill);
+
+  await site.pass(35_000);
+  await site.put(drill, "practice");
+  await site.put(leader, "kept");
+});
+
+test("after witness forget, neither a member nor one that joins later stops for the old witness", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const folder = `etcd-witness-${formatId(survivor.member!.membership.oldWitnesses[0]!.id)}`;
+  assert.equal((await new Terminal(site.world).etcdctlAt([survivor], ["witness", "forget", folder])).code, 0);
+  await keepData(majority);
+  await site.logged(overruled);
+
+  recovered[2]!.replaceVolume();
+  await site.pass(45_000);
+  assert.ok(recovered.every(({ member }) => member?.serving));
+});
+
+test("old members that overrule the fence during an outage of the store stop the recovered cluster later, even without a witness", async () => {
+  const { site, leader, majority, recovered } = await grownRecovery();
+  const { cutOff } = site.world.storage;
+  for (const { host } of majority) cutOff.add(host);
+  await keepData(majority);
+  await site.logged(/automatic action failed .*replace-witness/);
+  assert.match(await problemsAt(site, leader), /cannot overrule the fence/);
+  await site.finish(leader.member!.witness.remove());
+
+  cutOff.clear();
+  await allWait(site, recovered, "abandoned");
+  await site.put(leader, "kept");
+
+  await keepData(recovered);
+  await allWait(site, majority);
+});
+
+test("members that were down while one of them was recovered from an abandonment do not serve beside it", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const others = recovered.slice(1);
+  for (const machine of others) machine.stop();
+  await keepData(majority);
+  await allWait(site, [survivor], "abandoned");
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+
+  site.isolate(survivor);
+  for (const machine of others) machine.start();
+  await allWait(site, others);
+});
+
+test("after a long hang of the old witness, an abandoned cluster stops as soon as after a short one", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const { storage } = site.world;
+  for (const machine of [...majority, ...recovered.slice(1)]) machine.stop();
+  storage.cutOff.add(survivor.host);
+  storage.witnessLatencyMs = 5_000;
+  for (let minute = 0; minute < 5; minute++) await site.pass(60_000);
+  assert.match(await problemsAt(site, survivor), /cannot read the old witness.*etcdctl witness forget etcd-witness-/);
+
+  // Let the read that doctor has started fail too.
+  await site.pass(6_000);
+  storage.heal();
+  await keepData(majority);
+  for (const machine of majority) machine.start();
+  await site.logged(overruled);
+  await site.pass(15_000);
+  assert.equal(survivor.process?.waiting?.code, "abandoned");
+});
+
+test("old members that have kept their data twice do not follow the second recovery, although the first had accepted their loss", async () => {
+  const { site, leader, majority, recovered } = await abandonedRecovery();
+  const heir = recovered[1]!;
+  await site.put(leader, "kept");
+  await site.recover(heir, { acceptsLoss: true });
+  await site.startAlone(heir);
+  await allWait(site, majority);
+
+  // Let them meet the heir at the address of their former member, before it has read their next overruling.
+  const [survivor] = recovered as [Machine];
+  for (const machine of recovered) machine.stop();
+  heir.host = survivor.host;
+  heir.flags = () => [];
+  site.world.storage.cutOff.add(heir.host);
+  await site.startAlone(heir);
+  site.isolate();
+  await keepData(majority);
+  await allWait(site, majority, "generation");
+});
+
+test("followers that have overruled the fence stop the recovered cluster, although their leader cannot read the witness", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  const followers = majority.filter((one) => one !== leader);
+  site.stopAll();
+  site.world.storage.cutOff.add(leader.host);
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  for (const machine of majority) machine.start();
+  await allWait(site, followers);
+
+  // Give the followers a long election timeout, so that the member which has not read the fence leads.
+  for (const machine of followers) {
+    const flags = machine.flags();
+    machine.flags = () => [...flags, "--election-timeout=10000"];
+    machine.stop();
+  }
+  await keepData(followers);
+  for (const machine of followers) machine.start();
+  await allWait(site, [survivor], "abandoned");
+  assert.equal(leader.member?.isLeader, true);
+});
+
+test("doctor warns of an old witness that hangs, before any read has timed out", async () => {
+  const { site, survivor } = await grownRecovery();
+  site.world.storage.witnessLatencyMs = 60_000;
+  assert.match(await problemsAt(site, survivor), /cannot read the old witness.*no response within 3 s/);
+});
