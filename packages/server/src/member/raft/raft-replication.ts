@@ -155,7 +155,7 @@ function connect(
     },
     stop: async () => {
       cluster.stop();
-      await parts.snapshotter.giveUp();
+      await parts.snapshotter.stop();
       raft.stop();
       await network.close();
       await snapshots.awaitInstall();

@@ -176,6 +176,16 @@ test("an aborted snapshot leaves no file and no WAL record, and does not compact
   assert.equal(raftLog.firstIndex(), 1);
 });
 
+test("an entry or an installation that completes during a shutdown starts no snapshot", async () => {
+  const { seen, snapshotter } = fixture(async () => {});
+  await snapshotter.stop();
+
+  snapshotter.applied(10, confState);
+  snapshotter.installed(10, confState());
+  await snapshotter.idle();
+  assert.deepEqual(seen, []);
+});
+
 test("no snapshot is taken while the log is replayed over a store that is ahead of it", async () => {
   const { seen, snapshotter } = fixture(async () => {});
   snapshotter.applied(9, confState);

@@ -102,6 +102,7 @@ export class Snapshotter {
   #bytes = 0;
   #running: Promise<void> | undefined;
   #isGivenUp = false;
+  #isStopped = false;
   /** The time at which the cost of past v2 tree serializations will be back within the 1% budget. */
   #paidMs = Number.NEGATIVE_INFINITY;
   #pruneAtMs = Number.NEGATIVE_INFINITY;
@@ -128,7 +129,7 @@ export class Snapshotter {
 
   /** Starts a snapshot if one is due. Call it after applying entries, with the applied index and its ConfState. */
   applied(index: number, confState: () => ConfState): void {
-    if (this.#running !== undefined || !this.#isDue(index - this.#lastIndex)) return;
+    if (this.#isStopped || this.#running !== undefined || !this.#isDue(index - this.#lastIndex)) return;
     if (index < this.#parts.storeIndex() || this.#parts.clock.nowMs() < this.#retryAtMs) return;
 
     const known = confState();
@@ -150,6 +151,8 @@ export class Snapshotter {
    * log and the store.
    */
   installed(index: number, confState: ConfState): void {
+    if (this.#isStopped) return;
+
     this.#lastIndex = index;
     const reading = this.#parts.reader.committed();
     const before = this.#running;
@@ -172,6 +175,15 @@ export class Snapshotter {
     this.#isGivenUp = true;
     await this.#running;
     this.#isGivenUp = false;
+  }
+
+  /**
+   * Like `giveUp`, and starts no further snapshot. A shutdown still completes a large entry or an installation, and a
+   * snapshot that either began would outlive the WAL.
+   */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    return this.giveUp();
   }
 
   #run(work: () => Promise<void>): void {
