@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { EtcdClient, type EtcdClientOptions, type Target } from "@etcd-ts/client";
 import { createProxy } from "@etcd-ts/proxy";
-import { type MemberOptions, registerV3, silentLogger } from "@etcd-ts/server";
-import { baseOptions, SeededRandom } from "@etcd-ts/server/testing";
+import { registerV3, silentLogger } from "@etcd-ts/server";
+import { SeededRandom } from "@etcd-ts/server/testing";
 import { type ByteStream, GrpcServer, streamPair, type UnaryCall } from "@etcd-ts/wire";
-import { type Life, Network, SimulatedHost, World } from "../sim/index.ts";
+import { Cluster, type Life, Network, SimulatedHost } from "../sim/index.ts";
 
 /** The kind of auth token: a simple one, which members keep in memory, or a JWT, which any role change invalidates. */
 export type TokenKind = "simple" | "jwt";
@@ -41,7 +41,7 @@ interface Listener {
  * A cluster with the user `root`, and the users `ann` and `bob`, who may use the keys below `stable/` and `volatile/`.
  */
 export class SimulatedCluster {
-  readonly world = new World();
+  readonly world = new Cluster((text) => assert.fail(text));
   readonly hosts: readonly SimulatedHost[];
   readonly root: EtcdClient;
   /** The gRPC path and arrival time of every stream and every login that reached a member. */
@@ -73,8 +73,6 @@ export class SimulatedCluster {
           v2Dialect: "2.3",
           onServing: (life) => this.#listen(index, life),
           onEnd: () => this.#disconnect(index),
-          onRemoved: () => assert.fail("a member was removed"),
-          onComplaint: (text) => assert.fail(text),
         }),
     );
     this.root = this.client("root");
@@ -252,9 +250,9 @@ export class SimulatedCluster {
   }
 }
 
-function memberOptions(index: number, ttlMs: number): MemberOptions {
+function memberOptions(index: number, ttlMs: number) {
   return {
-    ...baseOptions,
+    initialElectionTickAdvance: false,
     name: `m${index}`,
     initialCluster: indexes.map((each) => `m${each}=${Network.urlOf(each)}`).join(","),
     initialClusterToken: "client",

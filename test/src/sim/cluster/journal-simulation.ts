@@ -5,7 +5,7 @@
  */
 
 import { PutRequest } from "@etcd-ts/proto";
-import type { Member, MemberOptions, MemberPorts } from "@etcd-ts/server";
+import type { JournalDatabase } from "@etcd-ts/server/testing";
 import {
   JournalError,
   type JournalLink,
@@ -13,7 +13,6 @@ import {
   MemoryJournal,
   openSha256,
   SeededRandom,
-  startJournalMember,
 } from "@etcd-ts/server/testing";
 import type { Excuse } from "../checks/excuses.ts";
 import type { Step } from "../models/schedule/step.ts";
@@ -46,7 +45,7 @@ export interface JournalSimulationParts {
 }
 
 /**
- * Starts journal members on one fake database. It injects database faults where a Raft schedule would have peer network
+ * Connects journal members to one fake database. It injects database faults where a Raft schedule would have peer network
  * faults.
  */
 export class JournalSimulation {
@@ -64,13 +63,9 @@ export class JournalSimulation {
     this.#journal = new MemoryJournal({ clock: parts.world.clock, openDigest: openSha256 });
   }
 
-  /** Starts the member for a new process run of a host. */
-  start(
-    { index, life, onFatal }: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
-    { ports, options }: { readonly ports: MemberPorts; readonly options: MemberOptions },
-  ): Promise<Member> {
-    const database = this.#journal.connect(this.#linkOf(index, life));
-    return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal });
+  /** Returns the database connection of a new process of a host. */
+  connect(index: number, life: Life): JournalDatabase {
+    return this.#journal.connect(this.#linkOf(index, life));
   }
 
   /** Returns the errors with which a member may exit in its current state, without the exit counting as a violation. */

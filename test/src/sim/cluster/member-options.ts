@@ -1,6 +1,7 @@
 /** The settings of simulated members, and the sizes and intervals that vary by seed so that rare code runs. */
-import type { MemberOptions } from "@etcd-ts/server";
+
 import { SeededRandom } from "@etcd-ts/server/testing";
+import type { Settings } from "../host/config-of.ts";
 import type { Plan } from "../models/schedule/step.ts";
 import { Network } from "./network.ts";
 
@@ -10,40 +11,25 @@ export type ClusterSettings = Pick<Plan, "bootstrapMembers" | "snapshotCount" | 
 
 type Tuning = Pick<Plan, "tuning" | "memoryLimitBytes" | "usesEtcdFormats" | "requestIdPercent" | "releases">;
 
-/** Returns the settings of a host's member. */
-export function memberOptions(cluster: ClusterSettings, index: number): MemberOptions {
+/** Returns the settings in which a host's member differs from the defaults of the flags. */
+export function memberOptions(cluster: ClusterSettings, index: number): Settings {
   const { bootstrapMembers, snapshotCount, tickAdvance, preVote, tuning } = cluster;
   const names = Array.from({ length: bootstrapMembers }, (_, one) => `m${one}=${Network.urlOf(one)}`);
   return {
     name: `m${index}`,
-    dataDir: "/data",
-    walDir: undefined,
     initialCluster: names.join(","),
-    initialClusterState: "new",
-    strictReconfigCheck: true,
     initialClusterToken: "simulation",
     advertisePeerUrls: [Network.urlOf(index)],
     advertiseClientUrls: [`http://10.0.0.${index + 1}:2379`],
-    heartbeatMs: 100,
-    electionMs: 1000,
     preVote,
     initialElectionTickAdvance: tickAdvance,
     snapshotCount,
     snapshotCatchupEntries: 10,
     maxSnapshots: 3,
-    quotaBackendBytes: undefined,
-    maxRequestBytes: 1.5 * 1024 * 1024,
-    maxTxnOps: 128,
-    maxLearners: 1,
     watchProgressNotifyIntervalMs: 1000,
-    compactionBatchLimit: 1000,
     applySliceKeys: 1,
     compactionSleepMs: 2,
     maxWals: 2,
-    autoCompaction: { mode: "off" },
-    warningApplyMs: 100,
-    walTuning: { segmentSizeBytes: 16 * 1024 },
-    version: "3.7.1",
     ...tuning,
   };
 }
@@ -79,7 +65,7 @@ export function drawTuning(seed: number): Tuning {
   const releases = pick("current", "current", "current", "mixed", "misreported");
   const requestIdLimits = { windowCount: pick(3, 16, 1_000, 1_000), resultBytes: pick(4, 16, 1_024) * 1024 };
 
-  const all = { ...tuning, requestIdLimits, ...(usesEtcdFormats && { version: "3.5.21" }) };
+  const all = { ...tuning, requestIdLimits, ...(usesEtcdFormats && { reportedVersion: "3.5.21" }) };
   return { tuning: all, memoryLimitBytes, usesEtcdFormats, requestIdPercent, releases };
 }
 

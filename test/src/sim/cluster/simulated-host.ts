@@ -1,38 +1,37 @@
 /**
- * One simulated host: its drives, and the member that runs on them across restarts. A process that dies loses its
- * memory. A supervisor restarts it until the member is removed, after which the host waits for new drives and a new
- * membership. Faults and mutations are injected from outside.
+ * A machine on the message-level `Network`: its drives, its faults, and a supervisor that restarts its `ServerProcess`
+ * until the member is removed. The machine then waits for new drives and a new membership.
  */
 
 import {
   type HttpRoute,
   type Logger,
   type Member,
-  type MemberOptions,
   type MemberPorts,
   registerV3,
-  startMember,
   type V2Dialect,
 } from "@etcd-ts/server";
 import {
   DiskError,
   type DiskOperation,
-  type FakeDisk,
-  Joining,
+  type Joining,
+  type JournalDatabase,
   type MemoryDisk,
-  RecordedMetrics,
+  noPeers,
   SeededRandom,
   WalCorruptionError,
 } from "@etcd-ts/server/testing";
-import { bugReportingLogger, describeError, isBug } from "../checks/bugs.ts";
+import { bugReportingLogger, describeError } from "../checks/bugs.ts";
 import type { Excuse } from "../checks/excuses.ts";
-import { checkAtMostOnce } from "../checks/invariants/at-most-once.ts";
+import { journalConfig, raftConfig, type Settings } from "../host/config-of.ts";
+import type { Slowdown } from "../host/drives.ts";
 import { Drives, type DriveUser } from "../host/drives.ts";
 import { LocalCalls, type Tampering } from "../host/local-calls.ts";
 import { ProcessClock } from "../host/process-clock.ts";
+import { type Connections, ServerProcess } from "../host/server-process.ts";
 import { openV2 } from "../host/v2-door.ts";
+import type { Cluster } from "./cluster.ts";
 import type { Network } from "./network.ts";
-import type { World } from "./world.ts";
 
 /** How a process ends: a power cut, a kill, or a graceful shutdown. */
 export type CrashKind = "power" | "kill" | "stop";
@@ -51,19 +50,16 @@ export interface Mutation {
 
 /** Watches a host's processes from outside, without changing them. */
 export interface HostObserver {
-  /** Called when a member has started. `disk` is its process's view of the disk. */
-  started?(member: Member, disk: FakeDisk): void;
-  /** Called just before the process ends, whether or not its member has started. */
-  ending?(): void;
+  started?(member: Member): void;
   diskOperation?(operation: DiskOperation): void;
 }
 
 /** Settings and dependencies of a simulated host. */
 export interface SimulatedHostParts {
-  readonly world: World;
+  readonly world: Cluster;
   readonly seed: number;
   /** The options of an initial member; undefined for a spare host that is added later. */
-  readonly options: MemberOptions | undefined;
+  readonly options: Settings | undefined;
   readonly index: number;
   readonly network: Network;
   readonly v2Dialect: V2Dialect;
@@ -74,23 +70,16 @@ export interface SimulatedHostParts {
   /** The journal that the member runs on, or undefined if it uses Raft. */
   readonly journal?: HostJournal | undefined;
   /** Called each time the host's process has started and begun to serve clients. */
-  onServing(life: Life): void;
-  onEnd(life: Life): void;
-  /** Called when the host's member has been removed from the cluster. */
-  onRemoved(): void;
-  /** Called to report a violation. */
-  onComplaint(text: string): void;
+  onServing?(life: Life): void;
+  /** Called when a process that has served closes its clients' connections. */
+  onEnd?(life: Life): void;
+  /** Returns whether an operator is removing the host's member. Any other removal is a violation. */
+  isRemovalExpected?(): boolean;
 }
 
-/**
- * The journal that a simulated host uses in place of Raft. It starts the host's member, and lists the failures that are
- * expected of it.
- */
+/** The journal that a simulated host uses in place of Raft, and the failures that are expected of it. */
 export interface HostJournal {
-  start(
-    host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
-    member: { readonly ports: MemberPorts; readonly options: MemberOptions },
-  ): Promise<Member>;
+  connect(index: number, life: Life): JournalDatabase;
   /** Returns the errors with which a member may exit in its current state, without the exit counting as a violation. */
   excuses(life: Life): readonly Excuse[];
 }
@@ -112,7 +101,6 @@ export interface Life {
 
 /** A stub for password hashing. Simulated users authenticate with certificates, so passwords are not needed. */
 const noPasswords = { hash: async () => "", matches: async () => false };
-const peerAuth = { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth: false };
 const restartMs = 250;
 /** Time for which the host stays down while its disk is corrupted. */
 const damageMs = 10;
@@ -136,14 +124,14 @@ export class SimulatedHost {
   readonly #drives: Drives;
   readonly #observers: readonly HostObserver[];
   /** The member's start options; undefined while the host is not a member. */
-  #options: MemberOptions | undefined;
+  #options: Settings | undefined;
   /** Whether the host is a new member that has not served yet. While its log is empty, each start joins again. */
   #isJoining = false;
   /** Whether a bit was flipped on the host's current drives. */
   #isDamaged = false;
   #life: Life | undefined;
   #lives = 0;
-  #stopping: Life | undefined;
+  #process: ServerProcess | undefined;
   /** Whether the member's next start uses `--force-new-cluster`. */
   #forced = false;
   /** The earliest time at which the process may be restarted. */
@@ -162,6 +150,10 @@ export class SimulatedHost {
     return this.#life;
   }
 
+  get process(): ServerProcess | undefined {
+    return this.#process;
+  }
+
   get lives(): number {
     return this.#lives;
   }
@@ -175,21 +167,14 @@ export class SimulatedHost {
   start(): void {
     const options = this.#options;
     if (this.#life !== undefined || options === undefined) return;
-    const { world, index, journal } = this.#parts;
+    const { world } = this.#parts;
     if (world.clock.nowMs() < this.#downUntilMs) {
       world.clock.setTimer(this.#downUntilMs - world.clock.nowMs(), () => this.start());
       return;
     }
     const life = this.#newLife();
     this.#life = life;
-    const ports = this.#ports(life);
-    const onFatal = (error: Error) => this.#failed(life, error);
-    const starting =
-      journal?.start({ index, life, onFatal }, { ports, options }) ?? this.#startOnRaft(life, ports, options);
-    starting.then(
-      (member) => this.#started(life, member),
-      (error) => this.#failed(life, error),
-    );
+    this.#process = this.#launch(life, options);
   }
 
   /** Ends the process in the given way, and starts it again after `downMs`. */
@@ -197,8 +182,11 @@ export class SimulatedHost {
     const life = this.#life;
     this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + downMs);
     if (life === undefined) return;
-    if (how === "stop" && life.member !== undefined) this.#stop(life, life.member);
-    else this.#end(life, how);
+    if (how !== "stop") return this.#end(life, how);
+
+    const process = this.#process!;
+    this.#close(life);
+    life.clock.enter(() => void process.shutDown());
   }
 
   /** Ends the process in the given way. The next start uses `--force-new-cluster`. */
@@ -224,7 +212,7 @@ export class SimulatedHost {
   }
 
   /** Makes the host join a running cluster. */
-  join(options: MemberOptions): void {
+  join(options: Settings): void {
     this.#options = options;
     this.#isJoining = true;
     this.start();
@@ -250,10 +238,9 @@ export class SimulatedHost {
     this.#drives.failAfter(operations);
   }
 
-  /** Adds up to `delayMs` to every disk operation, for `forMs`. */
-  slowDown({ delayMs, forMs }: { delayMs: number; forMs: number }): void {
-    this.#drives.slowDown(delayMs);
-    this.#parts.world.clock.setTimer(forMs, () => this.#drives.slowDown(0));
+  /** Slows the drives down for `forMs`. Slowdowns that overlap add up. */
+  slowDown({ forMs, ...slowdown }: Slowdown & { readonly forMs: number }): void {
+    this.#parts.world.clock.setTimer(forMs, this.#drives.slowDown(slowdown));
   }
 
   /** Makes the disk full for `forMs`. */
@@ -266,6 +253,7 @@ export class SimulatedHost {
   heal(): void {
     this.#drives.heal();
     this.#downUntilMs = 0;
+    this.#life?.clock.slowDown({ turnMs: 0, forMs: 0 });
     this.#life?.clock.resume();
   }
 
@@ -277,39 +265,70 @@ export class SimulatedHost {
     this.#parts.world.clock.setTimer(forMs, () => life.clock.resume());
   }
 
-  /** Runs the production start. No fault but a flipped bit may make it doubt the data, not even a power cut. */
-  async #startOnRaft(life: Life, ports: MemberPorts, settings: MemberOptions): Promise<Member> {
+  #launch(life: Life, settings: Settings): ServerProcess {
+    const { world, network, journal, mutation, memoryLimitBytes } = this.#parts;
+    const { disk, store } = this.#drives;
+    const defaults = journal === undefined ? raftConfig : journalConfig;
+
+    return new ServerProcess(world, {
+      config: { ...defaults, enableGrpcGateway: false, ...settings, forceNewCluster: this.#forced },
+      clock: life.clock,
+      random: this.#random,
+      disk,
+      log: life.log,
+      memory: memoryOf(memoryLimitBytes),
+      openBackend: () => this.#drives.openBackend(this.#userOf(life)),
+      // No fault of this host copies or reverts its data, so its history never counts as forked.
+      origin: () => ({ network, data: this }),
+      connect: () => this.#connect(life),
+      adaptPorts: (ports) => mutation?.ports?.(ports, store) ?? ports,
+      onJoining: (joining) => this.#follow(life, joining),
+      onMember: (member) => this.#started(life, member),
+      onReady: () => this.#ready(life),
+      onError: (error) => this.#failed(life, error),
+      onExit: () => this.#end(life, disk.isOff ? "power" : "kill"),
+    });
+  }
+
+  #connect(life: Life): Connections {
+    const { network, index, journal } = this.#parts;
+    // A journal server starts again within its process after a harmless loss of entries.
+    this.#close(life);
+    life.member = undefined;
+    if (journal !== undefined) return { peers: noPeers, journal: { database: journal.connect(index, life) } };
+
+    const client = network.clientOf(index, life);
+    return { peers: { ...noPeers, client, openNetwork: (self) => network.open(index, life, self) } };
+  }
+
+  #follow(life: Life, joining: Joining<MemberPorts, Member>): void {
     const { network, index } = this.#parts;
-    const options = { ...settings, forceNewCluster: this.#forced, join: undefined, peerAuth };
-    const joining = new Joining(startMember, { ports, options });
-    const doubted = (reason: string | undefined) => {
-      if (!this.#isDamaged && !life.clock.dead) this.#parts.onComplaint(`the member doubts intact data: ${reason}`);
-    };
+    const { waiting } = joining;
 
     network.listen(index, { life, respond: (request) => joining.respond(request) });
-    joining.waiting.onChanged = async (isWaiting) => void (isWaiting && doubted(joining.waiting.report?.reason));
+    waiting.onChanged = async (isWaiting) => void (isWaiting && this.#doubted(life, waiting.report?.reason));
     void joining.ended.then((ending) => {
       if (ending === "removed") return this.#removed(life);
-      doubted("a guard has stopped it");
+      this.#doubted(life, "a guard has stopped it");
       this.#end(life, "kill");
     });
+  }
 
-    const member = await joining.start({ onFatal: (error) => this.#failed(life, error) });
-    if (member.options.terms?.resumption !== undefined) doubted("it has resumed as if its disk was reverted");
-    joining.run(member);
-    return member;
+  /** No fault but a flipped bit may make a member doubt its data, not even a power cut. */
+  #doubted(life: Life, reason: string | undefined): void {
+    if (!this.#isDamaged && !life.clock.dead) this.#parts.world.complain(`the member doubts intact data: ${reason}`);
   }
 
   #newLife(): Life {
     this.#lives++;
-    const clock = new ProcessClock(this.#parts.world.clock, () => this.#end(life, "power"));
+    const clock = new ProcessClock(this.#parts.world.clock, { onPowerCut: () => this.#end(life, "power") });
     const calls = new LocalCalls(this.#parts.mutation?.tampering?.());
     const life: Life = {
       number: this.#lives,
       clock,
       calls,
       log: bugReportingLogger((text) => {
-        if (!clock.dead) this.#parts.onComplaint(text);
+        if (!clock.dead) this.#parts.world.complain(text);
       }),
       member: undefined,
       v2: undefined,
@@ -329,58 +348,34 @@ export class SimulatedHost {
     return { clock: life.clock, onTrouble, onOperation };
   }
 
-  #ports(life: Life): MemberPorts {
-    const ports: MemberPorts = {
-      clock: life.clock,
-      random: this.#random,
-      disk: this.#drives.disk,
-      log: life.log,
-      metrics: new RecordedMetrics(),
-      openBackend: () => this.#drives.openBackend(this.#userOf(life)),
-      openNetwork: (self) => this.#parts.network.open(this.#parts.index, life, self),
-      memory: memoryOf(this.#parts.memoryLimitBytes),
-      peerClient: this.#parts.network.clientOf(this.#parts.index, life),
-    };
-    return this.#parts.mutation?.ports?.(ports, this.#drives.store) ?? ports;
-  }
-
   #started(life: Life, member: Member): void {
-    if (life.clock.dead) return;
     life.member = member;
-    checkAtMostOnce(member, this.#parts.onComplaint);
-    for (const observer of this.#observers) observer.started?.(member, this.#drives.disk);
+    if (member.options.terms?.resumption !== undefined)
+      this.#doubted(life, "it has resumed as if its disk was reverted");
+    for (const observer of this.#observers) observer.started?.(member);
+    member.events.removed.subscribe(() => life.clock.endOfTurn(() => this.#close(life)));
+
     const login = { passwords: noPasswords, random: this.#random, clock: life.clock, trustsCertificates: true };
     registerV3(life.calls, { member, log: life.log, login });
     const { mutation, v2Dialect } = this.#parts;
     const v2 = openV2({ member, clock: life.clock, log: life.log, dialect: v2Dialect });
     life.v2 = mutation?.v2?.(v2, life) ?? v2;
     mutation?.member?.(member, life);
-    // If no leader is found, let the member accept clients in isolation, as `ListenerOpening` does in a real process.
-    const { leaders, isolation } = member.cluster;
-    const stopWatching = leaders.onMissing(() => void (isolation.isActive || isolation.begin()));
-    member.published().then(
-      () => {
-        if (life.clock.dead) return;
-        stopWatching();
-        isolation.end();
-        life.serving = true;
-        this.#isJoining = false;
-        this.#forced = false;
-        this.#parts.onServing(life);
-      },
-      (error) => life.log.warn("failed to publish the member", { error }),
-    );
+  }
+
+  #ready(life: Life): void {
+    life.serving = true;
+    this.#isJoining = false;
+    this.#forced = false;
+    this.#parts.onServing?.(life);
   }
 
   #failed(life: Life, error: Error): void {
-    if (life.clock.dead) return;
-    if (this.#drives.disk.isOff && !isBug(error)) return this.#end(life, "power");
-
     const isExpected = this.#parts.world.excuses.accept(error, this.#excusesOf(life));
-    if (!isExpected) this.#parts.onComplaint(`the member ended by itself: ${describeError(error)}`);
+    if (!isExpected) this.#parts.world.complain(`the member ended by itself: ${describeError(error)}`);
 
     this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + restartMs);
-    this.#end(life, "kill");
+    this.#close(life);
   }
 
   /** Returns the errors that the faults injected so far can explain. */
@@ -396,32 +391,24 @@ export class SimulatedHost {
   #removed(life: Life): void {
     if (life.clock.dead) return;
     this.#options = undefined;
-    this.#end(life, "kill");
-    this.#parts.onRemoved();
-  }
-
-  #stop(life: Life, member: Member): void {
-    if (this.#stopping === life) return;
-    this.#stopping = life;
     this.#close(life);
-    member.stop().then(
-      () => this.#end(life, "kill"),
-      (error) => this.#parts.onComplaint(`stop failed: ${error.stack}`),
-    );
+
+    const { world, index, isRemovalExpected } = this.#parts;
+    if (isRemovalExpected?.() !== true) world.complain(`member ${index} was removed, though nobody asked for it`);
   }
 
   /** Closes the clients' connections to this process run. */
   #close(life: Life): void {
     if (!life.serving) return;
     life.serving = false;
-    this.#parts.onEnd(life);
+    this.#parts.onEnd?.(life);
   }
 
   #end(life: Life, how: CrashKind): void {
     if (life.clock.dead) return;
-    for (const observer of this.#observers) observer.ending?.();
     this.#close(life);
-    life.clock.kill();
+    this.#process?.end();
+    this.#process = undefined;
     this.#drives.detach(how === "power");
     this.#life = undefined;
     this.start();

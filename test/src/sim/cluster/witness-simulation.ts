@@ -2,12 +2,13 @@
  * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their
  * responses. A write may arrive after its sender has given up or crashed.
  */
+
 import { decodeWitnessRecord } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import type { WitnessSpec } from "../models/schedule/step.ts";
+import type { Cluster } from "./cluster.ts";
 import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
-import type { World } from "./world.ts";
 
 const latencyMs = 25;
 const bootstrapRetryMs = 100;
@@ -15,7 +16,7 @@ const conflictsMax = 8;
 
 /** The parts of the simulation that `WitnessSimulation` uses. */
 export interface WitnessSimulationParts {
-  readonly world: World;
+  readonly world: Cluster;
   readonly seed: number;
   hosts(): readonly SimulatedHost[];
 }
@@ -31,6 +32,7 @@ export class WitnessSimulation {
   constructor(parts: WitnessSimulationParts) {
     this.#parts = parts;
     this.#random = new SeededRandom(parts.seed + 11_000_000);
+    parts.world.invariants.witnessSupports = (leader) => this.#supports(leader);
   }
 
   /**
@@ -41,7 +43,7 @@ export class WitnessSimulation {
   }
 
   /** Returns whether a witness record lets this leader count the witness, or may have before a later term took it. */
-  supports(leader: { readonly id: bigint; readonly term: number }): boolean {
+  #supports(leader: { readonly id: bigint; readonly term: number }): boolean {
     return [...this.#records.values()].some((payload) => {
       const { term, writer, isHeld } = decodeWitnessRecord(payload)!;
       return term > leader.term || (term === leader.term && writer === leader.id && isHeld);

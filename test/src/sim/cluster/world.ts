@@ -5,7 +5,6 @@
 
 import { FakeClock } from "@etcd-ts/server/testing";
 import { Excuses } from "../checks/excuses.ts";
-import type { Pulse } from "../runner/pulse.ts";
 
 /** Maximum number of event loop turns at one simulated instant. More turns indicate an infinite loop. */
 const turnsMax = 10_000;
@@ -22,21 +21,17 @@ const waiting: (() => void)[] = [];
 
 /** Owns the simulation's global clock, and advances it. */
 export class World {
+  /** Called before each event of any world in this thread, so that the runner can detect a hang. */
+  static onProgress: (nowMs: number) => void = () => {};
   readonly clock = new FakeClock();
   readonly excuses = new Excuses();
-  readonly #pulse: Pulse | undefined;
   #sequence = 0;
   /** The number of events (steps of the clock to a due timer), which measures a schedule's length. */
   eventCount = 0;
   /** Called after each event, once the callbacks that it caused have run. */
-  afterEvent: () => void = () => {};
+  readonly afterEvent: (() => void)[] = [];
   /** The simulated second whose events are being counted: its start time, and the total number of events before it. */
   #second = { fromMs: 0, before: 0 };
-
-  /** If given, `pulse` is updated before each event, so that a supervisor can detect a hang. */
-  constructor(pulse?: Pulse) {
-    this.#pulse = pulse;
-  }
 
   /** Returns the next sequence number. Sequence numbers give a total order to everything that clients observe. */
   nextSequence(): number {
@@ -52,14 +47,25 @@ export class World {
       this.#count(dueMs);
       this.clock.advance(Math.max(0, dueMs - this.clock.nowMs()));
       await this.settle();
-      this.afterEvent();
+      for (const listener of this.afterEvent) listener();
     }
     this.clock.advance(untilMs - this.clock.nowMs());
   }
 
+  /**
+   * Runs all timers of the next `byMs` as one event, and then `hops` turns of promise callbacks. It is coarser and
+   * faster than `runUntil`.
+   */
+  async leap(byMs: number, hops: number): Promise<void> {
+    this.#count(this.clock.nowMs() + byMs);
+    this.clock.advance(byMs);
+    for (let hop = 0; hop < hops; hop++) await undefined;
+    for (const listener of this.afterEvent) listener();
+  }
+
   /** Counts an event before it runs, and fails if there are too many per simulated second. */
   #count(dueMs: number): void {
-    this.#pulse?.beat(dueMs);
+    World.onProgress(dueMs);
     this.eventCount++;
     if (dueMs >= this.#second.fromMs + 1000) this.#second = { fromMs: dueMs, before: this.eventCount };
     else if (this.eventCount - this.#second.before > eventsPerSecondMax)

@@ -80,7 +80,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "the applied index is saved before the data (13766)",
     hosts: 1,
-    seed: 13,
+    seed: 2,
     complaint: /acknowledged, but its changes are not there/,
     ports: (ports, store) => withBackend(ports, (backend) => ({ commit: () => commitIndexFirst(backend, store) })),
   },
@@ -108,7 +108,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "leases never run out",
     hosts: 1,
-    seed: 3,
+    seed: 2,
     complaint: /outlived its lease/,
     ports: (ports) => ({ ...ports, clock: without(ports.clock, 500) }),
   },
@@ -173,7 +173,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "linearizable reads do not ask for a read index (20418)",
     hosts: 3,
-    seed: 1,
+    seed: 2,
     complaint: /^range .* was told before it was called/,
     tampering: () => ({
       request: (path, request) => (path === rangePath ? { ...(request as RangeRequest), serializable: true } : request),
@@ -210,7 +210,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "v2 nodes end by each member's own calendar",
     hosts: 3,
-    seed: 4,
+    seed: 2,
     complaint: /members differ in event/,
     member: endsByOwnCalendar,
   },
@@ -251,12 +251,12 @@ export const mutations: readonly PinnedMutation[] = [
     complaint: /was told index \d+, as was step/,
     v2: swapsBeforeCommit,
   },
-  { name: "a quorum read of v2 asks nobody", hosts: 3, seed: 10, complaint: /quorum.* is the least/, v2: readsLocally },
-  { name: "a stream of v2 loses events", hosts: 1, seed: 1, complaint: /a stream, .* was told/, v2: losesOfStreams },
+  { name: "a quorum read of v2 asks nobody", hosts: 3, seed: 2, complaint: /quorum.* is the least/, v2: readsLocally },
+  { name: "a stream of v2 loses events", hosts: 1, seed: 4, complaint: /a stream, .* was told/, v2: losesOfStreams },
   {
     name: "a proposal is repeated without proof",
     hosts: 3,
-    seed: 4,
+    seed: 1,
     complaint: /a proposal was applied twice/,
     member: repeatWithoutProof,
   },
@@ -270,7 +270,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is appended in a later term than it was forwarded for",
     hosts: 3,
-    seed: 10,
+    seed: 46,
     complaint: /a proposal was applied twice/,
     ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
   },

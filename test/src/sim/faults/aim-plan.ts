@@ -1,10 +1,13 @@
 /** Generates the aimed faults of a schedule. Each scenario provokes a critical moment, and aims faults at it. */
+
 import { SeededRandom } from "@etcd-ts/server/testing";
 import type { AimSpec, CallSpec, FaultSpec, Moment, Strike } from "../models/schedule/step.ts";
 import { plainPut } from "./forced-start.ts";
+import type { HostState } from "./host-states.ts";
+import type { Swarm } from "./swarm.ts";
 
 /** The mean simulated time per scenario. */
-const scenarioEveryMs = 8_000;
+const scenarioEveryMs = 5_000;
 /** One in this many scenarios also sends large entries, which are slow to simulate. */
 const largeOneIn = 40;
 /** The number of the first lease that these steps grant. It is above those of other clients. */
@@ -18,13 +21,13 @@ interface Drawn {
 }
 
 /** Generates the scenarios of a schedule. */
-export function drawAims(plan: { seed: number; hosts: number; durationMs: number }): Drawn[] {
+export function drawAims(plan: { seed: number; hosts: number; durationMs: number }, swarm: Swarm): Drawn[] {
   const { seed, hosts, durationMs } = plan;
   const random = new SeededRandom(seed * 13 + 15_000_000);
   const drawn: Drawn[] = [];
 
   for (let left = random.below(2 * Math.ceil(durationMs / scenarioEveryMs) + 1); left > 0; left--) {
-    const scenario = new Scenario(random, { hosts, atMs: random.below(durationMs), lease: firstLease + left });
+    const scenario = new Scenario(random, swarm, { hosts, atMs: random.below(durationMs), lease: firstLease + left });
     drawn.push(...scenario.draw());
   }
   return [...drawn, ...holdLongLease(random, plan)].filter(({ atMs }) => atMs < durationMs);
@@ -41,22 +44,29 @@ function holdLongLease(random: SeededRandom, { hosts, durationMs }: { hosts: num
 
 class Scenario {
   readonly #random: SeededRandom;
+  readonly #swarm: Swarm;
   readonly #hosts: number;
   readonly #atMs: number;
   readonly #lease: number;
   readonly #drawn: Drawn[] = [];
 
-  constructor(random: SeededRandom, { hosts, atMs, lease }: { hosts: number; atMs: number; lease: number }) {
+  constructor(
+    random: SeededRandom,
+    swarm: Swarm,
+    { hosts, atMs, lease }: { hosts: number; atMs: number; lease: number },
+  ) {
     this.#random = random;
+    this.#swarm = swarm;
     this.#hosts = hosts;
     this.#atMs = atMs;
     this.#lease = lease;
   }
 
   draw(): Drawn[] {
-    const local = [this.#write, this.#files, this.#restart, this.#checkpoint];
+    const local = [this.#write, this.#files, this.#restart, this.#checkpoint, this.#shutdown, this.#slicedApply];
     const shared = [this.#election, this.#election, this.#transfer, this.#snapshot, this.#change, this.#read];
     const scenarios = this.#hosts === 1 ? local : [...local, ...shared, this.#change];
+    if (this.#hosts > 2) scenarios.push(this.#aheadOfDisk, this.#aheadOfDisk, this.#aheadOfDisk, this.#snapshot);
     if (this.#hosts === 2) scenarios.push(this.#selfRemoval, this.#selfRemoval, this.#selfRemoval);
 
     if (this.#random.below(largeOneIn) === 0) this.#largeEntries();
@@ -75,18 +85,59 @@ class Scenario {
 
   #files(): void {
     this.#aim(this.#pick("walCut", "snapshotSaved"), this.#strikes());
+    this.#aimAtState("savingSnapshot");
+    this.#writes(12);
+  }
+
+  /** Stalls the WAL of one member under load, strikes it while it runs ahead, and often replaces the leader too. */
+  #aheadOfDisk(): void {
+    const stall = { kind: "slowDisk", only: "wal", delayMs: this.#pick(100, 600, 2_500), forMs: 2_000 } as const;
+    this.#aim(this.#pick("heartbeat", "acknowledgement"), [{ what: stall }]);
+    this.#writes(12);
+    this.#aimAtState("aheadOfDisk");
+
+    const to = this.#random.below(this.#hosts);
+    if (this.#random.below(2) === 0) this.#add({ kind: "moveLeader", to }, 100 + this.#random.below(300));
+  }
+
+  /** Shuts a busy member down, and strikes it before it has finished. */
+  #shutdown(): void {
+    const stop = { what: { kind: "crash", how: "stop", downMs: 20 }, afterMs: 0 } as const;
+    this.#writes(8);
+    this.#aim(this.#pick("walWrite", "walWrite", "walCut", "snapshotSaved"), [{ what: this.#stall() }, stop]);
+    this.#aimAtState("shuttingDown");
+  }
+
+  /** Strikes a member between the slices of an entry that deletes several keys. */
+  #slicedApply(): void {
+    this.#writes(10);
+    this.#add({ kind: "slowCpu", turnMs: 8, forMs: 600 });
+    this.#add({ kind: "delete", key: "a", end: "f", prevKv: true }, 280);
+    this.#aimAtState("applyingSlices");
+  }
+
+  #writes(count: number): void {
+    for (let write = 0; write < count; write++) this.#add(this.#put(write), 40 * write);
+  }
+
+  /** Strikes the next host that is in a state with two faults, a few events into that state. */
+  #aimAtState(moment: HostState, afterMs = 0): void {
+    const strikes = [0, this.#pick(0, 2, 50)].map((delayMs) => ({ what: this.#swarm.fault(), afterMs: delayMs }));
+    this.#add({ kind: "aim", moment, skip: this.#random.below(this.#pick(1, 4, 30)), strikes }, afterMs);
   }
 
   /** Strikes a member while it recovers from a crash. */
   #restart(): void {
     this.#aim("walWrite", [{ what: this.#crash(), afterMs: 0 }]);
-    this.#aim("walOpen", this.#strikes());
+    if (this.#random.below(2) === 0) this.#aim("walOpen", this.#strikes());
+    else this.#aimAtState("starting");
   }
 
   /** Takes the leader away, and strikes those who replace it. */
   #election(): void {
     this.#aim("heartbeat", [{ what: this.#pick(this.#crash(), this.#isolation(), this.#pause()), afterMs: 0 }]);
-    for (let left = 1 + this.#random.below(3); left > 0; left--)
+    this.#aimAtState("campaigning");
+    for (let left = this.#random.below(3); left > 0; left--)
       this.#aim(this.#pick("campaign", "campaign", "vote", "firstAppend"), this.#strikes());
   }
 
@@ -101,8 +152,8 @@ class Scenario {
     this.#add({ kind: "isolate", direction: "both", forMs });
     for (let write = 0; write < 40; write++) this.#add(this.#put(write), 20 * write);
 
-    const moment = this.#pick("snapshotSent", "snapshotReceived", "snapshotReceived");
-    this.#aim(moment, this.#strikes(), forMs - 100);
+    if (this.#random.below(3) > 0) this.#aimAtState("installingSnapshot", forMs - 100);
+    else this.#aim(this.#pick("snapshotSent", "snapshotReceived"), this.#strikes(), forMs - 100);
   }
 
   /**
@@ -115,6 +166,7 @@ class Scenario {
     for (let left = this.#random.below(3); left > 0; left--)
       this.#add({ kind: "idleChange", change: this.#pick("update", "removeUnknown") }, this.#random.below(200));
 
+    if (this.#random.below(2) === 0) this.#aimAtState("changingMembers");
     const moment = this.#pick("changeSent", "changeSent", "changeApplied");
     const reads = [1, 4, 10, 50].map((afterMs) => ({ what: linearizableRead, afterMs }));
     this.#aim(moment, [...this.#strikes(), { what: this.#put(0), afterMs: 0, isElsewhere: true }, ...reads]);
@@ -156,21 +208,13 @@ class Scenario {
     this.#aim("walWrite", [{ what: this.#crash(), afterMs: this.#random.below(30) }], renewedMs - 1);
   }
 
-  /** Returns what happens to a host at a moment: it crashes, its disk stalls or fails, or it is paused or cut off. */
+  /** Returns one or two faults of the swarm for a moment. Those of the disk and the network take effect within it. */
   #strikes(): Strike[] {
-    const later = (what: FaultSpec) => ({ what, afterMs: this.#pick(0, 1, 3, 20) * (this.#random.below(100) / 50) });
-    return this.#pick<Strike[]>(
-      [{ what: { kind: "cutAfter", operations: 1 + this.#random.below(2) } }],
-      [{ what: { kind: "cutAfter", operations: 1 + this.#random.below(16) } }],
-      [{ what: { kind: "ioError", operations: 1 + this.#random.below(4) } }],
-      [later(this.#crash())],
-      [{ what: this.#stall() }],
-      [{ what: this.#stall() }, later(this.#crash())],
-      [{ what: this.#isolation() }],
-      [later(this.#isolation())],
-      [later(this.#pause())],
-      [{ what: { kind: "fullDisk", forMs: 200 + this.#random.below(1_000) } }],
-    );
+    return Array.from({ length: this.#pick(1, 1, 2) }, () => {
+      const what = this.#swarm.fault();
+      const needsOwnEvent = ["crash", "pause", "jump", "moveLeader"].includes(what.kind);
+      return needsOwnEvent ? { what, afterMs: this.#pick(0, 1, 3, 20) * (this.#random.below(100) / 50) } : { what };
+    });
   }
 
   #crash(): FaultSpec {

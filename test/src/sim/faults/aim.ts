@@ -2,13 +2,17 @@
  * Aimed faults. A fault at a random time rarely falls between a write and its fsync, or into an election. An aim waits
  * for the next such moment on any host, and strikes that host at once.
  */
+
 import { InternalRaftRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type Message, MessageType } from "@etcd-ts/raft";
 import type { DiskOperation } from "@etcd-ts/server/testing";
 import type { Network } from "../cluster/network.ts";
-import type { HostObserver } from "../cluster/simulated-host.ts";
+import type { HostObserver, SimulatedHost } from "../cluster/simulated-host.ts";
 import type { World } from "../cluster/world.ts";
 import type { AimSpec, Moment, Step } from "../models/schedule/step.ts";
+import { faultNameOf } from "./fault-kinds.ts";
+import { type HostState, hostStates, isHostState, type StateFacts } from "./host-states.ts";
+import { pairName } from "./pairs.ts";
 
 /** The time after which an aim whose moment has not come is dropped. */
 const armedMs = 6_000;
@@ -17,6 +21,7 @@ const armedMs = 6_000;
 export interface AimsParts {
   readonly world: World;
   readonly network: Network;
+  hosts(): readonly SimulatedHost[];
   run(step: Step): void;
 }
 
@@ -31,6 +36,10 @@ interface Armed {
 
 /** The armed aims of one schedule. */
 export class Aims {
+  /** The pairs of fault and state that have occurred, aimed or not. */
+  readonly pairs = new Set<string>();
+  /** The facts about the latest member of each host. */
+  readonly #facts = new Map<number, StateFacts>();
   readonly #parts: AimsParts;
   #armed: Armed[] = [];
   /** Incremented by `heal`, to cancel the strikes that are still delayed. */
@@ -38,7 +47,12 @@ export class Aims {
 
   constructor(parts: AimsParts) {
     this.#parts = parts;
+    parts.world.afterEvent.push(() => this.#pollStates());
     parts.network.sendListeners.push((host, message) => {
+      const facts = this.#facts.get(host);
+      const change = message.entries.findLast(({ type }) => type !== EntryType.normal);
+      if (facts !== undefined && change !== undefined) facts.changeIndex = Math.max(facts.changeIndex, change.index);
+
       if (this.#armed.length > 0) for (const moment of momentsOfMessage(message)) this.#reached(moment, host);
     });
   }
@@ -46,11 +60,37 @@ export class Aims {
   /** Returns the observer to give to the host with this index. */
   observerOf(host: number): HostObserver {
     return {
-      started: ({ events }) => events.membersChanged.subscribe(() => this.#reached("changeApplied", host)),
+      started: (member) => {
+        const facts = { member, changeIndex: 0, isInstalling: false, isSaving: false };
+        this.#facts.set(host, facts);
+        member.events.membersChanged.subscribe(() => {
+          facts.isInstalling = false;
+          this.#reached("changeApplied", host);
+        });
+        member.events.entriesApplied.subscribe(() => {
+          facts.isInstalling = false;
+        });
+      },
       diskOperation: (operation) => {
-        if (this.#armed.length > 0) this.#reached(momentOfOperation(operation), host);
+        const moment = momentOfOperation(operation);
+        const facts = this.#facts.get(host);
+        if (facts !== undefined) {
+          facts.isInstalling ||= moment === "snapshotReceived";
+          if (operation.path.includes(".snap")) facts.isSaving = !["rename", "remove"].includes(operation.kind);
+        }
+        if (this.#armed.length > 0) this.#reached(moment, host);
       },
     };
+  }
+
+  /** Records the states in which a step finds its host, if the step is a fault. */
+  record({ what, host }: Step): void {
+    const fault = faultNameOf(what);
+    if (fault === undefined) return;
+
+    for (const state of Object.keys(hostStates) as HostState[]) {
+      if (this.#isIn(state, host)) this.pairs.add(pairName(fault, state));
+    }
   }
 
   /** Starts waiting for an aim's moment. */
@@ -62,6 +102,20 @@ export class Aims {
   heal(): void {
     this.#armed = [];
     this.#epoch++;
+  }
+
+  #pollStates(): void {
+    for (const { spec } of this.#armed) {
+      const { moment } = spec;
+      const host = isHostState(moment) ? this.#parts.hosts().findIndex((_, index) => this.#isIn(moment, index)) : -1;
+      if (host >= 0) this.#reached(moment, host);
+    }
+  }
+
+  #isIn(state: HostState, host: number): boolean {
+    const { process } = this.#parts.hosts()[host]!;
+    const facts = this.#facts.get(host);
+    return process !== undefined && hostStates[state](process, facts?.member === process.member ? facts : undefined);
   }
 
   #reached(moment: Moment | undefined, host: number): void {

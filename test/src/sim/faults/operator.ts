@@ -3,11 +3,12 @@
  * retried until it is known to be done, so lost responses are harmless. Drives are discarded only when their member has
  * certainly been removed.
  */
+
 import { type Member as ListedMember, type MethodInfo, services } from "@etcd-ts/proto";
-import type { MemberOptions } from "@etcd-ts/server";
 import { Network } from "../cluster/network.ts";
 import type { SimulatedHost } from "../cluster/simulated-host.ts";
 import type { World } from "../cluster/world.ts";
+import type { Settings } from "../host/config-of.ts";
 
 const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = services.Cluster;
 const answerMs = 8_000;
@@ -32,7 +33,7 @@ export interface OperatorParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];
   /** Returns the options of a host that joins the members in `initialCluster`. */
-  options(index: number, initialCluster: string): MemberOptions;
+  options(index: number, initialCluster: string): Settings;
 }
 
 /** The simulated operator, which runs one job at a time. */

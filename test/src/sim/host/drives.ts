@@ -22,6 +22,12 @@ export interface DriveUser {
   onOperation?(operation: DiskOperation): void;
 }
 
+/** An extra delay of up to `delayMs` for each operation: by default on both drives, or `only` on one. */
+export interface Slowdown {
+  readonly delayMs: number;
+  readonly only?: "wal" | "store";
+}
+
 /** The operations that reach the device, and so can fail with EIO. */
 const failingKinds: ReadonlySet<DiskOperation["kind"]> = new Set([
   "write",
@@ -42,7 +48,7 @@ export class Drives {
   #disk: FakeDisk;
   #store = new MemoryDisk();
   #backend: MemoryBackend | undefined;
-  #slowMs = 0;
+  readonly #slowdowns = new Set<Slowdown>();
   /** The size to which each WAL segment was last preallocated, by the path under which it was opened. */
   readonly #zeroedBytes = new Map<string, number>();
   #full = false;
@@ -125,9 +131,10 @@ export class Drives {
     this.#failingIn = operations;
   }
 
-  /** Adds a delay of up to `delayMs` to every later operation. */
-  slowDown(delayMs: number): void {
-    this.#slowMs = delayMs;
+  /** Delays later operations, until the returned function is called. */
+  slowDown(slowdown: Slowdown): () => void {
+    this.#slowdowns.add(slowdown);
+    return () => void this.#slowdowns.delete(slowdown);
   }
 
   /** Makes the disk full, or frees it again. */
@@ -137,7 +144,7 @@ export class Drives {
 
   /** Clears the slow-disk and full-disk faults, and cancels a scheduled power cut or I/O error. */
   heal(): void {
-    this.#slowMs = 0;
+    this.#slowdowns.clear();
     this.#full = false;
     this.#failingIn = 0;
     this.#disk.cutPowerAt(Number.POSITIVE_INFINITY);
@@ -151,15 +158,20 @@ export class Drives {
     return undefined;
   }
 
-  #delayMs({ kind }: Pick<DiskOperation, "kind">): number {
+  #delayMs({ kind, path }: DiskOperation): number {
     const isSync = kind === "datasync" || kind === "sync";
-    const baseMs = isSync ? this.#syncMsMin + this.#random.below(1500) / 1024 : this.#random.below(200) / 1024;
-    return baseMs + (this.#slowMs === 0 ? 0 : this.#random.below(this.#slowMs));
+    let totalMs = isSync ? this.#syncMsMin + this.#random.below(1500) / 1024 : this.#random.below(200) / 1024;
+
+    for (const { delayMs, only } of this.#slowdowns) {
+      if (only === undefined || (isSync && path.startsWith(`/data/member/${only}`)))
+        totalMs += this.#random.below(delayMs);
+    }
+    return totalMs;
   }
 
   #commitDelay({ clock, onTrouble }: DriveUser): Promise<void> {
     return new Promise((resolve, reject) => {
-      clock.setTimer(0.5 + this.#delayMs({ kind: "sync" }) * 4, () => {
+      clock.setTimer(0.5 + this.#delayMs({ kind: "sync", path: "/data/member/store" }) * 4, () => {
         if (!this.#full) return resolve();
         onTrouble("ENOSPC");
         reject(new DiskError("ENOSPC", { operation: "commit", path: "/data/member/store" }));

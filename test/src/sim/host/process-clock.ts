@@ -8,10 +8,17 @@ import { type FakeClock, PowerCutError } from "@etcd-ts/server/testing";
 /** The duration above which a blocking call counts as a pause, as it does for the member. */
 const pauseMsMin = 250;
 
+/** The callbacks of a process's owner. */
+export interface ProcessEvents {
+  /** Called when the process accesses a disk that has lost power. */
+  onPowerCut?(): void;
+  onKilled?(): void;
+}
+
 /** The `Clock` of one simulated process. Its timers stop firing when the process ends. */
 export class ProcessClock implements Clock {
   readonly #world: FakeClock;
-  readonly #onPowerCut: () => void;
+  readonly #events: ProcessEvents;
   #wallOffsetMs = 0;
   #dead = false;
   #isPaused = false;
@@ -20,11 +27,13 @@ export class ProcessClock implements Clock {
   #blockedUntilMs: number | undefined;
   /** Callbacks that became due while the process was paused or blocked. */
   #held: (() => void)[] = [];
+  #slow = { turnMs: 0, untilMs: 0 };
+  /** The `endOfTurn` callbacks of a slow turn. */
+  readonly #slowTurn: (() => void)[] = [];
 
-  /** `onPowerCut` is called when the process accesses a disk that has lost power. */
-  constructor(world: FakeClock, onPowerCut: () => void) {
+  constructor(world: FakeClock, events: ProcessEvents = {}) {
     this.#world = world;
-    this.#onPowerCut = onPowerCut;
+    this.#events = events;
   }
 
   get dead(): boolean {
@@ -63,7 +72,19 @@ export class ProcessClock implements Clock {
   }
 
   endOfTurn(run: () => void): void {
-    this.#world.endOfTurn(() => this.enter(run));
+    const { turnMs, untilMs } = this.#slow;
+    if (this.#slowTurn.length === 0 && this.#world.nowMs() >= untilMs)
+      return this.#world.endOfTurn(() => this.enter(run));
+    if (this.#slowTurn.push(run) > 1) return;
+
+    this.#world.setTimer(turnMs, () => {
+      for (const callback of this.#slowTurn.splice(0)) this.enter(callback);
+    });
+  }
+
+  /** Makes each turn of the event loop last `turnMs`, so that other events fall between the slices of long work. */
+  slowDown({ turnMs, forMs }: { readonly turnMs: number; readonly forMs: number }): void {
+    this.#slow = { turnMs, untilMs: this.#world.nowMs() + forMs };
   }
 
   afterTurn(run: () => void): void {
@@ -84,7 +105,7 @@ export class ProcessClock implements Clock {
       run();
     } catch (error) {
       if (!(error instanceof PowerCutError)) throw error;
-      this.#onPowerCut();
+      this.#events.onPowerCut?.();
     }
   }
 
@@ -92,6 +113,7 @@ export class ProcessClock implements Clock {
   kill(): void {
     this.#dead = true;
     this.#held = [];
+    this.#events.onKilled?.();
   }
 
   pause(): void {

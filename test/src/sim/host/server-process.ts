@@ -1,88 +1,103 @@
-/** One run of `etcd` in a simulation: the production loop and start, on simulated ports. */
+/**
+ * The host of every model: one run of `etcd`, with the production start, loop and stop on simulated ports. It takes the
+ * place of the server's `main.ts`, and puts each member that it starts under the invariants of its cluster.
+ */
 
-import type { Logger, Member, MemberPorts } from "@etcd-ts/server";
-import { chooseInDirectory } from "@etcd-ts/server/node";
+import type { Logger, Member, MemberPorts, PeerIdentity, PeerNetwork } from "@etcd-ts/server";
+import { startMember } from "@etcd-ts/server";
 import {
-  baseOptions,
   type ClientPort,
-  type FakeClock,
+  type FakeDisk,
   type Joining,
-  LifeClock,
-  MemoryBackend,
-  obeyTrigger,
-  type PeerEndpoint,
-  PeerServer,
-  parseConfig,
-  RecoveryTrigger,
   runServer,
-  type SeededRandom,
   type ServerConfig,
   startServer,
   unreadMetrics,
   type WaitingReport,
 } from "@etcd-ts/server/testing";
 import { type ByteStream, streamPair } from "@etcd-ts/wire";
-import { connectorOf, type LinkNetwork } from "../cluster/link-network.ts";
-import type { SharedStorage } from "../cluster/shared-storage.ts";
-import type { ProcessMutation } from "./process-mutation.ts";
-import type { Volume } from "./volume.ts";
+import { isBug } from "../checks/bugs.ts";
+import type { Observation } from "../checks/invariants/cluster-invariants.ts";
+import type { Origin } from "../checks/invariants/histories.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Settings } from "./config-of.ts";
+import type { ProcessClock } from "./process-clock.ts";
 
-/** The parts of the world that every process uses. */
-export interface Infrastructure {
-  readonly clock: FakeClock;
-  readonly random: SeededRandom;
-  readonly network: LinkNetwork;
-  readonly storage: SharedStorage;
-  readonly mutation: ProcessMutation | undefined;
-}
+type ServerPlace = NonNullable<Parameters<typeof startServer>[0]["place"]>;
+type RunningServer = Extract<Awaited<ReturnType<typeof startServer>>, { member: unknown }>;
 
-/** The machine and the command line of a process. */
-export interface Launch {
-  readonly host: string;
-  readonly volume: Volume;
-  readonly argv: readonly string[];
-  /** Settings that take precedence over `argv`. */
-  readonly settings?: Partial<ServerConfig>;
+/** The peers of a server, and the database or the archive that it may use. */
+export type Connections = Pick<ServerPlace, "peers" | "journal" | "openArchive">;
+
+/** The configuration and the ports of a process, and the callbacks of its owner. None is called after `end`. */
+export interface Launch extends Pick<MemberPorts, "random" | "openBackend" | "memory"> {
+  readonly config: ServerConfig & Settings;
+  readonly clock: ProcessClock;
+  readonly disk: FakeDisk;
   readonly log: Logger;
-  /**
-   * Called when the process exits by itself. `error` is undefined if it exits because its member was removed. The owner
-   * must then call `end`.
-   */
-  onExit(error?: Error): void;
+  /** Identifies the network and the data of a member that has just started. */
+  origin(): Origin;
+  /** Called for each start of a server in this process. */
+  connect(): Connections;
+  /** Adds simulated ports or a defect. The real DNS resolver and witness store are already removed. */
+  adaptPorts(ports: MemberPorts): MemberPorts;
+  /** Runs before the first start. */
+  prepare?(): Promise<void>;
+  onJoining?(joining: Joining<MemberPorts, Member>): void;
+  /** Called when a member has started, before it looks for a leader. */
+  onMember(member: Member): void;
+  /** Called when the server has begun to serve clients. */
+  onReady?(member: Member): void;
+  /** Called on a failed start or a fatal error, after which the process exits. */
+  onError(error: Error): void;
+  /** Called when the process exits by itself. The owner must then call `end`. */
+  onExit(reason: "stopped" | "removed" | "failed"): void;
 }
 
-const lockTimeoutMs = 5_000;
-const walTuning = { segmentSizeBytes: 16_384 };
+/** The grace periods for in-flight requests, after a signal and after a fatal error. */
+const graceMs = { stopped: 5_000, removed: 5_000, failed: 500 } as const;
+const smallSegments = { segmentSizeBytes: 16_384 };
 
 /** A simulated server process. The constructor starts it, and `end` terminates it. */
 export class ServerProcess {
-  readonly clock: LifeClock;
+  readonly clock: ProcessClock;
   readonly config: ServerConfig;
   member: Member | undefined;
-  readonly #world: Infrastructure;
+  readonly #cluster: Cluster;
   readonly #launch: Launch;
-  readonly #connections: ByteStream[] = [];
-  readonly #ports;
+  readonly #streams: ByteStream[] = [];
+  #server: RunningServer | undefined;
   #joining: Joining<MemberPorts, Member> | undefined;
   #clientPort: ClientPort | undefined;
-  #isShuttingDown = false;
+  #observation: Observation | undefined;
+  #stopping: Promise<void> | undefined;
 
-  constructor(world: Infrastructure, launch: Launch) {
-    this.clock = new LifeClock(world.clock);
-    this.#world = world;
+  constructor(cluster: Cluster, launch: Launch) {
+    this.clock = launch.clock;
+    this.config = launch.config;
+    this.#cluster = cluster;
     this.#launch = launch;
-    this.config = { ...configOf(launch.argv), ...launch.settings };
-    this.#ports = portsOf(world, launch, this.clock);
-    this.#run().catch((error) => {
-      // A shutdown before the member has found a leader is not a failure.
-      const lifetime = this.member?.lifetime;
-      if (!this.#isShuttingDown || lifetime?.failure !== undefined) this.#exit(error);
-    });
+    this.#run().catch((error) => this.#fail(error));
   }
 
   /** Whether the client port is open. */
   get isListening(): boolean {
     return this.#clientPort?.isOpen() === true;
+  }
+
+  /** Whether the current server has completed its start. */
+  get isReady(): boolean {
+    return this.#server !== undefined;
+  }
+
+  /** Whether a shutdown has begun, for any reason. */
+  get isStopping(): boolean {
+    return this.#stopping !== undefined;
+  }
+
+  /** Whether the member has applied an entry that its WAL would lose in a power failure. */
+  get isAheadOfDisk(): boolean {
+    return this.#observation?.isAheadOfDisk() === true;
   }
 
   /** The reason why the server is waiting for an operator, or undefined if it is not waiting. */
@@ -94,82 +109,61 @@ export class ServerProcess {
   connect(): ByteStream | undefined {
     if (!this.isListening) return undefined;
 
-    const [near, far] = streamPair(this.#world.clock, this.#launch.host);
-    this.#connections.push(far);
+    const [near, far] = streamPair(this.#cluster.clock, this.config.name);
+    this.#streams.push(far);
     this.#clientPort!.accept(far);
     return near;
   }
 
   /** Ends the process at once, like SIGKILL. */
   end(): void {
-    this.clock.end();
-    this.#world.network.leave(this.#launch.host);
-    for (const connection of this.#connections) connection.destroy();
+    this.#forgetServer();
+    this.clock.kill();
+    for (const stream of this.#streams) stream.destroy();
   }
 
-  /** Hands over the leadership and stops the member. The owner must then call `end`. */
-  async shutDown(): Promise<void> {
-    const { member } = this;
-    this.#isShuttingDown = true;
-    await member?.handOver();
-    if (!this.clock.isOver) await member?.stop();
+  /** Shuts down gracefully, as on SIGTERM. A process that is still starting exits at once. */
+  shutDown(): Promise<void> {
+    this.#stopping ??= this.#stop("stopped");
+    return this.#stopping;
   }
 
   async #run(): Promise<void> {
-    const ports = this.#ports;
-    const { dataDir } = this.config;
+    await this.#launch.prepare?.();
 
-    // The fake disk has no modification times, so a request file never looks old.
-    const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, this.config);
-    const choice = { keep: "backup", timeoutMs: lockTimeoutMs, onReport() {} } as const;
-    await obeyTrigger(trigger, { ...ports, dataDir, keepBackup: () => chooseInDirectory(dataDir, choice, ports) });
-
-    const ending = await runServer(
-      () => this.#start(),
-      ({ member }) => void trigger.watch(member),
-    );
-    if (ending === "removed") this.#exit();
+    const onReady = (server: RunningServer) => {
+      if (this.clock.dead) return;
+      this.#server = server;
+      this.#launch.onReady?.(server.member);
+    };
+    const ending = await runServer(() => this.#start(), onReady);
+    if (ending === "removed") this.#stopping = this.#stop("removed");
   }
 
   #start(): ReturnType<typeof startServer> {
-    this.member = undefined;
-    const { mutation } = this.#world;
-    const { openBackend, openArchive, witness, ...ports } = this.#ports;
-    const config = this.config;
+    // The promises of a killed process still run, and must leave its address to its successor.
+    if (this.clock.dead) return new Promise(() => {});
+
+    this.#forgetServer();
+    const { config, clock, random, disk, log, memory, openBackend, adaptPorts } = this.#launch;
 
     return startServer({
       config,
-      ports,
-      log: { ...ports.log, setLevel() {} },
-      metrics: ports.metrics,
+      ports: { clock, random, disk, log, memory, metrics: unreadMetrics },
+      log: { ...log, setLevel() {} },
+      metrics: unreadMetrics,
       runtime: "",
-      onFatal: (error) => this.#exit(error),
+      onFatal: (error) => this.#fail(error),
       place: {
-        peers: this.#openPeers(),
-        connectionClock: this.clock,
+        ...this.#launch.connect(),
+        connectionClock: clock,
         openBackend,
-        openArchive,
-        walTuning,
-        adaptPorts: ({ dns: _realDns, ...real }) => {
-          const simulated = {
-            ...real,
-            witness: { ...witness, url: config.witnessUrl },
-            backup: real.backup && { ...real.backup, uploader: undefined },
-          };
-          return mutation?.ports?.(simulated) ?? simulated;
-        },
-        onJoining: (joining) => {
-          this.#joining = joining;
-          void joining.ended.then(() => {
-            this.member = undefined;
-            this.#clientPort = undefined;
-          });
-        },
-        onMember: (member) => {
-          if (this.clock.isOver) return;
-          this.member = member;
-          mutation?.member?.(member);
-        },
+        walTuning: config.walTuning ?? smallSegments,
+        adaptPorts: ({ dns: _dns, witness: _witness, ...ports }) =>
+          adaptPorts({ ...ports, openNetwork: (self: PeerIdentity) => this.#tap(ports.openNetwork(self)) }),
+        startMember: async (...args) => this.#observe(await startMember(...args)),
+        onJoining: (joining) => this.#follow(joining),
+        onMember: (member) => this.#started(member),
         onClientPort: (port) => {
           this.#clientPort = port;
         },
@@ -177,53 +171,77 @@ export class ServerProcess {
     });
   }
 
-  #openPeers(): PeerServer {
-    const { clock } = this;
-    const { network } = this.#world;
-    const { host, log } = this.#launch;
+  #follow(joining: Joining<MemberPorts, Member>): void {
+    if (this.clock.dead) return;
 
-    // The promises of a killed process still run, and must leave the address to its successor.
-    const listener = {
-      address: host,
-      serve(endpoint: PeerEndpoint) {
-        if (!clock.isOver)
-          network.listeners.set(host, Object.assign(network.listeners.get(host) ?? { log }, { endpoint }));
-      },
-      async close() {
-        if (!clock.isOver) network.leave(host);
-      },
+    this.#joining = joining;
+    this.#launch.onJoining?.(joining);
+    void joining.ended.then(() => {
+      this.member = undefined;
+      this.#clientPort = undefined;
+    });
+  }
+
+  #started(member: Member): void {
+    if (this.clock.dead) return;
+
+    if (this.config.journal !== undefined) this.#observe(member);
+    this.member = member;
+    this.#launch.onMember(member);
+  }
+
+  #observe(member: Member): Member {
+    const { disk, origin } = this.#launch;
+    if (!this.clock.dead) this.#observation = this.#cluster.invariants.started(member, { disk, origin: origin() });
+    return member;
+  }
+
+  /** Makes a transport show each outgoing Raft message to the invariants. It loses those that they cannot check. */
+  #tap(network: PeerNetwork): PeerNetwork {
+    const send = network.send.bind(network);
+    const sendSnapshot = network.sendSnapshot.bind(network);
+
+    network.send = (message) => {
+      if (this.#observation === undefined) return;
+      this.#observation.sent(message);
+      send(message);
     };
-    return new PeerServer({ ...this.#ports, config: this.config }, connectorOf({ network, clock, from: host }), [
-      listener,
-    ]);
+    network.sendSnapshot = (message, content) => {
+      this.#observation?.sent(message);
+      sendSnapshot(message, content);
+    };
+    return network;
   }
 
-  #exit(error?: Error): void {
-    this.clock.endOfTurn(() => this.#launch.onExit(error));
+  #forgetServer(): void {
+    this.#observation?.end();
+    this.#observation = undefined;
+    this.#server = undefined;
+    this.member = undefined;
   }
-}
 
-function portsOf({ random, storage }: Infrastructure, { host, volume, log }: Launch, clock: LifeClock) {
-  return {
-    clock,
-    random,
-    log,
-    metrics: unreadMetrics,
-    disk: volume.disk,
-    openBackend: (path: string) => (clock.isOver ? new MemoryBackend() : volume.openBackend(path)),
-    openArchive: async () => storage.openArchive({ host, clock }),
-    witness: { open: async () => storage.openWitness({ host, clock }) },
-  };
-}
+  /** Reports an error, and stops the server even if a shutdown is in progress, as the real process does. */
+  #fail(error: Error): void {
+    if (this.clock.dead) return;
 
-/** Returns the configuration for these flags, without any listener or thread. */
-export function configOf(argv: readonly string[]): ServerConfig {
-  const noFile = (): never => {
-    throw new Error("the simulation has no config file");
-  };
-  const build = { version: baseOptions.version, gitSha: "", nodeVersion: "", os: "", arch: "" };
+    this.#report(error);
+    this.clock.setTimer(2 * graceMs.failed, () => this.#launch.onExit("failed"));
+    this.#stopping = this.#stop("failed");
+  }
 
-  const result = parseConfig({ argv, env: {}, readFile: noFile, parseYaml: noFile, build });
-  if (!("config" in result)) throw new Error(`invalid flags: ${JSON.stringify(result)}`);
-  return { ...result.config, listenClientUrls: [], listenPeerUrls: [], ioThreads: 0 };
+  #report(error: Error): void {
+    if (!this.clock.dead && (!this.#launch.disk.isOff || isBug(error))) this.#launch.onError(error);
+  }
+
+  async #stop(reason: keyof typeof graceMs): Promise<void> {
+    if (this.clock.dead) return;
+
+    try {
+      await this.#server?.stop(graceMs[reason]);
+      if (reason === "stopped" && this.isReady && this.member !== undefined) this.#observation?.stopped();
+    } catch (error) {
+      this.#report(error as Error);
+    }
+    this.clock.endOfTurn(() => this.#launch.onExit(reason));
+  }
 }

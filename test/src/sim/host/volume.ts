@@ -1,6 +1,7 @@
 /**
  * The data volume of a simulated machine: its files, and in-memory stores that take the place of its LMDB databases.
  */
+
 import type { Backend, Random } from "@etcd-ts/server";
 import {
   DiskError,
@@ -10,13 +11,13 @@ import {
   MemoryBackend,
   MemoryDisk,
 } from "@etcd-ts/server/testing";
-
-/** The `--data-dir` of every member. */
-export const dataDir = "/data";
+import { dataDir } from "./config-of.ts";
 
 /** A volume that can hang, lose power and be copied. */
 export class Volume {
   disk: FakeDisk;
+  /** Identifies the member's data for the invariants. It changes when a store is created. */
+  data: object = {};
   /** All stores. A file in each store's folder holds its index in this list, so a store moves with its folder. */
   #stores: MemoryDisk[] = [];
   #isHung = false;
@@ -54,6 +55,7 @@ export class Volume {
     if (this.#read(path) === undefined) {
       this.disk.place(path, Uint8Array.of(this.#stores.length));
       this.#stores.push(new MemoryDisk());
+      this.data = {};
     }
     return new MemoryBackend({ disk: this.#stores[this.#read(path)![0]!]! });
   }

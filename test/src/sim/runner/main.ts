@@ -1,176 +1,119 @@
-/**
- * `npm run suite -- sim --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from seed N on. It
- * stops at the first failure, and prints the command that reproduces it and its minimized steps. With `--all` it
- * continues, and prints the first violation of each failing seed. With `--quotas` it runs the schedules of
- * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft. `--operator`,
- * `--journal-operator` and `--joining` run the operator models for backup, the journal and joining. `--operations` runs
- * the model that combines joining, the witness, backup, recovery and `doctor`. `--bystander` runs the schedules of
- * `bystander-simulation.ts`. `--witness` adds a witness to the bystander or the default schedules. `--witness-model`
- * runs the model check of `witness-model.ts`. `--coverage FILE` adds the code that the schedules reach to a file, and
- * lists what no run has reached. `--bug NAME` plants one of `source-bugs.ts`. `--slowness` runs the schedules of
- * `slowness-simulation.ts`.
- */
-
-import { numberOption, parseOptions } from "../../harness/index.ts";
+/** `npm run suite -- sim`: runs the seeds of a model, and prints a summary or the way to reproduce a failure. */
 import { Excuses } from "../checks/excuses.ts";
-import { sourceBugNamed } from "../deliberate-bugs/source-bugs.ts";
-import type { SourcePatch } from "../deliberate-bugs/source-patch.ts";
-import { runBackupOperatorSeeds } from "../models/backup-operator/run-backup-operator-seeds.ts";
-import { runBystanderSeeds } from "../models/bystander/bystander-simulation.ts";
-import { runJoiningSeeds } from "../models/joining/run-joining-seeds.ts";
-import { runJournalOperatorSeeds } from "../models/journal-operator/journal-operator.ts";
-import { runOperationsSeeds } from "../models/operations/run-operations-seeds.ts";
-import { runQuotaSeeds } from "../models/quotas/quota-simulation.ts";
-import { createPlan, type PlanOptions } from "../models/schedule/create-plan.ts";
+import { missingPairs, seedsForAllPairs } from "../faults/pairs.ts";
+import { models } from "../models/models.ts";
 import type { Plan } from "../models/schedule/step.ts";
-import { runSlownessSeeds } from "../models/slowness/slowness-simulation.ts";
 import { checkWitnessModel } from "../models/spin/witness-model.ts";
+import { type Command, commandLineOf, parseCommand, type SeedsCommand, usage } from "./parse-command.ts";
 import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
 import { type Report, SimulationThread } from "./simulation-thread.ts";
 import { printUnreached } from "./unreached/print-unreached.ts";
 import { ReachedCode } from "./unreached/reached-code.ts";
 
+type Print = (line: string) => void;
+
 const schedulesPerLine = 100;
 const shrinkRunsMax = 150;
 const complaintsShown = 10;
 const complaintLengthMax = 600;
 
-/** Runs the command that the arguments select, and returns the exit code. */
-export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
-  const options = parseOptions(args, [
-    "seed",
-    "seeds",
-    "seconds",
-    "hosts",
-    "all",
-    "coverage",
-    "bug",
-    "quotas",
-    "bystander",
-    "slowness",
-    "journal",
-    "witness",
-    "witness-model",
-    "quick",
-    "operator",
-    "journal-operator",
-    "joining",
-    "operations",
-  ]);
-  const seed = numberOption(options, "seed", 1);
-  const seeds = numberOption(options, "seeds", 1);
-  const witness = options["witness"] === true;
-  const seconds = numberOption(options, "seconds", witness ? 6 : 30);
-  const hosts = numberOption(options, "hosts", 0);
-  const journal = options["journal"] === true;
-  if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds, witness }, print);
-  if (options["witness-model"] === true) return checkWitnessModel({ isQuick: options["quick"] === true }, print);
-  if (options["slowness"] === true) return runSlownessSeeds({ seed, seeds }, print);
-  if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
-  if (options["operator"] === true) return runBackupOperatorSeeds({ seed, seeds }, print);
-  if (options["operations"] === true) return runOperationsSeeds({ seed, seeds }, print);
-  if (options["joining"] === true) return runJoiningSeeds({ seed, seeds }, print);
-  if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
-
-  const plan = { seed, seconds, hosts, journal, witness };
-  const { bug, coverage } = options;
-  const patch = typeof bug === "string" ? sourceBugNamed(bug) : undefined;
-  if (seeds === 1 && coverage === undefined) return runOne(plan, { patch, print });
-
-  const reached = typeof coverage === "string" ? new ReachedCode(coverage) : undefined;
-  const code = await runMany(plan, { seeds, goesOn: options["all"] === true, reached, patch, print });
-  reached?.save();
-  if (reached !== undefined) printUnreached(reached, print);
-  return code;
-}
-
-interface Run {
-  readonly patch: SourcePatch | undefined;
-  readonly print: (line: string) => void;
-}
-
-interface ManyRuns extends Run {
-  readonly seeds: number;
-  /** Whether to continue after a failure. */
-  readonly goesOn: boolean;
-  readonly reached: ReachedCode | undefined;
-}
-
-async function runMany(plan: Required<PlanOptions>, run: ManyRuns): Promise<number> {
-  const { seeds, goesOn, reached, patch, print } = run;
-  const begunMs = performance.now();
-  const totals = { schedules: 0, failed: 0, calls: 0, answered: 0, lives: 0, events: 0 };
-  const excuses = new Excuses();
-
-  const count = (seed: number, report: Report) => {
-    totals.schedules++;
-    excuses.add(report.excused);
-    if (report.complaints.length > 0) {
-      totals.failed++;
-      if (!goesOn) return false;
-      print(`seed ${seed} failed: ${report.complaints[0]!.slice(0, complaintLengthMax)}`);
-    }
-    for (const name of ["calls", "answered", "lives", "events"] as const) totals[name] += report[name];
-    if (totals.schedules % schedulesPerLine === 0)
-      print(`${totals.schedules - totals.failed} of ${totals.schedules} schedules passed`);
-    return true;
-  };
-  const failed = await runSeeds({ ...plan, end: plan.seed + seeds }, count, { reached, patch });
-  if (failed !== undefined) return runOne({ ...plan, seed: failed }, run);
-
-  const tookSeconds = (performance.now() - begunMs) / 1000;
-  print(
-    `${seeds - totals.failed} of ${seeds} schedules of ${plan.seconds} s passed in ` +
-      `${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
-      `${totals.calls} calls, ${totals.answered} answered, ${totals.lives} lives, ${totals.events} events`,
-  );
-  print(excuses.summary());
-  return totals.failed === 0 ? 0 : 1;
-}
-
-async function runOne(options: PlanOptions, { patch, print }: Run): Promise<number> {
-  const thread = new SimulationThread({ patch });
+/** Runs the command that the arguments select. Returns the exit code: 1 for a violation, and 2 for bad arguments. */
+export async function main(args: readonly string[], print: Print): Promise<number> {
+  let command: Command;
   try {
-    const report = await thread.run({ plan: options, detailed: true });
-    if (report.complaints.length > 0) return await fail(options, { report, thread, print });
-    print(`seed ${options.seed} passed: history ${report.hash}`);
-    print(`${report.calls} calls, ${report.lives} lives, ${report.events} events`);
+    command = parseCommand(args);
+  } catch (error) {
+    print(`${(error as Error).message}; see --help`);
+    return 2;
+  }
 
-    const excuses = new Excuses();
-    excuses.add(report.excused);
-    print(excuses.summary());
-    return 0;
+  if (command.kind === "spin") return checkWitnessModel(command, print);
+  if (command.kind === "seeds") return (await runModel(command, print)) ? 0 : 1;
+  print(usage());
+  return 0;
+}
+
+/** Runs the seeds of a command, and returns whether all is well. */
+async function runModel(command: SeedsCommand, print: Print): Promise<boolean> {
+  const { model, seed: first, seeds, seconds, hosts, threads, goesOn, bug: patch, coverage } = command;
+  const reached = coverage === undefined ? undefined : new ReachedCode(coverage);
+  const reports: Report[] = [];
+  const begunMs = performance.now();
+
+  const onReport = (seed: number, report: Report) => {
+    reports.push(report);
+    for (const line of report.log) print(line);
+    if (reports.length % schedulesPerLine === 0 && reports.length < seeds) print(tallyOf(reports));
+    if (report.complaints.length === 0) return true;
+
+    print(`seed ${seed} failed; repeat with: ${commandLineOf({ ...command, seed })}`);
+    printComplaints(goesOn && seeds > 1 ? report.complaints.slice(0, 1) : report.complaints, print);
+    return goesOn;
+  };
+  const range = { model, seed: first, end: first + seeds, seconds, hosts, detailed: seeds === 1 };
+  const failed = await runSeeds(range, onReport, { threads, reached, patch });
+  reached?.save();
+
+  if (failed !== undefined) {
+    // Do not minimize a schedule that hangs, because every rerun would take the full timeout again.
+    if (!reports.at(-1)!.isStuck) await printMinimized({ ...command, seed: failed }, print);
+    return false;
+  }
+
+  printSummary(reports, (performance.now() - begunMs) / 1000, print);
+  if (reached !== undefined) printUnreached(reached, print);
+  return checkPairs(command, reports, print) && reports.every(({ complaints }) => complaints.length === 0);
+}
+
+function tallyOf(reports: readonly Report[]): string {
+  return `${reports.filter(({ complaints }) => complaints.length === 0).length} of ${reports.length} schedules passed`;
+}
+
+function printSummary(reports: readonly Report[], tookSeconds: number, print: Print): void {
+  const totals = new Map<string, number>();
+  const excuses = new Excuses();
+  for (const { counts = {}, excused = {} } of reports) {
+    for (const [name, count] of Object.entries(counts)) totals.set(name, (totals.get(name) ?? 0) + count);
+    excuses.add(excused);
+  }
+
+  const counted = [...totals].map(([name, count]) => `${count} ${name}`);
+  print([`${tallyOf(reports)} in ${tookSeconds.toFixed(1)} s`, ...counted].join(", "));
+  print(excuses.summary());
+}
+
+/** Prints the pairs of fault and state that the default model has missed. Returns false if the run had to have them. */
+function checkPairs({ model, seeds, seconds, hosts }: SeedsCommand, reports: readonly Report[], print: Print): boolean {
+  if (model !== "" || seeds === 1) return true;
+
+  const missing = missingPairs(new Set(reports.flatMap(({ pairs = [] }) => pairs)));
+  print(missing.length === 0 ? "every kind of fault has met every state" : missing.join("\n"));
+  if (missing.length === 0 || seeds < seedsForAllPairs || seconds !== undefined || hosts) return true;
+
+  print(`failed: every pair must occur within ${seedsForAllPairs} seeds; aim at these in faults/aim-plan.ts`);
+  return false;
+}
+
+/** Prints the fewest steps with which a seed still fails, if its model has a plan. */
+async function printMinimized(command: SeedsCommand, print: Print): Promise<void> {
+  const model = models[command.model]!;
+  if (!("plan" in model)) return;
+
+  const thread = new SimulationThread({ patch: command.bug });
+  try {
+    const isFailing = async (plan: Plan) => (await thread.run({ plan })).complaints.length > 0;
+    const short = await shrink(model.plan(command), isFailing, shrinkRunsMax);
+
+    print(`it still fails with these ${short.steps.length} steps:`);
+    for (const step of short.steps) print(describeStep(step));
+    printComplaints((await thread.run({ plan: short, detailed: true })).complaints, print);
   } finally {
     await thread.stop();
   }
 }
 
-interface Failure {
-  readonly report: Report;
-  readonly thread: SimulationThread;
-  readonly print: (line: string) => void;
-}
-
-async function fail(options: PlanOptions, { report, thread, print }: Failure): Promise<number> {
-  const { seed, seconds, hosts, journal, witness } = options;
-  print(`seed ${seed} failed: ${report.isStuck ? "it has no end" : `history ${report.hash}`}`);
-  printComplaints(report.complaints, print);
-  print(
-    `repeat with: npm run suite -- sim --seed ${seed} --seconds ${seconds} --hosts ` +
-      `${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
-  );
-  // Do not shrink a schedule that hangs, because every rerun would take the full timeout again.
-  if (report.isStuck) return 1;
-  const isFailing = async (plan: Plan) => (await thread.run({ plan })).complaints.length > 0;
-  const short = await shrink(createPlan(options), isFailing, shrinkRunsMax);
-  print(`it still fails with these ${short.steps.length} steps:`);
-  for (const step of short.steps) print(describeStep(step));
-  printComplaints((await thread.run({ plan: short, detailed: true })).complaints, print);
-  return 1;
-}
-
-function printComplaints(complaints: readonly string[], print: (line: string) => void): void {
+function printComplaints(complaints: readonly string[], print: Print): void {
   for (const complaint of complaints.slice(0, complaintsShown)) print(`- ${complaint.slice(0, complaintLengthMax)}`);
   if (complaints.length > complaintsShown) print(`- and ${complaints.length - complaintsShown} more`);
 }

@@ -26,7 +26,7 @@ test("runSeeds() runs several schedules in a row on a single thread", async () =
   const tell = (_: number, report: Report) => reports.push(report) > 0;
   assert.equal(await runSeeds({ ...range, end: 5 }, tell, { threads: 1 }), undefined);
   assert.deepEqual(
-    reports.map(({ complaints, calls }) => [complaints, calls > 0]),
+    reports.map(({ complaints, counts }) => [complaints, counts!["calls"]! > 0]),
     Array(4).fill([[], true]),
   );
 });

@@ -1,25 +1,18 @@
 /** Runs many schedules on one thread per CPU. Each schedule runs on a single thread. */
+
 import { availableParallelism } from "node:os";
+import type { SeedOptions } from "../models/models.ts";
 import { type Job, type Report, SimulationThread, type ThreadOptions } from "./simulation-thread.ts";
 import type { ReachedCode } from "./unreached/reached-code.ts";
 
 /** A range of seeds from `seed` up to but not including `end`, and the settings that their schedules share. */
-export interface SeedRange {
-  readonly seed: number;
+export interface SeedRange extends SeedOptions, Omit<Job, "plan"> {
   readonly end: number;
-  readonly seconds: number;
-  readonly hosts: number;
-  /** Whether the log is replicated through a journal in a database instead of Raft. */
-  readonly journal?: boolean;
-  /** Whether the cluster has a witness. */
-  readonly witness?: boolean;
-  /** The name of a deliberate bug (mutation) to inject. */
-  readonly mutation?: string;
 }
 
 /** The number of threads (default: one per CPU), and their settings. */
 export interface SeedThreads extends Omit<ThreadOptions, "measuresCoverage"> {
-  readonly threads?: number;
+  readonly threads?: number | undefined;
   /** Receives the coverage of all schedules at the end. */
   readonly reached?: ReachedCode | undefined;
 }
@@ -29,7 +22,7 @@ export interface SeedThreads extends Omit<ThreadOptions, "measuresCoverage"> {
  * returns whether to continue. Returns the seed for which `tell` returned false, or undefined if all seeds ran.
  */
 export async function runSeeds(
-  { seed: first, end, ...rest }: SeedRange,
+  { seed: first, end, seconds, hosts, ...job }: SeedRange,
   tell: (seed: number, report: Report) => boolean,
   { threads = availableParallelism(), reached, ...options }: SeedThreads = {},
 ): Promise<number | undefined> {
@@ -38,7 +31,7 @@ export async function runSeeds(
   const work = async (thread: SimulationThread): Promise<void> => {
     while (next < end && refused === undefined) {
       const seed = next++;
-      const report = await thread.run(jobOf(seed, rest));
+      const report = await thread.run({ ...job, plan: { seed, seconds, hosts } });
       if (refused === undefined && !tell(seed, report)) refused = seed;
     }
     reached?.add(await thread.coverage());
@@ -51,8 +44,4 @@ export async function runSeeds(
     await Promise.all(all.map((thread) => thread.stop()));
   }
   return refused;
-}
-
-function jobOf(seed: number, { mutation, ...options }: Omit<SeedRange, "seed" | "end">): Job {
-  return { plan: { seed, ...options }, ...(mutation === undefined ? {} : { mutation }) };
 }

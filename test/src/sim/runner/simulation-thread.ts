@@ -6,11 +6,11 @@
 
 import { once } from "node:events";
 import type { Profiler } from "node:inspector";
+import { extname } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
-import type { ExcuseCounts } from "../checks/excuses.ts";
 import type { SourcePatch } from "../deliberate-bugs/source-patch.ts";
-import type { PlanOptions } from "../models/schedule/create-plan.ts";
+import type { SeedOptions, SeedResult } from "../models/models.ts";
 import type { Plan } from "../models/schedule/step.ts";
 import { Pulse } from "./pulse.ts";
 
@@ -19,25 +19,20 @@ import { Pulse } from "./pulse.ts";
  * `endless`.
  */
 export interface Job {
-  readonly plan: PlanOptions | Plan;
+  /** The key of the model in `models`. If absent, the default model runs. */
+  readonly model?: string | undefined;
+  readonly plan: SeedOptions | Plan;
   readonly mutation?: string;
-  /** Whether to capture stack traces and compute the history's hash, for debugging. */
+  /** Whether to capture stack traces and the log, for debugging. */
   readonly detailed?: boolean;
 }
 
 /** The result of a schedule, as its thread reports it. */
-export interface Report {
-  /** The violations of the schedule; empty if it passed. */
-  readonly complaints: readonly string[];
-  readonly excused: ExcuseCounts;
+export interface Report extends SeedResult {
   /** Whether one of the schedule's events never ended, so that a rerun would hang just as long. */
   readonly isStuck: boolean;
-  /** The hash of everything that clients saw if the job is `detailed`, and otherwise an empty string. */
-  readonly hash: string;
-  readonly calls: number;
-  readonly answered: number;
-  readonly lives: number;
-  readonly events: number;
+  /** The log of a `detailed` job. */
+  readonly log: readonly string[];
 }
 
 /** Data that a worker gets when it starts. */
@@ -128,7 +123,7 @@ export class SimulationThread {
     this.#pulse = new Pulse();
     const { patch, measuresCoverage = false } = this.#options;
     const workerData: WorkerInput = { memory: this.#pulse.memory, patch, measuresCoverage };
-    return new Worker(new URL("./simulation-worker.js", import.meta.url), {
+    return new Worker(new URL(`./simulation-worker${extname(import.meta.url)}`, import.meta.url), {
       workerData,
       // A large young generation makes garbage collections rarer. They then copy less, because most of a schedule's
       // memory is garbage when it ends.
@@ -155,15 +150,6 @@ export class SimulationThread {
     const { nowMs } = this.#pulse;
     const complaint =
       `at ${nowMs.toFixed(1)} ms: ` + `what happens then had no end within ${this.#patienceSeconds} s of real time`;
-    return {
-      complaints: [complaint],
-      excused: {},
-      isStuck: true,
-      hash: "",
-      calls: 0,
-      answered: 0,
-      lives: 0,
-      events: 0,
-    };
+    return { complaints: [complaint], isStuck: true, log: [] };
   }
 }

@@ -75,6 +75,8 @@ export interface ServerPlace {
   adaptPorts?(ports: FullMemberPorts): FullMemberPorts;
   /** Called before the member starts, which may have to wait. */
   onJoining?(joining: Joining<FullMemberPorts, FullMember>): void;
+  /** Takes the place of `startMember`. A member on Raft runs from then on, a few disk operations before `onMember`. */
+  readonly startMember?: typeof startMember;
   /** Called when the member has started, before it looks for a leader. */
   onMember?(member: FullMember): void;
   /** Called when the client port exists, before it opens. */
@@ -300,7 +302,8 @@ async function startMemberBehind(
     const all = parts.place?.adaptPorts?.(own) ?? own;
     if (config.journal !== undefined)
       return await startOnJournal(config.journal, { ports: all, options, place: parts.place?.journal, onFatal });
-    const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
+    const start = parts.place?.startMember ?? startMember;
+    const joining = new Joining<FullMemberPorts, FullMember>(start, { ports: all, options });
     listenWhileWaiting(joining.waiting, { config, ...ports });
     peers.serveEarly?.(joining);
     parts.place?.onJoining?.(joining);

@@ -60,6 +60,8 @@ export class FakeDisk implements Disk {
   #isOff = false;
   /** Resolves when the simulated power cut happens. */
   readonly whenOff: Promise<void>;
+  /** Called as each operation begins, with its injected fault. The disks that succeed this one do not inherit it. */
+  onOperation: ((operation: DiskOperation, fault: DiskFault | undefined) => void) | undefined;
 
   constructor(options: FakeDiskOptions, root: FakeDirectory = new FakeDirectory()) {
     this.#options = options;
@@ -152,13 +154,13 @@ export class FakeDisk implements Disk {
 
   async stat(path: string): Promise<DiskStat | undefined> {
     if (this.#isOff) return stopped();
-    const node = this.#find(path);
+    const node = this.nodeAt(path);
     return node === undefined ? undefined : { kind: node.kind, sizeBytes: node.sizeBytes };
   }
 
   rename(from: string, to: string): Promise<void> {
     return this.run({ kind: "rename", path: `${from} ${to}` }, () => {
-      const node = this.#find(from);
+      const node = this.nodeAt(from);
       if (node === undefined) throw failure("notFound", "rename", from);
       const source = this.#makeParents(from);
       const target = this.#makeParents(to);
@@ -176,14 +178,14 @@ export class FakeDisk implements Disk {
 
   remove(path: string): Promise<void> {
     return this.run({ kind: "remove", path }, () => {
-      if (this.#find(path) === undefined) return;
+      if (this.nodeAt(path) === undefined) return;
       const { parent, name } = this.#makeParents(path);
       parent.change([[name, undefined]]);
     });
   }
 
   syncDirectory(path: string): Promise<void> {
-    const directory = this.#isOff ? undefined : this.#find(path);
+    const directory = this.#isOff ? undefined : this.nodeAt(path);
     const count = directory?.kind === "directory" ? directory.unsyncedCount : 0;
     return this.run({ kind: "syncdir", path }, (fault) => {
       if (fault !== "skip") this.#directory(path, "syncdir").sync(count);
@@ -251,7 +253,11 @@ export class FakeDisk implements Disk {
     this.#operationCount++;
     if (this.#operationCount >= this.#cutAt) this.#turnOff();
     if (this.#options.traced !== false) this.#addLine(operation);
-    return this.#isOff ? undefined : this.#options.fault?.(operation);
+    if (this.#isOff) return undefined;
+
+    const fault = this.#options.fault?.(operation);
+    this.onOperation?.(operation, fault);
+    return fault;
   }
 
   #addLine({ kind, path, range }: DiskOperation): void {
@@ -292,20 +298,21 @@ export class FakeDisk implements Disk {
     return file;
   }
 
-  #find(path: string): FakeNode | undefined {
+  /** Returns the file or directory that is now at a path, durable or not; not traced. */
+  nodeAt(path: string): FakeNode | undefined {
     let node: FakeNode | undefined = this.#root;
     for (const part of parts(path)) node = node?.kind === "directory" ? node.get(part) : undefined;
     return node;
   }
 
   #file(path: string, operation: string): FakeFile {
-    const node = this.#find(path);
+    const node = this.nodeAt(path);
     if (node?.kind !== "file") throw failure("notFound", operation, path);
     return node;
   }
 
   #directory(path: string, operation: string): FakeDirectory {
-    const node = this.#find(path);
+    const node = this.nodeAt(path);
     if (node?.kind !== "directory") throw failure("notFound", operation, path);
     return node;
   }

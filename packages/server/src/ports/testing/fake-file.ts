@@ -49,6 +49,11 @@ export class FakeFile {
     return this.#unsynced.length;
   }
 
+  /** Whether a power cut could lose written bytes, and not only a change of size. */
+  get hasUnsyncedWrites(): boolean {
+    return this.#unsynced.some(({ bytes }) => bytes !== undefined);
+  }
+
   read(into: Uint8Array, position: number): number {
     return this.#current.read(into, position);
   }

@@ -1,76 +1,98 @@
-/** Connects the invariant checks to a simulated cluster: to its clock, network, hosts and clients. */
+/** All invariants of a simulated cluster. Every server process reports its members to them. */
+import type { Message } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
-import type { Network } from "../../cluster/network.ts";
-import type { HostObserver } from "../../cluster/simulated-host.ts";
-import type { WitnessSimulation } from "../../cluster/witness-simulation.ts";
-import type { World } from "../../cluster/world.ts";
+import { type FakeDisk, MemberCluster } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 import type { AnyCall } from "../v3/history.ts";
+import { checkAtMostOnce } from "./at-most-once.ts";
+import { Histories, type Origin } from "./histories.ts";
+import type { WitnessSupport } from "./leadership.ts";
 import { LeasePromises } from "./lease-promises.ts";
+import { ObservedMember } from "./observed-member.ts";
 import { RaftInvariants } from "./raft-invariants.ts";
+import { StorageChecks } from "./storage-checks.ts";
 
 /** Maximum number of violations to report. One broken invariant usually breaks again at every later message. */
 const complaintsMax = 50;
 
-/** The parts of a simulation that the invariant checks observe. */
-export interface ClusterInvariantsParts {
-  readonly world: World;
-  readonly network: Network;
-  readonly witness: WitnessSimulation | undefined;
-  /** Whether the members run on a journal, to which only the checks of leases apply. */
-  readonly isOnJournal: boolean;
-  readonly complain: Complain;
+/** The checks of one run of a member on Raft, which its process drives. */
+export interface Observation {
+  /** Checks a Raft message that the member is sending. */
+  sent(message: Message): void;
+  /** Checks the stored state after a graceful shutdown. */
+  stopped(): void;
+  /** Observes the member for the last time. */
+  end(): void;
+  isAheadOfDisk(): boolean;
 }
 
 /** The invariant checks of one simulated cluster. */
 export class ClusterInvariants {
-  readonly #parts: ClusterInvariantsParts;
-  #raft: RaftInvariants | undefined;
-  #leases: LeasePromises | undefined;
-  #complaintCount = 0;
+  /** By default, the witness counts for a leader that has seen its own record. A model that has the records can say. */
+  witnessSupports: WitnessSupport = ({ leader, term }) => leader.heldWitnessTerms.has(term);
+  readonly #complain: Complain;
+  readonly #histories: Histories;
+  /** The checks that run after each event, one function for each running member. */
+  readonly #afterEvent = new Set<() => void>();
+  #leases: LeasePromises;
 
-  constructor(parts: ClusterInvariantsParts) {
-    this.#parts = parts;
-    this.#beginHistory();
-
-    parts.network.sendListeners.push((host, message) => this.#raft?.sent(host, message));
-    parts.world.afterEvent = () => this.#raft?.afterEvent();
+  constructor(complain: Complain) {
+    let count = 0;
+    this.#complain = (text) => {
+      if (++count <= complaintsMax) complain(text);
+    };
+    this.#leases = new LeasePromises(this.#complain);
+    this.#histories = new Histories(() => new RaftInvariants((leader) => this.witnessSupports(leader), this.#complain));
   }
 
-  /** Returns the observer to give to the host with this index. */
-  observerOf(host: number): HostObserver {
-    return {
-      started: (member, disk) => {
-        this.#follow(member);
-        this.#raft?.started(host, member, disk);
-      },
-      ending: () => this.#raft?.ending(host),
+  /** Starts checking a member. Returns undefined on a journal, where only leases and proposals are checked. */
+  started(member: Member, { disk, origin }: { disk: FakeDisk; origin: Origin }): Observation | undefined {
+    // A forced start may discard entries that other members have committed, and renewals with them.
+    if (member.options.forceNewCluster === true) this.#leases = new LeasePromises(this.#complain);
+    this.#leases.follow(member);
+    checkAtMostOnce(member, this.#complain);
+    if (!(member.cluster instanceof MemberCluster)) return undefined;
+
+    const observed = new ObservedMember(member, disk);
+    const storage = new StorageChecks(observed, disk, this.#complain);
+    const raft = this.#histories.of(member, origin);
+    raft.started(observed);
+
+    const check = () => {
+      raft.afterEvent(observed);
+      storage.afterEvent();
     };
+    this.#afterEvent.add(check);
+
+    return {
+      sent: (message) => raft.sent(observed, message),
+      stopped: () => storage.stopped(),
+      isAheadOfDisk: () => storage.isAheadOfDisk,
+      end: () => {
+        check();
+        this.#afterEvent.delete(check);
+        observed.endProcess();
+      },
+    };
+  }
+
+  /** Observes all members once an event is over. */
+  afterEvent(): void {
+    for (const check of this.#afterEvent) check();
   }
 
   /** Records a client's call that has been sent, or that has returned. */
   called(call: AnyCall): void {
-    this.#leases?.called(call);
+    this.#leases.called(call);
   }
 
   /** Ends the checks of leases, before a fault that loses acknowledged writes on purpose. */
   stopCheckingLeases(): void {
-    this.#leases?.stop();
+    this.#leases.stop();
   }
 
-  #follow(member: Member): void {
-    // A forced start may discard entries that other members have committed, and renewals with them.
-    if (member.options.forceNewCluster === true) this.#beginHistory();
-    this.#leases?.follow(member);
-  }
-
-  #beginHistory(): void {
-    const { witness, isOnJournal } = this.#parts;
-    const complain = (text: string) => {
-      if (++this.#complaintCount <= complaintsMax) this.#parts.complain(text);
-    };
-
-    this.#leases = new LeasePromises(complain);
-    if (!isOnJournal) this.#raft = new RaftInvariants((leader) => witness?.supports(leader) === true, complain);
+  /** Records that the witness was copied, so that it can vote twice in every history so far. */
+  witnessCopied(): void {
+    this.#histories.forkAll();
   }
 }

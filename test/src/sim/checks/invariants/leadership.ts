@@ -4,7 +4,7 @@ import type { DurableLog } from "@etcd-ts/server/testing";
 import type { ObservedMember } from "./observed-member.ts";
 
 /** Returns whether the witness counts for this leader. */
-export type WitnessSupport = (leader: { readonly id: bigint; readonly term: number }) => boolean;
+export type WitnessSupport = (leadership: Pick<Leadership, "leader" | "id" | "term">) => boolean;
 
 /** One member's leadership of one term. */
 export class Leadership {

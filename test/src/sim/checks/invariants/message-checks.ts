@@ -48,7 +48,9 @@ export class MessageChecks {
 
     const { last } = disk;
     if (request.logTerm < last.term || (request.logTerm === last.term && request.index < last.index))
-      this.#complain(`${voter.name} grants a vote in term ${term} to a candidate whose log is behind its own`);
+      this.#history.contradict(
+        `${voter.name} grants a vote in term ${term} to a candidate whose log is behind its own`,
+      );
   }
 
   #acknowledgement(follower: ObservedMember, { term, index }: Message): void {
@@ -59,7 +61,8 @@ export class MessageChecks {
     // An acknowledgement can leave late, when the leader of a later term has replaced the entries.
     if (disk.hardState.term > term || index === 0) return;
 
-    if (!disk.holds(index, this.#history.leaderships.get(term)?.termAt(index)))
+    const { isForked, leaderships } = this.#history;
+    if (!disk.holds(index, isForked ? undefined : leaderships.get(term)?.termAt(index)))
       this.#complain(`${follower.name} acknowledges entry ${index} in term ${term} before it is durable`);
   }
 
@@ -77,7 +80,8 @@ export class MessageChecks {
   /** Checks that a leader has only appended to the log that it was elected with. */
   #requireInLog(leadership: Leadership, { index, term }: Pick<Entry, "index" | "term">): void {
     const expected = leadership.termAt(index) ?? term;
-    if (term !== expected) this.#complain(`${leadership} sends entry ${index} with term ${term}, not ${expected}`);
+    if (term !== expected)
+      this.#history.contradict(`${leadership} sends entry ${index} with term ${term}, not ${expected}`);
   }
 
   /** Checks that a leader appends a membership change only when the one before it is committed. */
@@ -85,7 +89,9 @@ export class MessageChecks {
     if (index <= leadership.changeIndex) return;
 
     if (leadership.changeIndex > leadership.leader.status.commit)
-      this.#complain(`${leadership} appends the change ${index} before the change ${leadership.changeIndex} commits`);
+      this.#history.contradict(
+        `${leadership} appends the change ${index} before the change ${leadership.changeIndex} commits`,
+      );
     leadership.changeIndex = index;
   }
 
@@ -94,7 +100,9 @@ export class MessageChecks {
 
     const { to, commit } = message;
     if (commit > 0 && !this.#history.isOnDisk(to, commit, this.#history.termAt(commit)))
-      this.#complain(`${leadership} has a follower commit entry ${commit}, which is not on that follower's disk`);
+      this.#history.contradict(
+        `${leadership} has a follower commit entry ${commit}, which is not on that follower's disk`,
+      );
   }
 
   #announcedCommit(leadership: Leadership, { commit, to }: Message): void {
@@ -112,6 +120,8 @@ export class MessageChecks {
   #snapshot(sender: ObservedMember, { snapshot }: Message): void {
     const { index, term } = snapshot!.metadata;
     if (index > this.#history.commit || term !== (this.#history.termAt(index) ?? term))
-      this.#complain(`${sender.name} sends a snapshot at entry ${index} of term ${term}, which is not committed`);
+      this.#history.contradict(
+        `${sender.name} sends a snapshot at entry ${index} of term ${term}, which is not committed`,
+      );
   }
 }

@@ -10,6 +10,8 @@ export class ObservedMember {
   readonly member: Member;
   readonly id: bigint;
   readonly name: string;
+  /** The terms in which the witness has returned a record that names this member as its holder. */
+  readonly heldWitnessTerms = new Set<number>();
   readonly #wal: DurableWal;
   #lastDisk: DurableLog | undefined;
   /** The Raft status at the last observation. */
@@ -35,6 +37,17 @@ export class ObservedMember {
   /** The state that the member would restart with if the power failed now. */
   get disk(): DurableLog {
     return this.#lastDisk ?? this.#wal.read();
+  }
+
+  /** The position in the WAL at which the durable records end. */
+  get durableEnd(): DurableWal["end"] {
+    if (!this.hasEnded) this.#wal.read();
+    return this.#wal.end;
+  }
+
+  /** Whether the process has ended. Its pending promises may still run, but have no effect. */
+  get hasEnded(): boolean {
+    return this.#lastDisk !== undefined;
   }
 
   /** Fixes `disk` at its present state, because the process ends. */

@@ -18,6 +18,11 @@ export class RaftHistory {
   readonly leaderships = new Map<number, Leadership>();
   /** The highest index that any leader has committed. */
   commit = 0;
+  /**
+   * Whether a fault has duplicated or reverted a voter on purpose, so that Raft promises no agreement. Each member is
+   * then checked only against its own disk and messages, and the model judges the loss of writes.
+   */
+  isForked = false;
   /** The term of each committed entry, by index. An entry that was seen only as part of a snapshot has none. */
   readonly #terms: (number | undefined)[] = [];
   /** The highest index that was committed in each term. */
@@ -28,6 +33,11 @@ export class RaftHistory {
   constructor(witness: WitnessSupport, complain: Complain) {
     this.#witness = witness;
     this.#complain = complain;
+  }
+
+  /** Reports a violation that rests on the facts of more than one member, unless the history is forked. */
+  contradict(text: string): void {
+    if (!this.isForked) this.#complain(text);
   }
 
   /** Returns the term of a committed entry, if it is known. */
@@ -47,12 +57,13 @@ export class RaftHistory {
 
     const leadership = new Leadership(member, term, this.#witness);
     this.leaderships.set(term, leadership);
-    if (known !== undefined) this.#complain(`term ${term} was won twice, by ${known.leader.name} and ${member.name}`);
+    if (known !== undefined) this.contradict(`term ${term} was won twice, by ${known.leader.name} and ${member.name}`);
 
     const hasVoted = (id: bigint) => isVoteDurable(this.members.get(id)?.disk, { term, candidate: member.id });
-    if (!hasVoted(member.id)) this.#complain(`${leadership} leads before its term is durable`);
+    if (!isVoteDurable(member.disk, { term, candidate: member.id }))
+      this.#complain(`${leadership} leads before its term is durable`);
     else if (!leadership.isQuorum(hasVoted))
-      this.#complain(`${leadership} leads without the durable votes of a quorum`);
+      this.contradict(`${leadership} leads without the durable votes of a quorum`);
 
     for (const [earlier, index] of this.#commitOfTerm) if (earlier < term) this.#requireInherited(leadership, index);
     return leadership;
@@ -65,9 +76,9 @@ export class RaftHistory {
 
     const term = leadership.termAt(index);
     if (term !== leadership.term)
-      this.#complain(`${leadership} commits entry ${index} of term ${term} by counting its replicas`);
+      this.contradict(`${leadership} commits entry ${index} of term ${term} by counting its replicas`);
     if (!leadership.isQuorum((id) => this.isOnDisk(id, index, term)))
-      this.#complain(`${leadership} commits entry ${index}, which is not on the disks of a quorum`);
+      this.contradict(`${leadership} commits entry ${index}, which is not on the disks of a quorum`);
 
     this.accept(index, { term: leadership.term, log: leadership });
   }
@@ -80,7 +91,7 @@ export class RaftHistory {
     const known = this.#terms[shared];
     const own = log.termAt(shared);
     if (known !== undefined && own !== undefined && known !== own)
-      this.#complain(`entry ${shared} was committed twice, with the terms ${known} and ${own}`);
+      this.contradict(`entry ${shared} was committed twice, with the terms ${known} and ${own}`);
     if (index <= this.commit) return;
 
     for (let next = this.commit + 1; next <= index; next++) this.#terms[next] = log.termAt(next);
@@ -100,12 +111,12 @@ export class RaftHistory {
     const known = ofTerm.get(index);
     if (known === undefined) ofTerm.set(index, entry);
     else if (known.type !== entry.type || !isSameData(known.data, entry.data))
-      this.#complain(`two different entries have index ${index} and term ${term}`);
+      this.contradict(`two different entries have index ${index} and term ${term}`);
   }
 
   #requireInherited(leadership: Leadership, index: number): void {
     if (!leadership.inherited.holds(index, this.#terms[index]))
-      this.#complain(`${leadership} lacks the committed entry ${index}`);
+      this.contradict(`${leadership} lacks the committed entry ${index}`);
   }
 }
 

@@ -3,13 +3,11 @@
  * It relies on what members send, on their public status, and on what their disks would keep in a power cut. So a bug
  * is reported where it happens, even if no crash follows that would show it to a client.
  */
-import { type Entry, EntryType, type Message, MessageType, Role } from "@etcd-ts/raft";
-import type { Member } from "@etcd-ts/server";
-import type { FakeDisk } from "@etcd-ts/server/testing";
+import { decodeWitnessRecord, type Entry, EntryType, type Message, MessageType, Role } from "@etcd-ts/raft";
 import type { Complain } from "../bugs.ts";
 import type { WitnessSupport } from "./leadership.ts";
 import { MessageChecks } from "./message-checks.ts";
-import { ObservedMember } from "./observed-member.ts";
+import type { ObservedMember } from "./observed-member.ts";
 import { RaftHistory } from "./raft-history.ts";
 import { ReadChecks } from "./read-checks.ts";
 
@@ -21,8 +19,6 @@ export class RaftInvariants {
   readonly #history: RaftHistory;
   readonly #messages: MessageChecks;
   readonly #reads: ReadChecks;
-  /** The running member of each host, by host index. */
-  readonly #running = new Map<number, ObservedMember>();
   /** The voters and learners after each index at which some member ended a batch. */
   readonly #memberships = new Map<number, string>();
 
@@ -33,54 +29,49 @@ export class RaftInvariants {
     this.#reads = new ReadChecks(this.#history, complain);
   }
 
-  /** Starts observing a member that has just started on a host. */
-  started(host: number, member: Member, disk: FakeDisk): void {
-    const observed = new ObservedMember(member, disk);
+  /** Marks the history as forked: see `RaftHistory.isForked`. */
+  fork(): void {
+    this.#history.isForked = true;
+  }
+
+  /** Returns whether some member of this history has this ID in its membership. */
+  lists(id: bigint): boolean {
+    return [...this.#history.members.values()].some(({ member }) => member.membership.member(id) !== undefined);
+  }
+
+  /** Starts observing a member that has just started. */
+  started(observed: ObservedMember): void {
     const previous = this.#history.members.get(observed.id);
     if (previous !== undefined) this.#checkRestart(previous, observed);
     this.#history.members.set(observed.id, observed);
-    this.#running.set(host, observed);
 
     // A start can commit entries: those of a bootstrap or a forced start, and the log of an only voter.
     const { commit, term } = observed.status;
     this.#history.accept(commit, { term, log: observed.disk });
 
     followCommits(observed);
+    followWitness(observed);
     this.#reads.follow(observed, () => this.#observe(observed));
-    member.events.entriesApplied.subscribe((entries) => this.#applied(observed, entries));
-    member.events.backendCommitted.subscribe(() => this.#checkStore(observed));
+    observed.member.events.entriesApplied.subscribe((entries) => this.#applied(observed, entries));
   }
 
-  /** Observes a host's member for the last time, before its process ends. */
-  ending(host: number): void {
-    const observed = this.#running.get(host);
-    if (observed === undefined) return;
-
-    this.#observe(observed);
-    observed.endProcess();
-    this.#running.delete(host);
-  }
-
-  /** Checks a message that a host's member is sending. */
-  sent(host: number, message: Message): void {
-    const sender = this.#running.get(host);
-    if (sender === undefined) return;
-
+  /** Checks a message that a member is sending. */
+  sent(sender: ObservedMember, message: Message): void {
     this.#observe(sender);
     this.#messages.check(sender, message);
     this.#reads.check(sender, message);
   }
 
-  /** Observes all members once an event is over. */
-  afterEvent(): void {
-    for (const observed of this.#running.values()) {
-      this.#observe(observed);
-      observed.endEvent();
-    }
+  /** Observes a member once an event is over. */
+  afterEvent(observed: ObservedMember): void {
+    this.#observe(observed);
+    observed.endEvent();
   }
 
   /** Records the elections and commits that a member's status shows. */
   #observe(observed: ObservedMember): void {
+    if (observed.hasEnded) return;
+
     const history = this.#history;
     const before = observed.status;
     const status = observed.member.raftStatus();
@@ -105,23 +96,26 @@ export class RaftInvariants {
   #checkRestart(previous: ObservedMember, { disk, status, name }: ObservedMember): void {
     const { term, vote } = previous.disk.hardState;
     const isVoteKept = vote === 0n || status.term > term || status.vote === vote;
-    if (status.term < term || !isVoteKept) this.#complain(`${name} has forgotten its term or vote in a restart`);
+    if (status.term < term || !isVoteKept)
+      this.#history.contradict(`${name} has forgotten its term or vote in a restart`);
 
     const index = Math.min(previous.disk.last.index, this.#history.commit);
     const committedTerm = this.#history.termAt(index);
     if (previous.disk.holds(index, committedTerm) && !disk.holds(index, committedTerm))
-      this.#complain(`${name} has lost the committed entry ${index} in a restart`);
+      this.#history.contradict(`${name} has lost the committed entry ${index} in a restart`);
   }
 
   /** Checks a batch of applied entries. Their responses and watch events have left in this same turn. */
   #applied(observed: ObservedMember, entries: readonly Entry[]): void {
+    if (observed.hasEnded) return;
+
     this.#observe(observed);
     const last = entries.at(-1);
     if (last === undefined) return;
 
     const { disk, name } = observed;
-    const mayRunAhead =
-      disk.last.term === last.term && disk.hardState.term >= last.term && last.index <= this.#history.commit;
+    const isCommitted = this.#history.isForked || last.index <= this.#history.commit;
+    const mayRunAhead = disk.last.term === last.term && disk.hardState.term >= last.term && isCommitted;
     if (!disk.holds(last.index, last.term) && !mayRunAhead)
       this.#complain(`${name} applies entry ${last.index} before it is durable`);
     if (last.index > this.#history.commit) this.#acceptUnannounced(observed, last);
@@ -130,7 +124,9 @@ export class RaftInvariants {
       const { index, term, type } = entry;
       this.#history.checkContent(entry);
       if (term !== (this.#history.termAt(index) ?? term))
-        this.#complain(`${name} applies entry ${index} of term ${term}, but another entry was committed there`);
+        this.#history.contradict(
+          `${name} applies entry ${index} of term ${term}, but another entry was committed there`,
+        );
       if (type !== EntryType.normal && disk.hardState.commit < index)
         this.#complain(`${name} applies the change ${index} before its commit is durable`);
     }
@@ -139,20 +135,12 @@ export class RaftInvariants {
     if (last.term > bootstrapTerm) this.#checkMembership(observed, last.index);
   }
 
-  /** Checks that a power failure would not leave the store ahead of the WAL. */
-  #checkStore({ member, disk, name }: ObservedMember): void {
-    const { index, term, close } = member.stateReader.committed();
-    close();
-    if (index > 0 && !disk.holds(index, term))
-      this.#complain(`${name} has entry ${index} in its store, but not in its WAL`);
-  }
-
   /** Checks an entry that is applied before its leader has committed it. That is safe only if no voter can lack it. */
   #acceptUnannounced(observed: ObservedMember, { index, term }: Entry): void {
     const isEverywhere = (voters: readonly bigint[]) =>
       voters.length > 0 && voters.every((id) => this.#history.isOnDisk(id, index, term));
     if (!observed.voterSets.some(isEverywhere))
-      this.#complain(`${observed.name} applies entry ${index}, which is not committed`);
+      this.#history.contradict(`${observed.name} applies entry ${index}, which is not committed`);
 
     this.#history.accept(index, { term: observed.status.term, log: observed.disk });
   }
@@ -161,7 +149,8 @@ export class RaftInvariants {
     const { voters, learners } = member.requests.applier.confState;
     const membership = `voters ${voters.join()} and learners ${learners.join()}`;
     const known = this.#memberships.get(index) ?? membership;
-    if (known !== membership) this.#complain(`after entry ${index}, ${name} has ${membership}, and another ${known}`);
+    if (known !== membership)
+      this.#history.contradict(`after entry ${index}, ${name} has ${membership}, and another ${known}`);
     this.#memberships.set(index, known);
   }
 }
@@ -174,6 +163,18 @@ function followCommits(observed: ObservedMember): void {
   raft.step = (messages) => {
     observed.justifiedCommit = Math.max(observed.justifiedCommit, ...messages.map(commitProvenBy));
     step(messages);
+  };
+}
+
+/** Fills a member's `heldWitnessTerms` from the witness records that its Raft core receives. */
+function followWitness({ member, id, heldWitnessTerms }: ObservedMember): void {
+  const raft = member.log.replicatedLog as unknown as { reportWitness(request: unknown, payload?: Uint8Array): void };
+  const report = raft.reportWitness.bind(raft);
+
+  raft.reportWitness = (request, payload) => {
+    const record = payload && decodeWitnessRecord(payload);
+    if (record?.writer === id && record.isHeld) heldWitnessTerms.add(record.term);
+    report(request, payload);
   };
 }
 

@@ -66,7 +66,9 @@ export class ReadChecks {
         if (error === undefined && confirmedAt < beganAt)
           this.#complain(`${reader.name} serves a read with a read index that was requested before the read began`);
         if (error === undefined && requests.appliedIndex < commit)
-          this.#complain(`${reader.name} serves a read at index ${requests.appliedIndex}, but ${commit} was committed`);
+          this.#history.contradict(
+            `${reader.name} serves a read at index ${requests.appliedIndex}, but ${commit} was committed`,
+          );
         done(error);
       });
     };
@@ -90,17 +92,19 @@ export class ReadChecks {
   #confirmed(read: Read, { index }: ReadState): void {
     const { reader } = read;
     if (index < read.commit)
-      this.#complain(`${reader.name} gets the read index ${index}, but ${read.commit} was committed before the read`);
+      this.#history.contradict(
+        `${reader.name} gets the read index ${index}, but ${read.commit} was committed before the read`,
+      );
     if (read.hasResponse) return;
 
     const leadership = [...this.#history.leaderships.values()].findLast(({ leader }) => leader === reader);
-    if (leadership === undefined) this.#complain(`${reader.name} confirms its own read, but has never led`);
+    if (leadership === undefined) this.#history.contradict(`${reader.name} confirms its own read, but has never led`);
     else this.#requireQuorum(leadership, read);
   }
 
   #requireQuorum(leadership: Leadership, { beganAt }: Read): void {
     const hasFollowed = (id: bigint) => id === leadership.id || (leadership.followedAt.get(id) ?? 0) > beganAt;
-    if (!leadership.isQuorum(hasFollowed)) this.#complain(`${leadership} confirms a read without a quorum`);
+    if (!leadership.isQuorum(hasFollowed)) this.#history.contradict(`${leadership} confirms a read without a quorum`);
   }
 }
 

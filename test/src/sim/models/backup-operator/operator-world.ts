@@ -4,9 +4,8 @@
  */
 
 import type { Member } from "@etcd-ts/server";
-import { FakeClock, isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
-import { reportAssertions } from "../../checks/bugs.ts";
-import { Excuses } from "../../checks/excuses.ts";
+import { isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
+import { Cluster } from "../../cluster/cluster.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
 import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings } from "./site.ts";
 
@@ -19,12 +18,9 @@ const hopsMax = 120;
 const slackMs = 3 * stepMs;
 
 /** A production cluster, the other sites that an operator has started, and the backup archive that they share. */
-export class OperatorWorld implements Surroundings {
-  readonly clock = new FakeClock();
+export class OperatorWorld extends Cluster implements Surroundings {
   readonly random: SeededRandom;
   readonly archive: MemoryArchive;
-  readonly complaints: string[] = [];
-  readonly excuses = new Excuses();
   mutation: ProcessMutation | undefined;
   readonly sites: Site[] = [];
   /** The number of backup and replica statuses that reported no problem, and were checked for accuracy. */
@@ -36,7 +32,7 @@ export class OperatorWorld implements Surroundings {
   production: Site;
 
   constructor(seed: number, archive = new MemoryArchive()) {
-    reportAssertions((text) => this.complaints.push(text));
+    super();
     this.random = new SeededRandom(seed);
     this.archive = archive;
     this.keys = this.random.below(3) === 0 ? [] : ["key0"];
@@ -61,7 +57,7 @@ export class OperatorWorld implements Surroundings {
     const busy = this.sites.filter(() => this.random.below(2) === 0);
     for (let leftMs = intervals * intervalMs; leftMs > 0; leftMs -= stepMs) {
       for (const site of busy) if (this.random.below(8) === 0) site.write();
-      await this.#step();
+      await this.leap(stepMs, hopsMax);
     }
   }
 
@@ -70,7 +66,8 @@ export class OperatorWorld implements Surroundings {
    * whether it holds.
    */
   async until(condition: () => boolean, intervals: number): Promise<boolean> {
-    for (let leftMs = intervals * intervalMs; leftMs > 0 && !condition(); leftMs -= stepMs) await this.#step();
+    for (let leftMs = intervals * intervalMs; leftMs > 0 && !condition(); leftMs -= stepMs)
+      await this.leap(stepMs, hopsMax);
     return condition();
   }
 
@@ -126,11 +123,6 @@ export class OperatorWorld implements Surroundings {
       this.complaints.push(
         `${subject} has revision ${reading.revision} with a lag of ${lagMs} ms, but ${site.name} had ${owed}`,
       );
-  }
-
-  async #step(): Promise<void> {
-    this.clock.advance(stepMs);
-    for (let hop = 0; hop < hopsMax; hop++) await undefined;
   }
 }
 

@@ -4,35 +4,32 @@
  */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
-import { type Backend, type Logger, type Member, type PeerIdentity, silentLogger } from "@etcd-ts/server";
+import { type Backend, type Member, type PeerIdentity, silentLogger } from "@etcd-ts/server";
 import {
   baseOptions,
-  type FakeClock,
   FakeDisk,
-  LifeClock,
   type MemoryArchive,
   MemoryBackend,
   MemoryDisk,
   MemoryNetwork,
   type MemoryObjectStore,
+  noPeers,
   ObjectStoreError,
   RecordedMetrics,
   restoreMember,
-  runServer,
   type SeededRandom,
-  startServer,
-  unreadMetrics,
 } from "@etcd-ts/server/testing";
-import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../../checks/bugs.ts";
+import { bugReportingLogger, describeError, logHandlerErrors } from "../../checks/bugs.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { raftConfig } from "../../host/config-of.ts";
+import { ProcessClock } from "../../host/process-clock.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
-import { configOf } from "../../host/server-process.ts";
+import { ServerProcess } from "../../host/server-process.ts";
 
 /** The simulated environment that all sites share. `complaints` collects the violations. */
-export interface Surroundings {
-  readonly clock: FakeClock;
+export interface Surroundings extends Cluster {
   readonly random: SeededRandom;
   readonly archive: MemoryArchive;
-  readonly complaints: string[];
   readonly mutation: ProcessMutation | undefined;
 }
 
@@ -45,7 +42,7 @@ export interface Host {
   keys: readonly string[];
   wallOffsetMs: number;
   isCutOffFromArchive: boolean;
-  process: { readonly clock: LifeClock; member?: Member | undefined; memberId?: bigint } | undefined;
+  process: ServerProcess | undefined;
 }
 
 /** The revision of a store, and the value of the one key that clients write. Every value is written once. */
@@ -124,89 +121,58 @@ export class Site {
 
   /** Starts the hosts that are down. */
   start(): void {
-    for (const host of this.hosts.filter(({ process }) => process === undefined)) {
-      const clock = new LifeClock(this.#world.clock);
-      const process: Host["process"] = { clock };
-      clock.wallMs = () => this.#world.clock.wallMs() + host.wallOffsetMs;
-      host.process = process;
-
-      const complain = (text: string) => {
-        if (!clock.isOver) this.#world.complaints.push(`${this.name}/${host.name} failed: ${text}`);
-      };
-      const onFatal = (error: Error) => complain(describeError(error));
-      const log = bugReportingLogger(complain);
-
-      runServer(() => this.#startServer(host, { log, onFatal })).then(
-        () => complain("it was removed, although nobody asked for that"),
-        (error) => {
-          // A shutdown before the member has found a leader is not a failure.
-          if (process.member?.stopping !== true || isBug(error)) onFatal(error);
-        },
-      );
-    }
+    for (const host of this.hosts) host.process ??= this.#launch(host);
   }
 
-  #startServer(host: Host, { log, onFatal }: { readonly log: Logger; onFatal(error: Error): void }) {
-    const { mutation, random } = this.#world;
-    const process = host.process!;
-    const { clock } = process;
-    const { disk, openBackend } = this.#storagePorts(host);
-    const { walTuning, ...options } = this.#options(host);
-    const connect = () => this.#connect(host, clock);
-    process.member = undefined;
+  #launch(host: Host): ServerProcess {
+    const world = this.#world;
+    const network = this.#network;
+    let memberId = 0n;
+    const clock = new ProcessClock(world.clock, { onKilled: () => network.leave(memberId) });
+    clock.wallMs = () => world.clock.wallMs() + host.wallOffsetMs;
 
+    const complain = (text: string) => {
+      if (!clock.dead) world.complain(`${this.name}/${host.name} failed: ${text}`);
+    };
+    const log = bugReportingLogger(complain);
+    const openArchive = () => this.#connect(host, clock);
     const openNetwork = (self: PeerIdentity) => {
-      process.memberId = self.memberId;
-      return logHandlerErrors(this.#network.join(self), log);
-    };
-    const peers = {
-      client: this.#network.client,
-      openNetwork,
-      reaches: () => false,
-      stats: undefined,
-      showPages() {},
-      async close() {},
+      memberId = self.memberId;
+      return logHandlerErrors(network.join(self), log);
     };
 
-    return startServer({
-      config: { ...configOf([]), ...options },
-      ports: { clock, random, disk, log, metrics: unreadMetrics },
-      log: { ...log, setLevel() {} },
-      metrics: unreadMetrics,
-      runtime: "",
-      onFatal,
-      place: {
-        peers,
-        connectionClock: clock,
-        openBackend,
-        walTuning,
-        adaptPorts: ({ dns: _realDns, ...real }) => {
-          const ports = {
-            ...real,
-            backup: { store: connect(), intervalMs, uploader: `${this.name}/${host.name}`, ...this.schedule },
-            replicaSource: this.isReplica ? { open: async () => connect(), timeline: undefined } : undefined,
-          };
-          return mutation?.ports?.(ports) ?? ports;
-        },
-        onMember: (member) => {
-          process.member = member;
-          mutation?.member?.(member);
-        },
+    return new ServerProcess(world, {
+      ...this.#storagePorts(host),
+      config: { ...raftConfig, ...this.#options(host) },
+      clock,
+      log,
+      origin: () => ({ network, data: host }),
+      connect: () => ({ peers: { ...noPeers, client: network.client, openNetwork } }),
+      adaptPorts: (real) => {
+        const ports = {
+          ...real,
+          backup: { store: openArchive(), intervalMs, uploader: `${this.name}/${host.name}`, ...this.schedule },
+          replicaSource: this.isReplica ? { open: async () => openArchive(), timeline: undefined } : undefined,
+        };
+        return world.mutation?.ports?.(ports) ?? ports;
+      },
+      onMember: (member) => world.mutation?.member?.(member),
+      onError: (error) => complain(describeError(error)),
+      onExit: (reason) => {
+        if (reason === "removed") complain("it was removed, although nobody asked for that");
       },
     });
   }
 
   /** Kills a host's process, like SIGKILL. */
   kill(host: Host): void {
-    const { clock, memberId } = host.process ?? {};
-    clock?.end();
-    if (memberId !== undefined) this.#network.leave(memberId);
+    host.process?.end();
     Object.assign(host, { process: undefined, disk: host.disk.killProcess(), store: host.store.copy() });
   }
 
   /** Shuts a host down gracefully. */
   async stop(host: Host): Promise<void> {
-    await host.process?.member?.stop();
+    await host.process?.shutDown();
     this.kill(host);
   }
 
@@ -222,13 +188,13 @@ export class Site {
     });
   }
 
-  #connect(host: Host, clock: LifeClock): MemoryObjectStore {
+  #connect(host: Host, clock: ProcessClock): MemoryObjectStore {
     const { archive, random } = this.#world;
     const store = archive.connect();
     const travel = async () => {
       // Most requests take no simulated time, so that a sequence of requests usually completes within one step of the
       // clock.
-      if (clock.isOver || random.below(8) === 0) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
+      if (clock.dead || random.below(8) === 0) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
       if (host.isCutOffFromArchive) throw new ObjectStoreError("unavailable", "the destination is down");
     };
     store.readKeys = () => host.keys;

@@ -21,16 +21,15 @@ import {
 } from "@etcd-ts/proto";
 import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
-import { describeError, reportAssertions } from "../../checks/bugs.ts";
-import { Excuses } from "../../checks/excuses.ts";
-import { ClusterInvariants } from "../../checks/invariants/cluster-invariants.ts";
+import { describeError } from "../../checks/bugs.ts";
+import type { Excuses } from "../../checks/excuses.ts";
 import { isUnavailable } from "../../checks/v3/outcome.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { JournalSimulation } from "../../cluster/journal-simulation.ts";
 import { memberOptions } from "../../cluster/member-options.ts";
 import { Network } from "../../cluster/network.ts";
 import { type Mutation, SimulatedHost } from "../../cluster/simulated-host.ts";
 import { WitnessSimulation } from "../../cluster/witness-simulation.ts";
-import { World } from "../../cluster/world.ts";
 import { leavesQuorum, waitsForWitness, witnessPartition } from "../../faults/witness-partition.ts";
 import { witnessHosts } from "../../faults/witness-plan.ts";
 import { forwarding, withFiles } from "../../host/forwarding.ts";
@@ -89,26 +88,9 @@ export function simulateBystanders(plan: BystanderPlan, excuses?: Excuses): Prom
   return new BystanderSimulation(plan).run(excuses);
 }
 
-/** Runs the schedules of `npm run suite -- sim --bystander`, and returns the exit code. */
-export async function runBystanderSeeds(
-  { seed: first, seeds, witness }: { seed: number; seeds: number; witness: boolean },
-  print: (line: string) => void,
-): Promise<number> {
-  const excuses = new Excuses();
-  let passed = 0;
-  for (let seed = first; seed < first + seeds; seed++) {
-    const complaint = await simulateBystanders({ seed, witness }, excuses);
-    if (complaint === undefined) passed++;
-    else print(`npm run suite -- sim --bystander${witness ? " --witness" : ""} --seed ${seed} failed ${complaint}`);
-  }
-  print(`${passed} of ${seeds} schedules passed`);
-  print(excuses.summary());
-  return passed === seeds ? 0 : 1;
-}
-
 class BystanderSimulation {
   readonly #plan: BystanderPlan;
-  readonly #world = new World();
+  readonly #world: Cluster = new Cluster((text) => this.#complain(text));
   readonly #random: SeededRandom;
   readonly #network: Network;
   readonly #hosts: SimulatedHost[];
@@ -134,8 +116,6 @@ class BystanderSimulation {
     this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed }) : undefined;
     const journal = seed % 5 === 0 && plan.witness !== true ? new JournalSimulation({ ...around, seed }) : undefined;
     journal?.heal();
-    const observed = { ...around, network: this.#network, witness: this.#witness, isOnJournal: journal !== undefined };
-    const invariants = new ClusterInvariants(observed);
     this.#hosts = Array.from({ length: cluster.bootstrapMembers }, (_, index) => {
       const own: Mutation = {
         ...mutation,
@@ -149,18 +129,12 @@ class BystanderSimulation {
         options: { ...memberOptions(cluster, index), walTuning: { segmentSizeBytes: 256 * 1024 } },
         v2Dialect: "3.4",
         mutation: this.#witness?.connecting(index, own) ?? own,
-        observers: [invariants.observerOf(index)],
         journal,
-        onServing() {},
-        onEnd() {},
-        onRemoved: () => this.#complain(`member ${index} was removed`),
-        onComplaint: (text) => this.#complain(text),
       });
     });
   }
 
   async run(excuses: Excuses | undefined): Promise<string | undefined> {
-    reportAssertions((text) => this.#complain(text));
     await this.#runSchedule().catch((error) => this.#complain(describeError(error)));
 
     excuses?.add(this.#world.excuses.counts);

@@ -2,10 +2,11 @@
  * Tests cloned and reverted disks, duplicate clusters and replaced machines, with the operations model's real peer
  * transport.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestRejoin } from "@etcd-ts/server/testing";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
 

@@ -1,4 +1,4 @@
-/** One machine of the joining model: a volume and a server process of the operations model, without a supervisor. */
+/** One machine of the joining model: a volume and a server process, without a supervisor. */
 
 import type { Logger, Member, MemberPorts, PeerIdentity } from "@etcd-ts/server";
 import {
@@ -9,18 +9,18 @@ import {
   requestRecovery,
   type ServerConfig,
 } from "@etcd-ts/server/testing";
-import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../../checks/bugs.ts";
-import type { Excuse, Excuses } from "../../checks/excuses.ts";
+import { bugReportingLogger, describeError, logHandlerErrors } from "../../checks/bugs.ts";
+import type { Excuse } from "../../checks/excuses.ts";
 import { hostOf } from "../../cluster/link-network.ts";
+import { type Infrastructure, startNetworkedProcess } from "../../cluster/networked-process.ts";
+import { configOf, dataDir } from "../../host/config-of.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
-import { type Infrastructure, ServerProcess } from "../../host/server-process.ts";
-import { dataDir, Volume } from "../../host/volume.ts";
+import type { ServerProcess } from "../../host/server-process.ts";
+import { Volume } from "../../host/volume.ts";
 import { toolPortsOf } from "../operations/recover-tool.ts";
 
 /** The simulated environment that all hosts share, and the callbacks through which they report events. */
 export interface HostSurroundings extends Infrastructure {
-  readonly complaints: string[];
-  readonly excuses: Excuses;
   /** Returns whether the next message is lost. */
   loses(): boolean;
   optionsOf(host: JoiningHost): Partial<ServerConfig>;
@@ -77,29 +77,28 @@ export class JoiningHost {
     if (this.process !== undefined) return;
     const world = this.#world;
     const { name, url, host, volume } = this;
-    const { clock, random, network, storage } = world;
-
-    const onExit = (error?: Error) => {
-      if (this.disk.isOff && !isBug(error)) return;
-      if (error === undefined) return this.kill();
-
-      if (this.member === undefined && world.excuses.accept(error, refusals)) this.refusal = error.message;
-      else world.complaints.push(`${name} failed: ${describeError(error)}`);
-      this.kill();
-    };
-
     const argv = [
       `--name=${name}`,
-      `--data-dir=${dataDir}`,
       `--initial-advertise-peer-urls=${url}`,
       `--advertise-client-urls=http://${host}:2379`,
       `--join=${url}`,
     ];
-    const settings = { ...world.optionsOf(this), ...this.options };
-    this.process = new ServerProcess(
-      { clock, random, network, storage, mutation: this.#probes() },
-      { host, volume, argv, settings, log: this.#logger(), onExit },
-    );
+
+    this.process = startNetworkedProcess(world, {
+      host,
+      volume,
+      config: { ...configOf(argv), ...world.optionsOf(this), ...this.options },
+      log: this.#logger(),
+      mutation: this.#probes(),
+      onError: (error) => {
+        if (this.member !== undefined || !world.excuses.accept(error, refusals))
+          return world.complain(`${name} failed: ${describeError(error)}`);
+
+        this.refusal = error.message;
+        this.kill();
+      },
+      onExit: () => this.kill({ isPowerCut: this.disk.isOff }),
+    });
   }
 
   /** Ends the process at once. A power cut also loses what was not fsynced. */

@@ -5,16 +5,8 @@
 
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member, PeerIdentity } from "@etcd-ts/server";
-import {
-  FakeClock,
-  formatId,
-  isFailure,
-  type LogFields,
-  SeededRandom,
-  type ServerConfig,
-} from "@etcd-ts/server/testing";
-import { reportAssertions } from "../../checks/bugs.ts";
-import { Excuses } from "../../checks/excuses.ts";
+import { formatId, isFailure, type LogFields, SeededRandom, type ServerConfig } from "@etcd-ts/server/testing";
+import { Cluster } from "../../cluster/cluster.ts";
 import { LinkNetwork } from "../../cluster/link-network.ts";
 import { SharedStorage } from "../../cluster/shared-storage.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
@@ -28,15 +20,12 @@ const noticeMs = 4_000;
 const text = (value: string) => new TextEncoder().encode(value);
 
 /** A set of hosts that all list each other in `--join`. `complaints` collects the violations. */
-export class JoiningWorld implements HostSurroundings {
-  readonly clock = new FakeClock();
+export class JoiningWorld extends Cluster implements HostSurroundings {
   readonly random: SeededRandom;
   readonly network = new LinkNetwork(this.clock);
   readonly storage = new SharedStorage(this.network);
   /** The share of messages that are lost. While it is not 0, some requests are slow too. */
   lossPerMille = 0;
-  readonly complaints: string[] = [];
-  readonly excuses = new Excuses();
   mutation: ProcessMutation | undefined;
   /** The hosts that every other host lists in its `--join` flag. */
   readonly hosts: JoiningHost[] = [];
@@ -65,7 +54,7 @@ export class JoiningWorld implements HostSurroundings {
   #writeCount = 0;
 
   constructor(seed: number) {
-    reportAssertions((text) => this.complaints.push(text));
+    super();
     this.random = new SeededRandom(seed);
     this.network.nextDelayMs = () => {
       if (this.loses()) return Number.POSITIVE_INFINITY;
@@ -161,8 +150,7 @@ export class JoiningWorld implements HostSurroundings {
     for (let leftMs = limitMs; leftMs > 0 && this.complaints.length === 0 && !condition(); leftMs -= stepMs) {
       this.onStep();
       if (this.clock.nowMs() % 500 === 0) this.#observe();
-      this.clock.advance(stepMs);
-      for (let hop = 0; hop < hopsMax; hop++) await undefined;
+      await this.leap(stepMs, hopsMax);
     }
     return condition();
   }

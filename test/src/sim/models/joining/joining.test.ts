@@ -1,7 +1,8 @@
 /** Scripted scenarios of bootstrapping, joining and quorum recovery, on the hosts of the joining model. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import type { JoiningHost } from "./joining-host.ts";
 import { JoiningWorld } from "./joining-world.ts";
 

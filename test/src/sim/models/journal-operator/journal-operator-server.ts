@@ -4,7 +4,7 @@
  */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
-import type { Member, MemberOptions } from "@etcd-ts/server";
+import type { Member } from "@etcd-ts/server";
 import {
   FakeDisk,
   type JournalDatabase,
@@ -15,24 +15,21 @@ import {
   MemoryJournal,
   noPeers,
   openSha256,
-  runServer,
   type SeededRandom,
-  startServer,
-  unreadMetrics,
 } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError } from "../../checks/bugs.ts";
 import type { Excuse } from "../../checks/excuses.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
 import { memberOptions } from "../../cluster/member-options.ts";
 import type { World } from "../../cluster/world.ts";
+import { dataDir, journalConfig, type Settings } from "../../host/config-of.ts";
 import { ProcessClock } from "../../host/process-clock.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
-import { configOf } from "../../host/server-process.ts";
+import { ServerProcess } from "../../host/server-process.ts";
 
-const baseOptions = memberOptions({ bootstrapMembers: 1, snapshotCount: 60, tickAdvance: true, preVote: true }, 0);
-const { dataDir } = baseOptions;
 const baseConfig = {
-  ...configOf(["--journal-url=postgres://simulated", "--journal-checkpoint-interval=0s"]),
-  ...baseOptions,
+  ...journalConfig,
+  ...memberOptions({ bootstrapMembers: 1, snapshotCount: 60, tickAdvance: true, preVote: true }, 0),
 };
 const identityPath = `${dataDir}/member/journal`;
 const allKeys = RangeRequest.create({
@@ -45,7 +42,7 @@ const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
  * Time after connecting from which a server must keep running if a copy of it starts. It is two election timeouts, plus
  * time to register.
  */
-const establishedAfterMs = 2 * baseOptions.electionMs + 100;
+const establishedAfterMs = 2 * baseConfig.electionMs + 100;
 
 const strayExit: Excuse = { name: "exit of a copied or misdirected server", errorClass: JournalError };
 const rewindExit: Excuse = { name: "exit after a rewind", errorClass: JournalError, message: /lost entries/ };
@@ -66,14 +63,14 @@ const tieExit: Excuse = {
 
 /** A deliberate defect of every server, which the model must report. */
 export interface JournalMutation extends ProcessMutation {
-  readonly options?: Partial<MemberOptions>;
+  readonly options?: Settings;
   /** Returns the methods to override in the `JournalDatabase` of one process. */
   database?(database: JournalDatabase): Partial<JournalDatabase>;
 }
 
 /** The time, randomness and databases that all servers of one schedule share. */
 export interface Surroundings {
-  readonly world: World;
+  readonly world: Cluster;
   readonly random: SeededRandom;
   readonly sites: readonly Site[];
   readonly mutation: JournalMutation | undefined;
@@ -114,10 +111,7 @@ export class OperatedServer {
   isStray = false;
   /** The settings of an embedded server. Without them it keeps no timers, like any server of release 1.3. */
   embedded: { readonly acceptsLoss: boolean } | undefined;
-  /** The server, once it accepts clients. */
-  running: { stop(graceMs: number): Promise<void> } | undefined;
-  clock: ProcessClock | undefined;
-  member: Member | undefined;
+  process: ServerProcess | undefined;
   readonly #around: Surroundings;
   /** The server from which this server's data directory was copied, if any. */
   #original: OperatedServer | undefined;
@@ -133,6 +127,19 @@ export class OperatedServer {
     this.name = name;
     this.site = site;
     this.#disk = new FakeDisk({ random: around.random });
+  }
+
+  get clock(): ProcessClock | undefined {
+    return this.process?.clock;
+  }
+
+  get member(): Member | undefined {
+    return this.process?.member;
+  }
+
+  /** Whether the server has completed its start. */
+  get isReady(): boolean {
+    return this.process?.isReady === true;
   }
 
   get isServing(): boolean {
@@ -151,62 +158,42 @@ export class OperatedServer {
   start(initialClusterState: "new" | "existing" = "existing"): void {
     this.kill();
     const { world, random, mutation, complain } = this.#around;
-    const clock = new ProcessClock(world.clock, () => {});
-    this.clock = clock;
+    const clock = new ProcessClock(world.clock);
     this.#hasMetCopy = false;
     this.#connectedMs = undefined;
 
     const log = bugReportingLogger((text) => {
       if (!clock.dead) complain(text);
     });
-    const onFatal = (error: Error) => {
-      if (clock.dead) return;
-      if (!world.excuses.accept(error, this.#excuses()))
-        complain(`server ${this.name} has exited: ${describeError(error)}`);
-      this.kill();
-    };
-
     const store = this.#store;
-    const openBackend = () => new MemoryBackend({ disk: store });
-    const start = () => {
-      const connected = this.#connect(clock);
-      const database = { ...connected, ...mutation?.database?.(connected) };
-      this.member = undefined;
-      this.running = undefined;
 
-      return startServer({
-        config: { ...baseConfig, name: this.name, initialClusterState, ...mutation?.options },
-        ports: { clock, random, log, disk: this.#disk, metrics: unreadMetrics },
-        log: { ...log, setLevel() {} },
-        metrics: unreadMetrics,
-        runtime: "",
-        onFatal,
-        place: {
-          peers: noPeers,
-          connectionClock: clock,
-          openBackend,
-          journal: { database, embedded: this.embedded && { ...this.embedded, warn() {} } },
-          adaptPorts: ({ dns: _realDns, ...ports }) => mutation?.ports?.(ports) ?? ports,
-          onMember: (member) => {
-            if (clock.dead) return;
-            this.member = member;
-            mutation?.member?.(member);
-          },
-        },
-      });
-    };
-
-    runServer(start, (server) => {
-      if (!clock.dead) this.running = server;
-    }).catch(onFatal);
+    this.process = new ServerProcess(world, {
+      config: { ...baseConfig, name: this.name, initialClusterState, ...mutation?.options },
+      clock,
+      random,
+      log,
+      disk: this.#disk,
+      openBackend: () => new MemoryBackend({ disk: store }),
+      origin: () => ({ network: this.site, data: this }),
+      connect: () => {
+        const connected = this.#connect(clock);
+        const database = { ...connected, ...mutation?.database?.(connected) };
+        return { peers: noPeers, journal: { database, embedded: this.embedded && { ...this.embedded, warn() {} } } };
+      },
+      adaptPorts: (ports) => mutation?.ports?.(ports) ?? ports,
+      onMember: (member) => mutation?.member?.(member),
+      onError: (error) => {
+        if (!world.excuses.accept(error, this.#excuses()))
+          complain(`server ${this.name} has exited: ${describeError(error)}`);
+      },
+      onExit: () => this.kill(),
+    });
   }
 
   kill(): void {
-    if (this.clock === undefined) return;
-    this.clock.kill();
-    this.clock = undefined;
-    this.member = undefined;
-    this.running = undefined;
+    if (this.process === undefined) return;
+    this.process.end();
+    this.process = undefined;
     this.#disk = this.#disk.killProcess();
     this.#store = this.#store.copy();
   }

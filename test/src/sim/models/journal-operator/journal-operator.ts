@@ -5,12 +5,10 @@
  */
 
 import { SeededRandom } from "@etcd-ts/server/testing";
-import { describeError, reportAssertions } from "../../checks/bugs.ts";
-import { Excuses } from "../../checks/excuses.ts";
-import { World } from "../../cluster/world.ts";
+import { describeError } from "../../checks/bugs.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { expiredAfterMs, OperatorChecks, type OperatorReport, writableAfterMs } from "./journal-operator-checks.ts";
 import { type JournalMutation, OperatedServer, Site, type Surroundings } from "./journal-operator-server.ts";
-import { runJournalService } from "./journal-service.ts";
 
 const stepCount = 7;
 const pausesMs = [100, 700, writableAfterMs, writableAfterMs, expiredAfterMs];
@@ -21,8 +19,8 @@ const pausesMs = [100, 700, writableAfterMs, writableAfterMs, expiredAfterMs];
  */
 class Schedule {
   readonly #steps: string[] = [];
-  readonly #violations: string[] = [];
-  readonly #world = new World();
+  readonly #world = new Cluster();
+  readonly #violations = this.#world.complaints;
   readonly #random: SeededRandom;
   readonly #production = new Site("production", this.#world);
   readonly #staging = new Site("staging", this.#world);
@@ -51,7 +49,6 @@ class Schedule {
   }
 
   async run(): Promise<OperatorReport> {
-    reportAssertions((text) => this.#violations.push(text));
     await this.#runSteps().catch((error) => this.#violations.push(describeError(error)));
     return { steps: this.#steps, violations: this.#violations, excused: this.#world.excuses.counts };
   }
@@ -252,28 +249,4 @@ class Schedule {
 /** Runs the schedule of one seed, up to the first step that violates an invariant. */
 export function runJournalOperator(seed: number, mutation?: JournalMutation): Promise<OperatorReport> {
   return new Schedule(seed, mutation).run();
-}
-
-/**
- * Runs a range of seeds of this model and of the service model, and prints each failing seed. For a single seed it also
- * prints the steps. Returns the exit code.
- */
-export async function runJournalOperatorSeeds(
-  { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
-  print: (line: string) => void,
-): Promise<number> {
-  const excuses = new Excuses();
-  let failedCount = 0;
-  for (let seed = first; seed < first + seeds; seed++) {
-    const reports = [await runJournalOperator(seed), await runJournalService(seed)];
-    const violations = reports.flatMap((report) => report.violations);
-    for (const { excused } of reports) excuses.add(excused);
-    if (seeds === 1) for (const step of reports.flatMap(({ steps }) => steps)) print(step);
-    if (violations.length === 0) continue;
-    failedCount++;
-    print(`npm run suite -- sim --journal-operator --seed ${seed} fails: ${violations[0]}`);
-  }
-  print(`${seeds - failedCount} of ${seeds} schedules passed`);
-  print(excuses.summary());
-  return failedCount === 0 ? 0 : 1;
 }

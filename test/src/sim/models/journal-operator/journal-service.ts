@@ -5,10 +5,11 @@
  * Invariants: a lease never ends before its TTL, and an instance that starts alone after the TTL does not find it; the
  * service survives every failover that loses no change, and with `acceptsLoss` all others; no revision repeats.
  */
+
 import { LeaseGrantRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
 import { SeededRandom } from "@etcd-ts/server/testing";
-import { describeError, reportAssertions } from "../../checks/bugs.ts";
-import { World } from "../../cluster/world.ts";
+import { describeError } from "../../checks/bugs.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import type { OperatorReport } from "./journal-operator-checks.ts";
 import { type JournalMutation, OperatedServer, Site } from "./journal-operator-server.ts";
 
@@ -25,8 +26,8 @@ const options = {
 
 class Schedule {
   readonly #steps: string[] = [];
-  readonly #violations: string[] = [];
-  readonly #world = new World();
+  readonly #world = new Cluster();
+  readonly #violations = this.#world.complaints;
   readonly #site = new Site("production", this.#world);
   readonly #random: SeededRandom;
   readonly #servers: readonly OperatedServer[];
@@ -48,7 +49,6 @@ class Schedule {
   }
 
   async run(): Promise<OperatorReport> {
-    reportAssertions((text) => this.#violations.push(text));
     await this.#runSteps().catch((error) => this.#violations.push(describeError(error)));
     return { steps: this.#steps, violations: this.#violations, excused: this.#world.excuses.counts };
   }
@@ -113,11 +113,11 @@ class Schedule {
     server.embedded = hasTimers || this.#acceptsLoss ? { acceptsLoss: this.#acceptsLoss } : undefined;
     this.#record(`start ${server.name} with ${JSON.stringify(server.embedded)}`);
     server.start("new");
-    await this.#until(`${server.name} serves`, () => server.running !== undefined);
+    await this.#until(`${server.name} serves`, () => server.isReady);
   }
 
   async #stop(servers: readonly OperatedServer[]): Promise<void> {
-    await this.#call((done) => Promise.all(servers.map(async ({ running }) => running?.stop(0))).then(done));
+    await this.#call((done) => Promise.all(servers.map(async ({ process }) => process?.shutDown())).then(done));
     for (const server of servers) server.kill();
   }
 
@@ -180,14 +180,14 @@ class Schedule {
     Object.assign(journal, { tables, origin: { ...journal.origin, timeline: journal.origin.timeline + 1 } });
     await this.#pass(1_000);
 
-    const isBack = ({ clock, running, isServing }: OperatedServer) => !clock || (running !== undefined && isServing);
+    const isBack = ({ clock, isReady, isServing }: OperatedServer) => !clock || (isReady && isServing);
     await this.#until("all instances serve again", () => this.#servers.every(isBack));
     await this.#pass(this.#pick([0, ttlMs / 2]));
   }
 
   async #checkData(): Promise<void> {
     await this.#pass(20);
-    for (const { name, member, keys } of this.#servers.filter(({ running }) => running !== undefined)) {
+    for (const { name, member, keys } of this.#servers.filter(({ isReady }) => isReady)) {
       const missing = this.#acknowledged.find((key) => !keys.includes(key));
       if (missing !== undefined) this.#violations.push(`${name} serves without the acknowledged ${missing}`);
 

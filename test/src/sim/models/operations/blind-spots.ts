@@ -4,7 +4,8 @@
  * writes was reachable.
  */
 
-import { dataDir, type Volume } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
+import type { Volume } from "../../host/volume.ts";
 import type { Machine } from "./machine.ts";
 import { historyOf, keyOf, type OperationsWorld } from "./operations-world.ts";
 

@@ -2,8 +2,9 @@
  * Runs the `etcdutl` commands that can discard data on a simulated machine. Each function records in the `Ledger` the
  * data loss that its command reports.
  */
+
 import { type RecoveryResult, requestRecovery, requestRejoin } from "@etcd-ts/server/testing";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "./machine.ts";
 import { historyOf, keyOf, type OperationsWorld } from "./operations-world.ts";
 import { runRecover, toolPortsOf } from "./recover-tool.ts";

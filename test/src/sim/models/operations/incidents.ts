@@ -3,9 +3,10 @@
  * accumulate. An incident is skipped if the cluster lacks the feature that it needs, or in states in which no software
  * could handle it safely.
  */
+
 import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../../checks/excuses.ts";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import { canTell, excuseLaterFork, revert } from "./blind-spots.ts";
 import { checkBackup, checkDoctor, checkOk } from "./check-doctor.ts";
 import { recoverQuorum } from "./etcdutl.ts";
@@ -262,6 +263,7 @@ async function copyWitness(world: OperationsWorld, machine: Machine): Promise<vo
 async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.hasWitness) return;
   excuseLaterFork(world, "two leaders through a witness that was copied just before a partition");
+  world.invariants.witnessCopied();
   world.storage.mountCopy(machine.host);
   partition(world, machine);
 

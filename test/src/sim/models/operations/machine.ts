@@ -2,17 +2,18 @@
  * A machine of the operations model: an address, a volume, flags, and a supervisor that restarts `etcd` whenever it
  * exits.
  */
+
 import type { Logger, Member } from "@etcd-ts/server";
 import type { LogFields } from "@etcd-ts/server/testing";
-import { bugReportingLogger, describeError, isBug } from "../../checks/bugs.ts";
-import type { Excuse, Excuses } from "../../checks/excuses.ts";
-import { type Infrastructure, ServerProcess } from "../../host/server-process.ts";
-import { dataDir, Volume } from "../../host/volume.ts";
+import { bugReportingLogger, describeError } from "../../checks/bugs.ts";
+import type { Excuse } from "../../checks/excuses.ts";
+import { type Infrastructure, startNetworkedProcess } from "../../cluster/networked-process.ts";
+import { configOf } from "../../host/config-of.ts";
+import type { ServerProcess } from "../../host/server-process.ts";
+import { Volume } from "../../host/volume.ts";
 
 /** The parts of the simulation that a `Machine` uses. */
 export interface Surroundings extends Infrastructure {
-  readonly excuses: Excuses;
-  complain(text: string): void;
   note(message: string, fields?: LogFields): void;
 }
 
@@ -98,6 +99,7 @@ export class Machine {
 
   /** Shuts the member down gracefully, and keeps it down until `start`. Kills it if that takes too long. */
   async shutDown(): Promise<void> {
+    this.#isSupervised = false;
     await Promise.race([
       this.process?.shutDown(),
       new Promise<void>((resolve) => this.#world.clock.setTimer(shutdownMsMax, resolve)),
@@ -126,22 +128,28 @@ export class Machine {
     this.#startFlags = this.flags();
     const argv = [
       `--name=${name}`,
-      `--data-dir=${dataDir}`,
       `--initial-advertise-peer-urls=${this.peerUrl}`,
       `--advertise-client-urls=${this.clientUrl}`,
       ...this.#startFlags,
     ];
 
-    const onExit = (error?: Error) => {
-      if (volume.disk.isOff && !isBug(error)) return this.crash({ isPowerCut: true });
-
-      world.note(`${name}@${host} exits`, { error: error?.message });
-      if (error !== undefined && !world.excuses.accept(error, this.expectedExits))
-        world.complain(`${name} failed: ${describeError(error)}`);
-      this.#hasExited = true;
-      this.crash();
-    };
-    this.process = new ServerProcess(world, { host, volume, argv, log: this.#logger(), onExit });
+    this.process = startNetworkedProcess(world, {
+      host,
+      volume,
+      config: configOf(argv),
+      log: this.#logger(),
+      mutation: world.mutation,
+      onError: (error) => {
+        world.note(`${name}@${host} exits`, { error: error.message });
+        if (!world.excuses.accept(error, this.expectedExits)) world.complain(`${name} failed: ${describeError(error)}`);
+      },
+      onExit: (reason) => {
+        const isPowerCut = volume.disk.isOff;
+        world.note(`${name}@${host} has exited`, { reason });
+        this.#hasExited ||= reason !== "stopped" && !isPowerCut;
+        this.crash({ isPowerCut });
+      },
+    });
   }
 
   #logger(): Logger {

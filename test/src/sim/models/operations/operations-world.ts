@@ -2,13 +2,13 @@
  * The state of one run of the operations model: the production cluster with its features, the other machines on its
  * network, the clock, and a client that writes.
  */
+
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { formatId, isFailure, type LogFields, SeededRandom } from "@etcd-ts/server/testing";
-import { reportAssertions } from "../../checks/bugs.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { hostOf, LinkNetwork } from "../../cluster/link-network.ts";
 import { backupUrl, SharedStorage, witnessUrl } from "../../cluster/shared-storage.ts";
-import { World } from "../../cluster/world.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
 import { type History, Ledger } from "./ledger.ts";
 import { Machine, type Surroundings } from "./machine.ts";
@@ -49,12 +49,11 @@ export function historyOf({ store }: Pick<Member, "store">): History {
 }
 
 /** The machines and their surroundings. `complaints` collects the violations. */
-export class OperationsWorld extends World implements Surroundings {
+export class OperationsWorld extends Cluster implements Surroundings {
   readonly random: SeededRandom;
   readonly features: Features;
   readonly network = new LinkNetwork(this.clock);
   readonly storage = new SharedStorage(this.network);
-  readonly complaints: string[] = [];
   readonly ledger = new Ledger((complaint) => this.complain(complaint), this.excuses);
   /** The machines of the production cluster. Clients use them as endpoints. */
   readonly machines: Machine[] = [];
@@ -74,7 +73,6 @@ export class OperationsWorld extends World implements Surroundings {
 
   constructor(seed: number, features: Partial<Features> = {}) {
     super();
-    reportAssertions((complaint) => this.complain(complaint));
     this.random = new SeededRandom(seed);
 
     const size = this.pick([2, 2, 2, 2, 3, 3, 3, 3, 4, 5]);
@@ -142,9 +140,9 @@ export class OperationsWorld extends World implements Surroundings {
     return this.random.below(count) === 0;
   }
 
-  complain(complaint: string): void {
+  override complain(complaint: string): void {
     this.note(`VIOLATION ${complaint}`);
-    this.complaints.push(complaint);
+    super.complain(complaint);
   }
 
   /** Counts an event for the summary of a run. */
@@ -195,7 +193,7 @@ export class OperationsWorld extends World implements Surroundings {
     const write = this.ledger.nextWrite();
     const request = PutRequest.create({ key: text(keyOf(write)), value: Uint8Array.of(write >> 8, write) });
     member.propose("put", PutRequest.encode(request), (error) => {
-      if (error !== undefined || process.clock.isOver) return;
+      if (error !== undefined || process.clock.dead) return;
       const index = member.appliedIndex + 1;
       this.note(`${name} acknowledges write ${write}`, { index });
       this.ledger.acknowledge({ write, index, history: historyOf(member), name, volume, process: member });

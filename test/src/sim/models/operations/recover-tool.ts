@@ -3,8 +3,8 @@
 import { silentLogger } from "@etcd-ts/server";
 import { chooseInDirectory, type OfflinePorts } from "@etcd-ts/server/node";
 import { type Keep, RecordedMetrics } from "@etcd-ts/server/testing";
-import type { Infrastructure } from "../../host/server-process.ts";
-import { dataDir } from "../../host/volume.ts";
+import type { Infrastructure } from "../../cluster/networked-process.ts";
+import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
 

@@ -3,10 +3,11 @@
  * command and refers to a procedure in the manual, the operator follows that procedure, and the run counts it as an
  * excuse (a tolerated failure).
  */
+
 import type { Diagnosis, Member } from "@etcd-ts/server";
 import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import { checkBackup, checkDoctor } from "./check-doctor.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";

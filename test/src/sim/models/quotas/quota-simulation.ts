@@ -12,12 +12,12 @@
 import { Compare, KeyValue, type MethodInfo, RangeRequest, RequestOp, services, type TxnRequest } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
-import { describeError, reportAssertions } from "../../checks/bugs.ts";
-import { type ExcuseCounts, Excuses } from "../../checks/excuses.ts";
+import { describeError } from "../../checks/bugs.ts";
+import type { ExcuseCounts } from "../../checks/excuses.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { memberOptions } from "../../cluster/member-options.ts";
 import { Network } from "../../cluster/network.ts";
 import { type Mutation, SimulatedHost } from "../../cluster/simulated-host.ts";
-import { World } from "../../cluster/world.ts";
 import type { Answer } from "../../host/local-calls.ts";
 import { bytesOf } from "../../load/build-request.ts";
 
@@ -47,32 +47,8 @@ export function simulateQuotas(seed: number, seconds: number, mutation?: Mutatio
   return new QuotaSimulation(seed, mutation).run(seconds * 1000);
 }
 
-/** Runs the schedules of `npm run suite -- sim --quotas`, and returns the exit code. */
-export async function runQuotaSeeds(
-  { seed: first, seeds, seconds }: { seed: number; seeds: number; seconds: number },
-  print: (line: string) => void,
-): Promise<number> {
-  const totals = { accepted: 0, rejected: 0, snapshots: 0, lives: 0 };
-  const excuses = new Excuses();
-  for (let seed = first; seed < first + seeds; seed++) {
-    const outcome = await simulateQuotas(seed, seconds);
-    if (outcome.complaints.length > 0) {
-      print(`seed ${seed} failed: ${outcome.complaints[0]}`);
-      print(`repeat with: npm run suite -- sim --quotas --seed ${seed} --seconds ${seconds}`);
-      return 1;
-    }
-    excuses.add(outcome.excused);
-    for (const name of ["accepted", "rejected", "snapshots", "lives"] as const) totals[name] += outcome[name];
-  }
-  const { accepted, rejected, snapshots, lives } = totals;
-  print(`${seeds} schedules of ${seconds} s passed: ${accepted} writes accepted, ${rejected} rejected by a quota,`);
-  print(`${lives} member starts, ${snapshots} snapshots installed`);
-  print(excuses.summary());
-  return 0;
-}
-
 class QuotaSimulation {
-  readonly #world = new World();
+  readonly #world: Cluster = new Cluster((text) => this.#complain(text));
   readonly #random: SeededRandom;
   readonly #network: Network;
   readonly #hosts: SimulatedHost[];
@@ -105,16 +81,11 @@ class QuotaSimulation {
         options: memberOptions(plan, index),
         v2Dialect: "3.4",
         mutation: { ...mutation, member },
-        onServing() {},
-        onEnd() {},
-        onRemoved: () => this.#complain(`member ${index} was removed`),
-        onComplaint: (text) => this.#complain(text),
       });
     });
   }
 
   async run(durationMs: number): Promise<QuotaOutcome> {
-    reportAssertions((text) => this.#complain(text));
     await this.#runSchedule(durationMs).catch((error) => this.#complain(describeError(error)));
     return this.#outcome;
   }

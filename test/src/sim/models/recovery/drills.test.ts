@@ -1,10 +1,11 @@
 /**
  * Tests that a recovery drill on a copy leaves the original cluster alone, and that a real recovery on a copy does not.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backupUrl, witnessUrl } from "../../cluster/shared-storage.ts";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { copyOn, degradedPair, forcedCopy, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
 

@@ -1,8 +1,9 @@
 /** Tests that the fence of a quorum recovery keeps the old members from serving. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DiskError } from "@etcd-ts/server/testing";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 import { allWait, degradedPair, forcedCopy, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
 

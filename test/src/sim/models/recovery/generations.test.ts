@@ -1,8 +1,9 @@
 /** Tests quorum recovery requests, and what happens to the other members after one member is recovered. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestRejoin, WalFailedError } from "@etcd-ts/server/testing";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 
 const requestPath = `${dataDir}/member/RECOVER_QUORUM`;

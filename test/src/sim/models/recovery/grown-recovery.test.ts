@@ -1,8 +1,9 @@
 /** Tests that a recovered cluster which has gained voters still stops when an operator chooses another history. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatId, requestRejoin } from "@etcd-ts/server/testing";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import {

@@ -1,8 +1,9 @@
 /** Tests how an operator keeps the old members' history in spite of a fence, and what happens to the survivor then. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestRejoin } from "@etcd-ts/server/testing";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { addForceFlag } from "./recovery-site.ts";

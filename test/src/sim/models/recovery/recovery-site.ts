@@ -2,6 +2,7 @@
  * A cluster on the machines of the operations model, for scripted recoveries. It has no writes other than those of the
  * script.
  */
+
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import {
@@ -13,7 +14,7 @@ import {
   requestRecovery,
 } from "@etcd-ts/server/testing";
 import { bugReportingLogger } from "../../checks/bugs.ts";
-import { dataDir } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
 import { runRecover, toolPortsOf } from "../operations/recover-tool.ts";

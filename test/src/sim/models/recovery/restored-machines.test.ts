@@ -1,8 +1,10 @@
 /** Tests machines that return from their own backups, and waits that end once nothing is left to choose. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { standingOf } from "@etcd-ts/server/testing";
-import { dataDir, Volume } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
+import { Volume } from "../../host/volume.ts";
 import type { Machine } from "../operations/machine.ts";
 import { type CopyMethod, copyMachine } from "../operations/machine-backups.ts";
 import type { Features } from "../operations/operations-world.ts";

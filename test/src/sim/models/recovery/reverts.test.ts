@@ -92,6 +92,7 @@ for (const [way, writeCount] of [
 
 test("if a copied witness has led to two leaders, one of them stops and keeps its writes when the partition heals", async () => {
   const { site, leader, follower } = await RecoverySite.start({ size: 2, hasWitness: true, joins: false });
+  site.world.invariants.witnessCopied();
   site.world.storage.mountCopy(follower.host);
   site.isolate(follower);
   await site.until(() => site.world.leaders.length === 2);

@@ -1,6 +1,8 @@
 /** Builds the clusters, images and copies for the scenarios with a witness. */
+
 import { requestRejoin } from "@etcd-ts/server/testing";
-import { dataDir, type Volume } from "../../host/volume.ts";
+import { dataDir } from "../../host/config-of.ts";
+import type { Volume } from "../../host/volume.ts";
 import { Machine } from "../operations/machine.ts";
 import { RecoverySite } from "./recovery-site.ts";
 

@@ -1,10 +1,12 @@
 /**
  * Generates a schedule from a seed: bursts of requests from many clients on a handful of keys, and faults between them.
  */
+
 import { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { drawTuning } from "../../cluster/member-options.ts";
 import { drawAims } from "../../faults/aim-plan.ts";
+import { Swarm } from "../../faults/swarm.ts";
 import { drawWitness, witnessHosts } from "../../faults/witness-plan.ts";
 import { drawAuth } from "../../load/auth-plan.ts";
 import { drawV2 } from "../../load/v2-plan.ts";
@@ -62,18 +64,8 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   }
   for (let i = draw.below(4); i > 0; i--) add(draw.below(durationMs), draw.watch());
   for (let i = draw.below(6); i > 0; i--) add(draw.below(durationMs), { kind: "progress" });
-  const faults = 1 + draw.below(Math.max(1, Math.floor(seconds / 3)));
-  for (let i = 0; i < faults; i++) {
-    const fault = draw.fault();
-    const atMs = draw.below(durationMs);
-    const host = draw.below(hosts);
-    add(atMs, fault, host);
-    // Add a power cut while the disk is slow, because that is when the most unsynced data can be lost.
-    if (fault.kind === "slowDisk")
-      add(atMs + draw.below(Math.min(fault.forMs, durationMs - atMs)), draw.powerCut(), host);
-  }
-  const clusterFaults = hosts === 1 ? 0 : draw.below(Math.max(2, Math.floor(seconds / 4)));
-  for (let i = 0; i < clusterFaults; i++) add(draw.below(durationMs), draw.clusterFault(hosts));
+  const swarm = new Swarm({ seed, hosts });
+  for (const { atMs, what, host } of swarm.storms(durationMs)) add(atMs, what, host);
   const bootstrapMembers = hosts > 2 && draw.oneIn(4) ? 1 + draw.below(hosts) : hosts;
   for (let index = bootstrapMembers; index < hosts; index++) add(draw.below(durationMs / 2), draw.placing(true), index);
   const changes = hosts < 3 ? 0 : draw.below(4);
@@ -88,7 +80,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const auth = ending.forcedStart === undefined && !isLean ? drawAuth({ seed, durationMs }) : [];
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   if (witness) for (const { atMs, what, host } of drawWitness({ seed, hosts, durationMs })) add(atMs, what, host);
-  for (const { atMs, what, host } of drawAims({ seed, hosts, durationMs })) add(atMs, what, host);
+  for (const { atMs, what, host } of drawAims({ seed, hosts, durationMs }, swarm)) add(atMs, what, host);
   steps.sort((a, b) => a.atMs - b.atMs);
   const v2Dialect = seed % 3 === 0 ? "2.3" : "3.4";
   const settings = { snapshotCount, v2Dialect, ...drawTuning(seed), ...ending } as const;
@@ -160,65 +152,12 @@ class Draw {
     };
   }
 
-  fault(): FaultSpec {
-    const dice = this.below(100);
-    if (dice < 25) return this.powerCut();
-    if (dice < 45) return { kind: "crash", how: "kill", downMs: this.#down() };
-    if (dice < 55) return { kind: "crash", how: "stop", downMs: this.#down() };
-    if (dice < 75) return { kind: "cutAfter", operations: 1 + this.below(40) };
-    if (dice < 82) return { kind: "pause", forMs: 50 + this.below(4000) };
-    if (dice < 90) return { kind: "slowDisk", delayMs: 5 + this.below(400), forMs: 200 + this.below(4000) };
-    if (dice < 95) return { kind: "fullDisk", forMs: 200 + this.below(2000) };
-    return { kind: "jump", byMs: this.below(20_000) - 10_000 };
-  }
-
-  powerCut(): FaultSpec {
-    return { kind: "crash", how: "power", downMs: this.#down() };
-  }
-
-  clusterFault(hosts: number): FaultSpec {
-    const dice = this.below(100);
-    const forMs = 200 + this.below(6000);
-    if (dice < 15) return { kind: "moveLeader", to: this.below(hosts) };
-    if (dice < 45) {
-      const weather = {
-        lossShare: this.pick([0, 20, 200, 500]),
-        duplicateShare: this.pick([0, 100]),
-        delayMs: this.pick([0, 20, 300]),
-      };
-      return { kind: "weather", weather, forMs };
-    }
-    return { kind: "partition", links: this.#links(hosts), forMs };
-  }
-
   change(): FaultSpec {
     return this.oneIn(4) ? { kind: "damage", asLearner: this.oneIn(2) } : this.placing(!this.oneIn(4));
   }
 
   placing(stays: boolean): FaultSpec {
     return { kind: "place", stays, asLearner: this.oneIn(2) };
-  }
-
-  /**
-   * Returns the links to cut for a random two-sided partition, in one or both directions. Sometimes one host still
-   * reaches both sides.
-   */
-  #links(hosts: number): [number, number][] {
-    const side = Array.from({ length: hosts }, () => this.below(2));
-    const bridge = this.oneIn(3) ? this.below(hosts) : -1;
-    const oneWay = this.oneIn(3);
-    const links: [number, number][] = [];
-    for (let from = 0; from < hosts; from++) {
-      for (let to = 0; to < hosts; to++) {
-        if (side[from] === side[to] || from === bridge || to === bridge) continue;
-        if (!oneWay || side[from] === 0) links.push([from, to]);
-      }
-    }
-    return links;
-  }
-
-  #down(): number {
-    return this.oneIn(3) ? 500 + this.below(5000) : this.below(50);
   }
 
   /** Picks one of the leases granted so far, preferring recent ones. */

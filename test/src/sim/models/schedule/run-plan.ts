@@ -15,7 +15,6 @@ export interface Verdict {
 /** Runs a schedule and checks its history. */
 export async function runPlan(plan: Plan, parts: SimulationParts = {}): Promise<Verdict> {
   const outcome = await simulate(plan, parts);
-  parts.pulse?.beat(plan.durationMs);
   return { outcome, complaints: [...checkHistory(outcome), ...checkV2(outcome.v2)] };
 }
 

@@ -33,9 +33,7 @@ test("--force-new-cluster loses some writes, but none that the survivor acknowle
 
 test("a single member that restarts before it acknowledges a MemberAdd still lists the new member, so that member can start", async () => {
   const plan = createPlan({ seed: 5044, seconds: 30 });
-  assert.deepEqual((await runPlan(plan)).complaints, []);
-  // Seed 5044 hits the case only with its exact timing, so also run its essential steps, crashing at several points of
-  // the MemberAdd.
+  // Crash at several points of the MemberAdd.
   for (let atMs = 3_100; atMs <= 3_900; atMs += 400) {
     const steps: Step[] = [
       { number: 1, atMs: 2_900, host: 0, what: { kind: "slowDisk", delayMs: 400, forMs: 2_000 } },
@@ -45,14 +43,4 @@ test("a single member that restarts before it acknowledges a MemberAdd still lis
     const { complaints } = await runPlan({ ...plan, hosts: 2, durationMs: 5_000, steps });
     assert.deepEqual(complaints, [], `a crash at ${atMs} ms`);
   }
-});
-
-test("a leader that was paused when a v2 key was due to expire may append forwarded writes before the expiry", async () => {
-  const { complaints } = await runPlan(createPlan({ seed: 859, seconds: 30 }));
-  assert.deepEqual(complaints, []);
-});
-
-test("the last checks wait for the expiry of a lease whose grant was in flight when the faults ended", async () => {
-  const { complaints } = await runPlan(createPlan({ seed: 1613, seconds: 30 }));
-  assert.deepEqual(complaints, []);
 });

@@ -5,17 +5,16 @@
 
 import { services } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
-import { describeError, reportAssertions } from "../../checks/bugs.ts";
+import { describeError } from "../../checks/bugs.ts";
 import type { ExcuseCounts } from "../../checks/excuses.ts";
-import { ClusterInvariants } from "../../checks/invariants/cluster-invariants.ts";
 import type { V2History } from "../../checks/v2/v2-history.ts";
 import type { History, WatchLog } from "../../checks/v3/history.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { JournalSimulation } from "../../cluster/journal-simulation.ts";
 import { memberOptions } from "../../cluster/member-options.ts";
 import { linksOf, Network } from "../../cluster/network.ts";
 import { type Life, type Mutation, SimulatedHost } from "../../cluster/simulated-host.ts";
 import { WitnessSimulation } from "../../cluster/witness-simulation.ts";
-import { World } from "../../cluster/world.ts";
 import { Aims } from "../../faults/aim.ts";
 import { ForcedStart, plainPut } from "../../faults/forced-start.ts";
 import { Operator } from "../../faults/operator.ts";
@@ -24,7 +23,6 @@ import { Clients } from "../../load/clients.ts";
 import { V2Simulation } from "../../load/v2-simulation.ts";
 import { WatchClient } from "../../load/watch-client.ts";
 import { WritesWithIds } from "../../load/writes-with-ids.ts";
-import type { Pulse } from "../../runner/pulse.ts";
 import type { CallSpec, ForcedStartPlan, Plan, RangeSpec, Step, WatchSpec } from "./step.ts";
 
 /** Maximum time that a member may take to serve again after all faults are healed. */
@@ -60,14 +58,14 @@ export interface Outcome {
   readonly lastCallMs: number;
   readonly events: number;
   readonly lives: number;
+  /** The pairs of fault and state that occurred, by the names of `pairName`. */
+  readonly pairs: readonly string[];
 }
 
 /** Optional settings and dependencies for one run of a schedule. */
 export interface SimulationParts {
   /** A deliberate bug to inject into the members. */
   readonly mutation?: Mutation | undefined;
-  /** The liveness signal, which is updated on each event. */
-  readonly pulse?: Pulse | undefined;
 }
 
 /** Runs a schedule to its end. */
@@ -77,11 +75,11 @@ export function simulate(plan: Plan, parts: SimulationParts = {}): Promise<Outco
 
 class Simulation {
   readonly #plan: Plan;
-  readonly #world: World;
+  readonly #world: Cluster = new Cluster((text) => this.#complain(text));
   readonly #complaints: string[] = [];
   readonly #history: History = { calls: [], observer: logOf(-1, watchAll), watches: [] };
   readonly #clients: Clients;
-  readonly #named: WritesWithIds;
+  readonly #writesWithIds: WritesWithIds;
   readonly #network: Network;
   readonly #hosts: SimulatedHost[];
   readonly #operator: Operator;
@@ -89,31 +87,27 @@ class Simulation {
   readonly #auth: AuthSimulation;
   readonly #journal: JournalSimulation | undefined;
   readonly #witness: WitnessSimulation | undefined;
-  readonly #invariants: ClusterInvariants;
   readonly #aims: Aims;
   readonly #watches: { client: WatchClient; host: number }[] = [];
   #lastCallMs = 0;
 
-  constructor(plan: Plan, { mutation, pulse }: SimulationParts) {
+  constructor(plan: Plan, { mutation }: SimulationParts) {
     this.#plan = plan;
-    this.#world = new World(pulse);
     this.#network = new Network(this.#world, plan.seed);
     this.#network.usesEtcdFormats = plan.usesEtcdFormats;
     this.#network.releases = plan.releases;
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
-    this.#named = new WritesWithIds({
+    this.#writesWithIds = new WritesWithIds({
       ...around,
       network: this.#network,
       seed: plan.seed,
       percent: plan.requestIdPercent,
     });
-    this.#clients = new Clients(this.#world, this.#history, this.#named);
+    this.#clients = new Clients(this.#world, this.#history, this.#writesWithIds);
     this.#journal = plan.journal === true ? new JournalSimulation({ ...around, seed: plan.seed }) : undefined;
     this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed: plan.seed }) : undefined;
-    const observed = { ...around, network: this.#network, witness: this.#witness, isOnJournal: plan.journal === true };
-    this.#invariants = new ClusterInvariants(observed);
-    this.#clients.onCall = (call) => this.#invariants.called(call);
-    this.#aims = new Aims({ ...observed, run: (step) => this.#do(step) });
+    this.#clients.onCall = (call) => this.#world.invariants.called(call);
+    this.#aims = new Aims({ ...around, network: this.#network, run: (step) => this.#do(step) });
 
     this.#hosts = Array.from({ length: plan.hosts }, (_, index) => {
       return new SimulatedHost({
@@ -125,14 +119,11 @@ class Simulation {
         v2Dialect: plan.v2Dialect,
         mutation: this.#witness?.connecting(index, mutation) ?? mutation,
         memoryLimitBytes: plan.memoryLimitBytes,
-        observers: [this.#invariants.observerOf(index), this.#aims.observerOf(index)],
+        observers: [this.#aims.observerOf(index)],
         journal: this.#journal,
         onServing: (life) => this.#serving(index, life),
         onEnd: () => this.#ended(index),
-        onRemoved: () => {
-          if (!this.#operator.removes(index)) this.#complain(`member ${index} was removed, though nobody asked for it`);
-        },
-        onComplaint: (text) => this.#complain(text),
+        isRemovalExpected: () => this.#operator.removes(index),
       });
     });
     this.#operator = new Operator({
@@ -149,7 +140,6 @@ class Simulation {
 
   async run(): Promise<Outcome> {
     const { clock, excuses } = this.#world;
-    reportAssertions((text) => this.#complain(text));
     for (const host of this.#hosts) host.start();
     for (const step of this.#plan.steps) clock.setTimer(step.atMs, () => this.#do(step));
     let v2 = this.#v2.history;
@@ -166,11 +156,12 @@ class Simulation {
     const lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
     const { eventCount: events } = this.#world;
     const { history, complaints } = { history: this.#history, complaints: this.#complaints };
-    return { history, v2, complaints, excused: excuses.counts, lastCallMs: this.#lastCallMs, events, lives };
+    const pairs = [...this.#aims.pairs];
+    return { history, v2, complaints, excused: excuses.counts, lastCallMs: this.#lastCallMs, events, lives, pairs };
   }
 
   async #conclude(): Promise<void> {
-    this.#named.stop();
+    this.#writesWithIds.stop();
     this.#aims.heal();
     this.#network.heal();
     this.#journal?.heal();
@@ -234,7 +225,7 @@ class Simulation {
    */
   async #loseTail(journal: JournalSimulation): Promise<void> {
     for (const { client } of this.#watches.splice(0)) client.drop();
-    this.#invariants.stopCheckingLeases();
+    this.#world.invariants.stopCheckingLeases();
     await journal.loseTail();
   }
 
@@ -339,6 +330,7 @@ class Simulation {
   }
 
   #do(step: Step): void {
+    this.#aims.record(step);
     if (this.#journal?.do(step) === true) return;
     const { what, host: index, number } = step;
     const host = this.#hosts[index]!;
@@ -359,6 +351,8 @@ class Simulation {
         return host.pause(what.forMs);
       case "slowDisk":
         return host.slowDown(what);
+      case "slowCpu":
+        return host.life?.clock.slowDown(what);
       case "fullDisk":
         return host.fillUp(what.forMs);
       case "partition":

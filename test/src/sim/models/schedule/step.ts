@@ -3,10 +3,14 @@
  * revisions relative to those that clients have seen, and leases by a number, because the real values are known only at
  * run time.
  */
+
 import type { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
-import type { MemberOptions, V2Dialect } from "@etcd-ts/server";
+import type { V2Dialect } from "@etcd-ts/server";
 import type { ReleaseMix, Weather } from "../../cluster/network.ts";
 import type { CrashKind } from "../../cluster/simulated-host.ts";
+import type { HostState } from "../../faults/host-states.ts";
+import type { Settings } from "../../host/config-of.ts";
+import type { Slowdown } from "../../host/drives.ts";
 import type { AuthSpec } from "../../load/auth-plan.ts";
 import type { V2Spec } from "../../load/v2-plan.ts";
 
@@ -108,7 +112,8 @@ export type FaultSpec =
   | { readonly kind: "cutAfter"; readonly operations: number }
   | { readonly kind: "ioError"; readonly operations: number }
   | { readonly kind: "pause"; readonly forMs: number }
-  | { readonly kind: "slowDisk"; readonly delayMs: number; readonly forMs: number }
+  | ({ readonly kind: "slowDisk"; readonly forMs: number } & Slowdown)
+  | { readonly kind: "slowCpu"; readonly turnMs: number; readonly forMs: number }
   | { readonly kind: "fullDisk"; readonly forMs: number }
   | { readonly kind: "jump"; readonly byMs: number }
   /** Replaces the host's drives and removes its member. With `stays`, the host rejoins as a new member. */
@@ -127,9 +132,11 @@ export type FaultSpec =
   | { readonly kind: "weather"; readonly weather: Weather; readonly forMs: number };
 
 /**
- * A moment at which a fault does the most harm: a member sends a certain message, or begins a certain disk operation.
+ * A moment at which a fault does the most harm: a member sends a certain message, begins a certain disk operation, or
+ * is in a certain state at the end of an event.
  */
 export type Moment =
+  | HostState
   | "heartbeat"
   | "campaign"
   | "vote"
@@ -212,7 +219,7 @@ export interface Plan {
   readonly durationMs: number;
   readonly snapshotCount: number;
   /** The sizes and intervals in which the members differ from `memberOptions`. */
-  readonly tuning: Partial<MemberOptions>;
+  readonly tuning: Settings;
   readonly memoryLimitBytes: number | undefined;
   /**
    * Whether members treat each other as Go members in two respects: they forward plain proposals, and send bbolt

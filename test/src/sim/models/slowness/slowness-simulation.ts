@@ -2,15 +2,15 @@
  * Checks progress while nothing fails but something is slow. Every member gets writes, reads and the renewals of one
  * lease, and another lease is abandoned. Each schedule ends with a power failure of all members under load.
  */
+
 import { type MethodInfo, services } from "@etcd-ts/proto";
 import type { MemberPorts } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
-import { describeError, reportAssertions } from "../../checks/bugs.ts";
-import { ClusterInvariants } from "../../checks/invariants/cluster-invariants.ts";
+import { describeError } from "../../checks/bugs.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { memberOptions } from "../../cluster/member-options.ts";
 import { Network } from "../../cluster/network.ts";
 import { SimulatedHost } from "../../cluster/simulated-host.ts";
-import { World } from "../../cluster/world.ts";
 import { withFiles } from "../../host/forwarding.ts";
 import { bytesOf } from "../../load/build-request.ts";
 
@@ -54,24 +54,8 @@ export function simulateSlowness(seed: number): Promise<string | undefined> {
   return new SlownessSimulation(seed).run();
 }
 
-/** Runs the schedules of `npm run suite -- sim --slowness`, and returns the exit code. */
-export async function runSlownessSeeds(
-  { seed: first, seeds }: { seed: number; seeds: number },
-  print: (line: string) => void,
-): Promise<number> {
-  let passed = 0;
-  for (let seed = first; seed < first + seeds; seed++) {
-    const complaint = await simulateSlowness(seed);
-    if (complaint === undefined) passed++;
-    else print(`npm run suite -- sim --slowness --seed ${seed} failed ${complaint}`);
-  }
-
-  print(`${passed} of ${seeds} schedules passed`);
-  return passed === seeds ? 0 : 1;
-}
-
 class SlownessSimulation {
-  readonly #world = new World();
+  readonly #world: Cluster = new Cluster((text) => this.#complain(text));
   readonly #slowness: Slowness;
   readonly #random: SeededRandom;
   readonly #network: Network;
@@ -90,8 +74,6 @@ class SlownessSimulation {
     this.#random = new SeededRandom(seed);
     this.#network = network;
 
-    const complain = (text: string) => this.#complain(text);
-    const invariants = new ClusterInvariants({ world, network, complain, witness: undefined, isOnJournal: false });
     const cluster = { bootstrapMembers: 3 + (seed % 3), snapshotCount: 100, tickAdvance: true, preVote: true };
     this.#hosts = Array.from(
       { length: cluster.bootstrapMembers },
@@ -104,17 +86,11 @@ class SlownessSimulation {
           options: { ...memberOptions(cluster, index), snapshotCatchupEntries: 100 },
           v2Dialect: "3.4",
           mutation: { ports: (ports) => this.#withSlowSyncs(ports, index) },
-          observers: [invariants.observerOf(index)],
-          onServing() {},
-          onEnd() {},
-          onRemoved: () => complain(`member ${index} was removed`),
-          onComplaint: complain,
         }),
     );
   }
 
   async run(): Promise<string | undefined> {
-    reportAssertions((text) => this.#complain(text));
     try {
       for (const host of this.#hosts) host.start();
       await this.#awaitServing();

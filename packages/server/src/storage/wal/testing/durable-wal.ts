@@ -78,6 +78,11 @@ export class DurableWal {
     return this.#log;
   }
 
+  /** The segment and the offset at which the durable records ended at the last `read`. */
+  get end(): { readonly name: string; readonly offset: number } {
+    return this.#segment ?? { name: "", offset: 0 };
+  }
+
   /** Moves to the oldest segment after the current one. Returns false if there is none. */
   #openNextSegment(): boolean {
     const current = this.#segment?.name ?? "";

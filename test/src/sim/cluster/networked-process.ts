@@ -1,0 +1,94 @@
+/** Connects a server process to a `LinkNetwork` and a `SharedStorage`, on which the real peer transport runs. */
+import type { Logger } from "@etcd-ts/server";
+import { chooseInDirectory } from "@etcd-ts/server/node";
+import {
+  MemoryBackend,
+  obeyTrigger,
+  type PeerEndpoint,
+  PeerServer,
+  RecoveryTrigger,
+  type SeededRandom,
+  unreadMetrics,
+} from "@etcd-ts/server/testing";
+import { dataDir } from "../host/config-of.ts";
+import { ProcessClock } from "../host/process-clock.ts";
+import type { ProcessMutation } from "../host/process-mutation.ts";
+import { type Launch, ServerProcess } from "../host/server-process.ts";
+import type { Volume } from "../host/volume.ts";
+import type { Cluster } from "./cluster.ts";
+import { connectorOf, type LinkNetwork } from "./link-network.ts";
+import type { SharedStorage } from "./shared-storage.ts";
+
+/** A cluster whose machines have host names, peer connections and a file server. */
+export interface Infrastructure extends Cluster {
+  readonly random: SeededRandom;
+  readonly network: LinkNetwork;
+  readonly storage: SharedStorage;
+  readonly mutation: ProcessMutation | undefined;
+}
+
+/** The machine of a process, its configuration and its owner's callbacks. */
+export interface NetworkedLaunch extends Pick<Launch, "config" | "log" | "onError" | "onExit"> {
+  readonly host: string;
+  readonly volume: Volume;
+  readonly mutation: ProcessMutation | undefined;
+}
+
+const lockTimeoutMs = 5_000;
+
+/** Starts a process that obeys the file `recover-quorum`, as a pod does. Its address is released when it ends. */
+export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLaunch): ServerProcess {
+  const { network, random, storage } = world;
+  const { config, host, volume, log, mutation } = launch;
+  const clock = new ProcessClock(world.clock, { onKilled: () => network.leave(host) });
+  const ports = {
+    clock,
+    random,
+    log,
+    metrics: unreadMetrics,
+    disk: volume.disk,
+    openBackend: (path: string) => (clock.dead ? new MemoryBackend() : volume.openBackend(path)),
+    openArchive: async () => storage.openArchive({ host, clock }),
+    witness: { open: async () => storage.openWitness({ host, clock }) },
+  };
+
+  // The fake disk has no modification times, so a request file never looks old.
+  const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, config);
+  const choice = { keep: "backup", timeoutMs: lockTimeoutMs, onReport() {} } as const;
+  const keepBackup = () => chooseInDirectory(dataDir, choice, ports);
+
+  return new ServerProcess(world, {
+    ...launch,
+    ...ports,
+    origin: () => ({ network, data: volume.data }),
+    prepare: () => obeyTrigger(trigger, { ...ports, dataDir, keepBackup }),
+    connect: () => {
+      const connector = connectorOf({ network, clock, from: host });
+      const peers = new PeerServer({ ...ports, config }, connector, [listenerOf(network, { host, clock, log })]);
+      return { peers, openArchive: ports.openArchive };
+    },
+    adaptPorts: (real) => {
+      const simulated = {
+        ...real,
+        witness: { ...ports.witness, url: config.witnessUrl },
+        backup: real.backup && { ...real.backup, uploader: undefined },
+      };
+      return mutation?.ports?.(simulated) ?? simulated;
+    },
+    onMember: (member) => mutation?.member?.(member),
+    onReady: (member) => void trigger.watch(member),
+  });
+}
+
+/** Returns a peer port. The promises of a killed process still run, and must leave the address to its successor. */
+function listenerOf(network: LinkNetwork, { host, clock, log }: { host: string; clock: ProcessClock; log: Logger }) {
+  return {
+    address: host,
+    serve(endpoint: PeerEndpoint) {
+      if (!clock.dead) network.listeners.set(host, Object.assign(network.listeners.get(host) ?? { log }, { endpoint }));
+    },
+    async close() {
+      if (!clock.dead) network.leave(host);
+    },
+  };
+}
