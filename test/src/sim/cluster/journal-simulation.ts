@@ -45,7 +45,7 @@ export interface JournalSimulationParts {
 }
 
 /**
- * Connects journal members to one fake database. It injects database faults where a Raft schedule would have peer network
+ * Connects servers to one fake database. It injects database faults where a Raft schedule would have peer network
  * faults.
  */
 export class JournalSimulation {

@@ -13,7 +13,7 @@ for (const bug of sourceBugs) {
     t.after(() => thread.stop());
 
     const shows = async (seed: number) => {
-      const report = await thread.run({ plan: { seed, seconds: 10, hosts: bug.hosts } });
+      const report = await thread.run({ plan: { seed, seconds: bug.seconds ?? 10, hosts: bug.hosts } });
       return report.complaints.some((text) => bug.complaint.test(text));
     };
     await checkPinnedSeed(t, { seed: bug.seed, seedsMax, shows });

@@ -8,6 +8,8 @@ import type { SourcePatch } from "./source-patch.ts";
 export interface SourceBug extends SourcePatch {
   readonly name: string;
   readonly hosts: number;
+  /** The length of the schedule; default: 10. */
+  readonly seconds?: number;
   readonly seed: number;
   readonly complaint: RegExp;
 }
@@ -92,6 +94,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "Math.min(request.commit, last)",
     replace: "Math.min(request.commit, this.lastIndex())",
     hosts: 3,
+    seconds: 20,
     seed: 2,
     complaint: /beyond what a leader's message has matched/,
   },
@@ -146,7 +149,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "this.#appliedTerm === this.#parts.node.basicStatus().term",
     replace: "true",
     hosts: 3,
-    seed: 8,
+    seed: 16,
     complaint: /a request ID was applied twice/,
   },
   {
@@ -155,7 +158,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: " && this.#waiters[0].index <= index",
     replace: "",
     hosts: 3,
-    seed: 1,
+    seed: 2,
     complaint: /lets its store take entry \d+ before it is durable/,
   },
   {
@@ -173,7 +176,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "sequence < neededSequence",
     replace: "true",
     hosts: 3,
-    seed: 1,
+    seed: 3,
     complaint: /which a restart from its snapshot at entry \d+ needs/,
   },
   {

@@ -8,6 +8,8 @@ import type { Swarm } from "./swarm.ts";
 
 /** The mean simulated time per scenario. */
 const scenarioEveryMs = 5_000;
+/** The simulated time per scenario of each kind that a swarm rarely produces by itself. */
+const rareEveryMs = 20_000;
 /** One in this many scenarios also sends large entries, which are slow to simulate. */
 const largeOneIn = 40;
 /** The number of the first lease that these steps grant. It is above those of other clients. */
@@ -30,7 +32,16 @@ export function drawAims(plan: { seed: number; hosts: number; durationMs: number
     const scenario = new Scenario(random, swarm, { hosts, atMs: random.below(durationMs), lease: firstLease + left });
     drawn.push(...scenario.draw());
   }
-  return [...drawn, ...holdLongLease(random, plan)].filter(({ atMs }) => atMs < durationMs);
+  drawn.push(...holdLongLease(random, plan));
+
+  for (let left = hosts > 1 ? Math.floor(durationMs / rareEveryMs) : 0; left > 0; left--) {
+    const place = { hosts, atMs: random.below(durationMs - 4_000), lease: 2 * firstLease + left };
+    drawn.push(...new Scenario(random, swarm, place).drawRareEnd());
+
+    const other = { hosts, atMs: 2_000 + random.below(durationMs - 4_000), lease: 3 * firstLease + left };
+    drawn.push(...new Scenario(random, swarm, other).drawLostAcknowledgements());
+  }
+  return drawn.filter(({ atMs }) => atMs < durationMs);
 }
 
 /** Returns steps that renew a long lease throughout the schedule, at intervals in which it is often checkpointed. */
@@ -74,6 +85,32 @@ class Scenario {
     return this.#drawn;
   }
 
+  /** Whatever the swarm, ends a process while it installs a snapshot or runs ahead of its disk. */
+  drawRareEnd(): Drawn[] {
+    const stop = { kind: "crash", how: "stop", downMs: 20 } as const;
+    const what = this.#pick<FaultSpec>(stop, stop, { kind: "ioError", operations: 2 }, { ...stop, how: "power" });
+    const strikes = [{ what, afterMs: 0 }];
+
+    if (this.#hosts === 2) this.#selfRemoval();
+    else if (this.#random.below(2) === 0) this.#aim("snapshotInstalling", strikes, this.#fallBehind());
+    else {
+      this.#stallWal();
+      this.#aim("aheadOfDisk", strikes, 200);
+    }
+    return this.#drawn;
+  }
+
+  /** Cuts a follower off as it acknowledges a burst, so that it gets those entries again with a later commit index. */
+  drawLostAcknowledgements(): Drawn[] {
+    const strikes = [{ what: { kind: "isolate", direction: "both", forMs: 300 } }] as const;
+
+    for (let burst = 0; burst < 3; burst++) {
+      for (let write = 0; write < 5; write++) this.#add(this.#put(5 * burst + write), 600 * burst);
+      this.#aim("acknowledgement", strikes, 600 * burst);
+    }
+    return this.#drawn;
+  }
+
   /** Sends entries that together exceed a memory limit's share of the log, and each of which fills a message. */
   #largeEntries(): void {
     for (let write = 0; write < 5; write++) this.#add({ kind: "ballast", bytes: 600_000 }, 30 * write);
@@ -89,11 +126,16 @@ class Scenario {
     this.#writes(12);
   }
 
-  /** Stalls the WAL of one member under load, strikes it while it runs ahead, and often replaces the leader too. */
-  #aheadOfDisk(): void {
+  /** Stalls the WAL of the leader or of a follower, under load. */
+  #stallWal(): void {
     const stall = { kind: "slowDisk", only: "wal", delayMs: this.#pick(100, 600, 2_500), forMs: 2_000 } as const;
     this.#aim(this.#pick("heartbeat", "acknowledgement"), [{ what: stall }]);
     this.#writes(12);
+  }
+
+  /** Strikes a member while it runs ahead of its WAL, and often replaces the leader too. */
+  #aheadOfDisk(): void {
+    this.#stallWal();
     this.#aimAtState("aheadOfDisk");
 
     const to = this.#random.below(this.#hosts);
@@ -146,14 +188,19 @@ class Scenario {
     this.#add({ kind: "moveLeader", to: this.#random.below(this.#hosts) }, 1);
   }
 
-  /** Lets a member fall behind the compacted log, and strikes while it catches up. */
-  #snapshot(): void {
+  /** Lets a member fall behind the compacted log. Returns the time just before it begins to catch up. */
+  #fallBehind(): number {
     const forMs = 1_500 + this.#random.below(2_000);
     this.#add({ kind: "isolate", direction: "both", forMs });
     for (let write = 0; write < 40; write++) this.#add(this.#put(write), 20 * write);
+    return forMs - 100;
+  }
 
-    if (this.#random.below(3) > 0) this.#aimAtState("installingSnapshot", forMs - 100);
-    else this.#aim(this.#pick("snapshotSent", "snapshotReceived"), this.#strikes(), forMs - 100);
+  /** Strikes while a member catches up by a snapshot. */
+  #snapshot(): void {
+    const afterMs = this.#fallBehind();
+    if (this.#random.below(3) > 0) this.#aimAtState("installingSnapshot", afterMs);
+    else this.#aim(this.#pick("snapshotSent", "snapshotReceived"), this.#strikes(), afterMs);
   }
 
   /**

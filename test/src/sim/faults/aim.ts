@@ -79,6 +79,7 @@ export class Aims {
           if (operation.path.includes(".snap")) facts.isSaving = !["rename", "remove"].includes(operation.kind);
         }
         if (this.#armed.length > 0) this.#reached(moment, host);
+        if (facts?.isInstalling && facts.isSaving) this.#reached("snapshotInstalling", host);
       },
     };
   }

@@ -180,7 +180,9 @@ export class Site {
   write(): void {
     const { random, clock } = this.#world;
     const member = this.members[random.below(Math.max(1, this.members.length))];
-    if (member?.serving !== true) return;
+    const isListening = this.hosts.some(({ process }) => process?.isListening && process.member === member);
+    if (member?.serving !== true || !isListening) return;
+
     const value = `${this.name}:${this.values.size}`;
     this.values.add(value);
     member.propose("put", PutRequest.encode(PutRequest.create({ key, value: text(value) })), (error) => {

@@ -31,6 +31,8 @@ const recoveryMs = 20_000;
 const placingMs = 60_000;
 /** Maximum time from the loss of half of the members to the next committed write, in a cluster with a witness. */
 const failoverMs = 5_000;
+/** Maximum lag of the observer at the end. A statement or an fsync from before the healing can take seconds more. */
+const catchUpMs = 5_000;
 /** The largest TTL for which a lease must have expired by the end of the schedule. */
 export const shortTtlSeconds = 8;
 
@@ -290,7 +292,7 @@ class Simulation {
     // Give the observer time to catch up: a write may have committed just now, and journal servers that poll apply it
     // at different times.
     const { latest } = this.#clients;
-    if (this.#clients.observed < latest && !(await this.#holds(() => this.#clients.observed >= latest, 1000))) {
+    if (this.#clients.observed < latest && !(await this.#holds(() => this.#clients.observed >= latest, catchUpMs))) {
       this.#complain(`the observer was told up to ${this.#clients.observed}, but ${latest} was seen`);
     }
   }

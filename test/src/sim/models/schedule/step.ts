@@ -149,6 +149,7 @@ export type Moment =
   | "checkpointSent"
   | "snapshotSent"
   | "snapshotReceived"
+  | "snapshotInstalling"
   | "snapshotSaved"
   | "walWrite"
   | "walCut"
