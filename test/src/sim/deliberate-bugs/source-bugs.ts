@@ -101,8 +101,8 @@ export const sourceBugs: readonly SourceBug[] = [
   {
     name: "read-index-of-earlier-process",
     file: "server/dist/member/requests/read-rounds.js",
-    find: "scratchView.getBigUint64(0) === this.#parts.nonce",
-    replace: "true",
+    find: "scratchView.getBigUint64(0) !== this.#parts.nonce",
+    replace: "false",
     hosts: 3,
     seed: 1,
     complaint: /a read index that was requested before the read began/,
