@@ -104,7 +104,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "scratchView.getBigUint64(0) !== this.#parts.nonce",
     replace: "false",
     hosts: 3,
-    seed: 1,
+    seed: 2,
     complaint: /a read index that was requested before the read began/,
   },
   {
