@@ -26,6 +26,13 @@ const hints = {
   hex: "This value is binary: edit it as hexadecimal bytes.",
 };
 
+/** Submits a form as its button would, which validates the fields first. */
+function submitOnCtrlEnter(event: KeyboardEvent & { readonly currentTarget: HTMLFormElement }): void {
+  if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+  event.preventDefault();
+  event.currentTarget.requestSubmit();
+}
+
 /** Lets the user edit a value. Ctrl+Enter also saves it. */
 export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
   // The key's last state that the user has seen, at the start of the edit or in a later conflict.
@@ -41,24 +48,14 @@ export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
     if (outcome !== "done") throw new ConflictError(outcome.present);
   }, onDone);
   const conflict = error instanceof ConflictError ? error : undefined;
-  const replace = () => {
+  const replace = ({ currentTarget }: { readonly currentTarget: HTMLButtonElement }) => {
     seen.current = conflict?.present;
-    submit();
+    currentTarget.form?.requestSubmit();
   };
   const breaksJson =
     form !== "hex" && jsonLines(editableText(entry.value).text) !== undefined && jsonLines(text) === undefined;
   return (
-    <form
-      class="editor"
-      onSubmit={submit}
-      onKeyDown={(event) => {
-        if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
-          // Unlike `submit`, this validates the fields first.
-          event.preventDefault();
-          event.currentTarget.requestSubmit();
-        }
-      }}
-    >
+    <form class="editor" onSubmit={submit} onKeyDown={submitOnCtrlEnter}>
       <textarea
         aria-label="Value"
         spellcheck={false}
