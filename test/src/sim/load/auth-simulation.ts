@@ -14,7 +14,7 @@ const key = bytesOf("a");
 /** A user name that does not exist. */
 const intruder = "mallory";
 /** Changes that have no effect when repeated, such as granting a role that the user already has. */
-const repeatable: ReadonlySet<AuthChange> = new Set<AuthChange>(["userGrantRole"]);
+const repeatable: ReadonlySet<AuthChange> = new Set<AuthChange>(["userGrantRole", "roleGrantPermission"]);
 
 /** Changes users and roles, and checks the results. */
 export class AuthSimulation {
