@@ -41,6 +41,11 @@ export function drawAims(plan: { seed: number; hosts: number; durationMs: number
     const other = { hosts, atMs: 2_000 + random.below(durationMs - 4_000), lease: 3 * firstLease + left };
     drawn.push(...new Scenario(random, swarm, other).drawLostAcknowledgements());
   }
+
+  if (hosts > 2 && durationMs >= rareEveryMs && random.below(2) === 0) {
+    const place = { hosts, atMs: 2_000 + random.below(durationMs - 8_000), lease: 4 * firstLease };
+    drawn.push(...new Scenario(random, swarm, place).drawLongTail());
+  }
   return drawn.filter(({ atMs }) => atMs < durationMs);
 }
 
@@ -108,6 +113,21 @@ class Scenario {
       for (let write = 0; write < 5; write++) this.#add(this.#put(5 * burst + write), 600 * burst);
       this.#aim("acknowledgement", strikes, 600 * burst);
     }
+    return this.#drawn;
+  }
+
+  /**
+   * Cuts a leader off while it appends more entries than its successor will. It returns to a snapshot that ends within
+   * those entries, or to an election.
+   */
+  drawLongTail(): Drawn[] {
+    const forMs = 3_000;
+    const cut = { what: { kind: "isolate", direction: "both", forMs } } as const;
+    const tail = Array.from({ length: 100 }, (_, write) => ({ what: this.#put(100 + write), afterMs: 1 }));
+    this.#aim("heartbeat", [cut, ...tail]);
+
+    if (this.#random.below(2) === 0) this.#aim("heartbeat", [cut], forMs - 800);
+    else for (let write = 0; write < 30; write++) this.#add(this.#put(write), forMs - 700 + 10 * write);
     return this.#drawn;
   }
 
