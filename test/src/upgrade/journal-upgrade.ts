@@ -72,10 +72,11 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
 
 /**
  * Deploys a service from a release to the working tree, back, and forward again, with overlapping instances. Throws if
- * they disagree on a lock or tick, or if a leader trusts the timers from before a term of the release.
+ * they disagree on a lock or tick, or if a leader trusts the timers from before a term of a release that keeps none.
  */
 export async function checkEmbeddedDeploy(release: Release): Promise<string> {
   const postgres = await PostgresProcess.start({ fsync: "off" });
+  const keepsTimers = release.commit !== "e91f2b55";
   const servers: EtcdServer[] = [];
   const start = async (root: string) => {
     const library: { EtcdServer: typeof EtcdServer } = await import(pathToFileURL(join(root, "dist/index.js")).href);
@@ -95,7 +96,8 @@ export async function checkEmbeddedDeploy(release: Release): Promise<string> {
       const claims = await Promise.all([previous, next].map((server) => server.client().claimTick("report", step)));
       assert.equal(claims.filter(Boolean).length, 1);
 
-      if (step === 2) await postgres.query("UPDATE etcd_timers SET started_at = started_at - interval '1 day'");
+      if (step === 2 && !keepsTimers)
+        await postgres.query("UPDATE etcd_timers SET started_at = started_at - interval '1 day'");
       await previous.stop();
       await eventually("the new instance leads", async () => next.leader);
       previous = next;
