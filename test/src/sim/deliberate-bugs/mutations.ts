@@ -108,7 +108,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "leases never run out",
     hosts: 1,
-    seed: 2,
+    seed: 6,
     complaint: /outlived its lease/,
     ports: (ports) => ({ ...ports, clock: without(ports.clock, 500) }),
   },

@@ -49,7 +49,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "!config.asyncStorageWrites || tracker.hasGranted(id)",
     replace: "true",
     hosts: 3,
-    seed: 10,
+    seed: 4,
     complaint: /leads before its term is durable/,
   },
   {
