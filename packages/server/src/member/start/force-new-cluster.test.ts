@@ -112,7 +112,7 @@ test("on an empty data directory, --force-new-cluster is ignored with a warning"
   await member.stop();
 });
 
-const idHistory = (id: bigint): ReadonlyMember => ({
+const named = (id: bigint): ReadonlyMember => ({
   id,
   name: `m${id}`,
   peerUrls: [`http://10.0.0.${id}:2380`],
@@ -121,7 +121,7 @@ const idHistory = (id: bigint): ReadonlyMember => ({
 });
 
 function change(type: ConfChange["type"], nodeId: bigint): Pick<Entry, "type" | "data"> {
-  const member = { ...idHistory(nodeId), isLearner: type === ConfChangeType.addLearnerNode };
+  const member = { ...named(nodeId), isLearner: type === ConfChangeType.addLearnerNode };
   const context = type === ConfChangeType.removeNode ? noBytes : encodeMember(member);
   return { type: EntryType.confChange, data: encodeConfChange({ id: 1n, type, nodeId, context }) };
 }
