@@ -9,6 +9,9 @@ import { Deployment, journalServers, kineServers, type StartServer } from "./dep
 import { PodWrites, type Written, writersMax } from "./pod-writes.ts";
 import { printHeading, printRow, type Settings } from "./settings.ts";
 
+/** Enough for the first checkpoint, which would otherwise dominate a load of a few seconds. */
+const warmUpUpdates = 16_000;
+
 interface Running {
   readonly deployment: Deployment;
   readonly pods: PodWrites;
@@ -88,7 +91,8 @@ async function* measureSide(side: Side, { postgres, settings }: { postgres: Post
     const pods = new PodWrites(deployment.clients);
     await pods.prepare();
     if (side.name !== "kine-2") {
-      await pods.run({ kind: "update", writers: writersMax, seconds: seconds / 2 });
+      for (let count = 0; count < warmUpUpdates; )
+        count += (await pods.run({ kind: "update", writers: writersMax, seconds: seconds / 2 })).count;
       await pods.watch(deployment.clients[0]!, { seconds: seconds / 2 });
     }
     const used = async () =>

@@ -88,8 +88,9 @@ async function writeSteadily(clients: readonly LoadClient[], run: HistoryRun) {
 
   await inParallel(totalBytes / stepBytes, async (index) => {
     // The rate is steady, so the writes that a stall has delayed are not made up for.
-    dueMs = Math.max(dueMs, performance.now() - slackMs) + (1000 * stepBytes) / bytesPerSecond;
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    const nowMs = performance.now();
+    dueMs = Math.max(dueMs, nowMs - slackMs) + (1000 * stepBytes) / bytesPerSecond;
+    if (dueMs > nowMs) await sleep(dueMs - nowMs);
     try {
       const count = await step(clients[index % clients.length]!, index, itemBytes);
       events += count;

@@ -2,12 +2,16 @@
  * `npm run bench -- rejoin [--etcd BINARY] [--earlier BINARY] [--store-mb N] [--only NAME,…] [--rounds N]`: the cost
  * of a member's return to a cluster of three.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { numberOption, parseOptions } from "@etcd-ts/test";
 import { runCommand } from "../command.ts";
 import { brief, markdownTable } from "../comparison.ts";
 import { median } from "../median.ts";
 import { startCluster } from "../servers.ts";
 import { type Absence, figureNames, fill, measureReturn } from "./measure-return.ts";
+
+/** For this long after sending a snapshot, Go's etcd keeps its whole log, which would hide the next round's cost. */
+const goLogHoldMs = 30_000;
 
 const scenarios: Readonly<Record<string, Absence>> = {
   restart: { missedPuts: 100 },
@@ -57,6 +61,7 @@ async function measureServer({ server, path, storeMb, names, rounds }: ServerRun
       for (let round = 1; round <= rounds; round++) {
         runs.push(await measureReturn(cluster, scenarios[name]!));
         console.error(`round ${round}, ${name}, ${server}: ${runs.at(-1)!.map(brief).join("  ")}`);
+        if (server === "etcd" && name !== "restart") await sleep(goLogHoldMs);
       }
       rows.push([name, server, ...figureNames.map((_, at) => brief(median(runs.map((run) => run[at]!))!))]);
     }

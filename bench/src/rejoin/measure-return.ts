@@ -21,7 +21,7 @@ export interface Absence {
 }
 
 /** The figures that `measureReturn` returns, in order. */
-export const figureNames = ["missed, MB", "sent, MB", "serves after, s", "put p99, ms"];
+export const figureNames = ["missed, MB", "sent, MB", "serves after, s", "put p99, ms", "read from disk, MB"];
 
 /** Stores incompressible values, and waits until every member has them. */
 export async function fill(cluster: ProcessCluster, storeMb: number): Promise<void> {
@@ -52,7 +52,8 @@ export async function measureReturn(cluster: ProcessCluster, absence: Absence): 
     const p99Ms = await putP99MsDuring(client, served);
 
     const missedMb = (absence.missedPuts * missedValue.length) / 1e6;
-    return [missedMb, (loopbackBytes() - bytesBefore) / 1e6, ((await served) - startMs) / 1000, p99Ms];
+    const sentMb = (loopbackBytes() - bytesBefore) / 1e6;
+    return [missedMb, sentMb, ((await served) - startMs) / 1000, p99Ms, diskReadBytes(absent) / 1e6];
   } finally {
     client.close();
   }
@@ -103,4 +104,9 @@ async function untilServing({ name, clientUrl }: ClusterMember): Promise<number>
 
 function loopbackBytes(): number {
   return Number(/\blo:\s*(\d+)/.exec(readFileSync("/proc/net/dev", "utf8"))?.[1]);
+}
+
+/** Returns how much a member has read since its start that was not in the page cache. */
+function diskReadBytes({ process }: ClusterMember): number {
+  return Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${process!.pid}/io`, "utf8"))?.[1]);
 }
