@@ -104,6 +104,8 @@ async function* measureSide(side: Side, { postgres, settings }: { postgres: Post
       yield { row: `${load} ${side.name}`, figures: [perSecond, p50Ms, p99Ms, ...perWrite] };
     }
     await pods.verify(deployment.clients.at(-1)!);
+  } catch (error) {
+    throw new Error(`${side.name}: ${(error as Error).message}`, { cause: error });
   } finally {
     await deployment.stop();
   }
