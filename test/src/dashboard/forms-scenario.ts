@@ -22,6 +22,10 @@ export const formsScenario: Scenario = {
       await editWithDetour(page, client);
       await showRenewedLease(page, client);
       await createUserTwice(page);
+      await grantPermission(page, client);
+      await importWrongFileFirst(page);
+      await filterByPrefix(page, client);
+      await logInWithTypo(page, client);
       await closePage(watched);
     } finally {
       client.close();
@@ -131,4 +135,66 @@ async function createUserTwice(page: Page): Promise<void> {
     await outcome.waitFor();
     await assertFits(page);
   }
+  await page.getByRole("button", { name: "Cancel" }).press("Enter");
+}
+
+async function grantPermission(page: Page, client: EtcdClient): Promise<void> {
+  await openDialog(page, "New role");
+  await page.keyboard.type("\nreaders\n");
+
+  await page.getByRole("row", { name: "readers" }).getByRole("button", { name: "Grant permission" }).press("Enter");
+  await page.getByText("An empty prefix grants access to all keys.").waitFor();
+  await assertFits(page);
+  for (const key of ["Home", "Tab", "x", "Backspace"]) await page.keyboard.press(key);
+  await page.keyboard.type("app/\n");
+  await page.getByRole("row", { name: "readers" }).getByText("app/").waitFor();
+
+  const { perm } = await client.call("Auth.RoleGet", { role: "readers" });
+  assert.deepEqual(perm, [{ permType: "Read", key: Buffer.from("app/"), rangeEnd: Buffer.from("app0") }]);
+}
+
+async function importWrongFileFirst(page: Page): Promise<void> {
+  await goTo(page, "keys/v3");
+  await openDialog(page, "Import");
+  const dialog = page.getByRole("dialog");
+  const choose = (text: string) =>
+    dialog.getByLabel(/^File/).setInputFiles({ name: "app.json", mimeType: "text/plain", buffer: Buffer.from(text) });
+  const submit = dialog.getByRole("button", { name: "Import", exact: true });
+
+  await choose('{"app/colour": "blue"');
+  await dialog
+    .getByRole("alert")
+    .getByText(/line 1/)
+    .waitFor();
+  assert.ok(await submit.isDisabled());
+  await assertFits(page);
+
+  await choose('{"app/colour": "blue"}');
+  await dialog.getByText(/^1 to create/).waitFor();
+  await submit.press("Enter");
+  await page.getByText(/Imported app.json: 1 created/).waitFor();
+}
+
+async function filterByPrefix(page: Page, client: EtcdClient): Promise<void> {
+  await client.call("KV.Put", { key: Buffer.from("a&b #1/team/key") });
+  await goTo(page, "operations/usage");
+  await page.getByRole("button", { name: "Scan" }).press("Shift+Tab");
+  await retype(page, "a&b #1/");
+  await page.getByText("team/").first().waitFor();
+  await assertFits(page);
+}
+
+async function logInWithTypo(page: Page, client: EtcdClient): Promise<void> {
+  await client.call("Auth.UserAdd", { name: "root", password: "sésame" });
+  await client.call("Auth.UserGrantRole", { user: "root", role: "root" });
+  await client.call("Auth.AuthEnable", {});
+  await page.reload();
+
+  await page.getByLabel("User", { exact: true }).focus();
+  await page.keyboard.type("root\nSÉSAME\n");
+  await page.getByRole("alert").getByText("invalid user ID or password").waitFor();
+  await assertFits(page);
+
+  await retype(page, "sésame");
+  await page.getByRole("button", { name: /Log out/ }).waitFor();
 }
