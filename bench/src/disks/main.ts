@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- disks [--etcd BINARY] [--only NAME,…] [--seconds S] [--rounds N]`: latency and throughput of three
- * members with slow disks or long links, through all endpoints. It needs `strace`.
+ * `npm run bench -- disks [--etcd BINARY] [--only NAME,…] [--seconds S] [--rounds N] [--together]`: latency and
+ * throughput of three members with slow disks or long links, through all endpoints. It needs `strace`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest, RangeRequest, services } from "@etcd-ts/proto";
@@ -35,7 +35,7 @@ type Call = (client: number) => Promise<boolean>;
 /** Runs the benchmark, prints the medians of its rounds, and returns the exit code. */
 export function main(args: readonly string[], binary: string): Promise<number> {
   return runCommand(async () => {
-    const options = parseOptions(args, ["etcd", "only", "seconds", "rounds"]);
+    const options = parseOptions(args, ["etcd", "only", "seconds", "rounds", "together"]);
     const { etcd, only } = options;
     const seconds = numberOption(options, "seconds", 10);
     const rounds = numberOption(options, "rounds", 3);
@@ -49,11 +49,17 @@ export function main(args: readonly string[], binary: string): Promise<number> {
     if (typeof etcd === "string") servers.push({ server: "etcd", path: etcd });
     const rows = names.flatMap((name) => servers.map((server) => ({ name, ...server, runs: [] as number[][] })));
 
+    const groups = options["together"]
+      ? names.map((name) => rows.filter((row) => row.name === name))
+      : rows.map((row) => [row]);
+
     for (let round = 1; round <= rounds; round++) {
-      for (const { name, server, path, runs } of rows) {
-        const figures = await withSlowCluster(path, scenarios[name]!, (endpoints) => measure(endpoints, seconds));
-        console.error(`round ${round}, ${name}, ${server}: ${figures.map(brief).join("  ")}`);
-        runs.push(figures);
+      for (const group of groups) {
+        const figures = await measureTogether(group, seconds);
+        for (const [at, { name, server, runs }] of group.entries()) {
+          console.error(`round ${round}, ${name}, ${server}: ${figures[at]!.map(brief).join("  ")}`);
+          runs.push(figures[at]!);
+        }
       }
     }
 
@@ -61,6 +67,19 @@ export function main(args: readonly string[], binary: string): Promise<number> {
     const cells = rows.map(({ name, server, runs }) => [name, server, ...mediansOf(runs)]);
     console.log(markdownTable(["scenario", "server", ...figureNames], cells));
   });
+}
+
+/** Starts a cluster for each row, and then measures all of them at the same time. */
+function measureTogether(
+  [row, ...rest]: readonly { name: string; path: string }[],
+  seconds: number,
+  started: readonly (readonly string[])[] = [],
+): Promise<number[][]> {
+  if (row === undefined) return Promise.all(started.map((endpoints) => measure(endpoints, seconds)));
+
+  return withSlowCluster(row.path, scenarios[row.name]!, (endpoints) =>
+    measureTogether(rest, seconds, [...started, endpoints]),
+  );
 }
 
 /** Warms a cluster up, and returns the figures that `figureNames` lists. */

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest, services } from "@etcd-ts/proto";
-import type { ClusterMember, ProcessCluster } from "@etcd-ts/test";
+import { type ClusterMember, type ProcessCluster, processFigures } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import type { LoadClient } from "../load-client.ts";
 import { connectWire } from "../wire-client.ts";
@@ -13,6 +13,7 @@ const missedValue = randomBytes(500);
 const writerCount = 256;
 const bystanderIntervalMs = 5;
 const returnMsMax = 300_000;
+const idleCpuUsPerSecond = 100_000;
 
 /** The events while the member is down. */
 export interface Absence {
@@ -40,6 +41,7 @@ export async function measureReturn(cluster: ProcessCluster, absence: Absence): 
   for (const member of absence.restartsOthers ? cluster.members.filter((one) => one !== absent) : []) {
     await member.process!.stop();
     await cluster.run(member);
+    await untilIdle(member);
   }
 
   const client = await connectWire((await cluster.leader()).endpoint);
@@ -100,6 +102,16 @@ async function untilServing({ name, clientUrl }: ClusterMember): Promise<number>
     if (response?.ok === true) return performance.now();
   }
   throw new Error(`${name} does not serve`);
+}
+
+/** Waits for the work that follows a start. Only here do members share their cores and disk with each other. */
+async function untilIdle({ name, process }: ClusterMember): Promise<void> {
+  for (const endMs = performance.now() + returnMsMax; performance.now() < endMs; ) {
+    const beforeUs = processFigures(process!.pid).cpuUs;
+    await sleep(1_000);
+    if (processFigures(process!.pid).cpuUs - beforeUs < idleCpuUsPerSecond) return;
+  }
+  throw new Error(`${name} stays busy`);
 }
 
 function loopbackBytes(): number {
