@@ -117,17 +117,22 @@ export class Operator {
 
   /** Removes a host's member. With `isThroughAny`, the member may get the request itself, and has time to leave. */
   async #remove(index: number, { isThroughAny }: { isThroughAny: boolean }): Promise<void> {
+    let lastId: bigint | undefined;
     for (;;) {
       const members = await this.#list(index, true);
-      if (members !== undefined && this.#memberOf(members, index) === undefined) return;
       const id = members && this.#memberOf(members, index)?.id;
+      if (members !== undefined && id === undefined) break;
+
+      lastId = id ?? lastId;
       if (id !== undefined && (await this.#call(MemberRemove, { id }, isThroughAny ? -1 : index)) !== undefined) {
-        this.#removed.add(id);
         if (isThroughAny) await this.#retry(departureMs);
-        return;
+        break;
       }
       await this.#retry();
     }
+
+    // Also if the response was lost: otherwise a lagging member's list would seem to confirm the next addition.
+    if (lastId !== undefined) this.#removed.add(lastId);
   }
 
   /**

@@ -44,3 +44,10 @@ test("a single member that restarts before it acknowledges a MemberAdd still lis
     assert.deepEqual(complaints, [], `a crash at ${atMs} ms`);
   }
 });
+
+test("the operator adds a host again if the response to its removal was lost, and a lagging member still lists it", async () => {
+  for (const seed of [251, 1056]) {
+    const { complaints } = await runPlan(createPlan({ seed, seconds: 20 }));
+    assert.deepEqual(complaints, [], `npm run suite -- sim --seed ${seed}`);
+  }
+});
