@@ -107,7 +107,9 @@ export const databaseEvents: readonly DatabaseEvent[] = [
 ];
 
 async function stepClock({ database, service }: Scene, offsets: readonly string[]): Promise<void> {
-  const terms = await database.query("SELECT term FROM etcd_head");
+  // The term may rise: a leader that has only just started begins another one of its own.
+  const leaders = () => database.query("SELECT DISTINCT holder FROM etcd_batches ORDER BY holder");
+  const before = await leaders();
   for (const offset of offsets) {
     database.setClock(offset);
     await service.expectProgress();
@@ -115,7 +117,7 @@ async function stepClock({ database, service }: Scene, offsets: readonly string[
 
   const [clock] = await database.query("SELECT extract(epoch FROM now()) AS seconds");
   assert.ok(Math.abs(Number(clock?.["seconds"]) - Date.now() / 1000) > 3_000, "the clock has not stepped");
-  assert.deepEqual(await database.query("SELECT term FROM etcd_head"), terms, "the leader was deposed");
+  assert.deepEqual(await leaders(), before, "the leader was deposed");
 }
 
 /** Makes a backup, and lets the service write what the returned restore loses. */

@@ -37,6 +37,8 @@ export class LoadedService {
   readonly #tokens = new Set<number>();
   readonly #counts = { starts: 0, jobs: 0, ticks: 0 };
   #holder: { client: EtcdClient; name: string; lock: Lock; mirrored(): string | undefined } | undefined;
+  /** Whether the held lock was taken after the backup that is going to be restored. */
+  #losesHeldLock = false;
   #job: Lock | undefined;
 
   constructor(library: typeof EtcdServer, database: ShopDatabase) {
@@ -62,6 +64,7 @@ export class LoadedService {
     const client = server.client();
     const mirror = await client.mirror("setting");
     const lock = await client.lock(name, { ttlSeconds: 45 });
+    this.#losesHeldLock = this.isLosingWrites;
     this.#holder = { client, name, lock, mirrored: () => mirror.get("setting")?.value };
 
     const watcher = client.watch("never");
@@ -163,7 +166,8 @@ export class LoadedService {
 
   /** Asks for the held lock and the first tick, neither of which may be granted. */
   async #tryHeld(client: EtcdClient): Promise<void> {
-    const lock = this.#holder && (await client.tryLock(this.#holder.name));
+    const holder = this.#losesHeldLock ? undefined : this.#holder;
+    const lock = holder && (await client.tryLock(holder.name));
     if (lock !== undefined) this.complaints.add("the held lock has a second holder");
 
     const [first] = this.#ticks;
