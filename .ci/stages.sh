@@ -47,6 +47,9 @@ export -f suite tests
 on_lts() { PATH="${ETCD_TS_NODE_LTS%/*}:$PATH" "$@"; }
 with_threads() { ETCD_IO_THREADS=2 on_lts "$@"; }
 
+# The probe names what the machine lacks, where the suite would only time out.
+kubelet_sample() { bash test/src/kubelet/probe.sh && downloading_suite kubelet --sample; }
+
 stage_test() {
   step npm test --silent
 }
@@ -111,12 +114,7 @@ stage_deploy() {
 }
 
 stage_kubelet() {
-  local obstacle
-  if obstacle=$(bash test/src/kubelet/probe.sh 2>&1); then
-    step downloading_suite kubelet --sample
-  else
-    did_not_run "this machine cannot run a kubelet: $obstacle"
-  fi
+  step kubelet_sample
 }
 
 stage_conformance() {

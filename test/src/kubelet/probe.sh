@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fails with the reason if the kernel or the privileges cannot support the cluster of cluster.sh. Leaves nothing behind.
 set -eu
-fail() { echo "$1"; exit 1; }
+fail() { echo "this machine cannot run a kubelet: $1"; exit 1; }
 
 if [ $# -eq 0 ]; then
   [ "$(id -u)" -eq 0 ] || fail "it needs root"

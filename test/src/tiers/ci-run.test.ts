@@ -38,10 +38,10 @@ const standIns = {
   service: 'echo "service $*"; [ "$*" != "pgbouncer status" ]',
 };
 
-async function runCi(t: TestContext, args: readonly string[]) {
+async function runCi(t: TestContext, args: readonly string[], script = stages) {
   const dir = freshDirectory(t);
   cpSync(ciFolder, join(dir, ".ci"), { recursive: true });
-  writeFileSync(join(dir, ".ci/stages.sh"), stages);
+  writeFileSync(join(dir, ".ci/stages.sh"), script);
 
   mkdirSync(join(dir, "bin"));
   for (const [name, script] of Object.entries(standIns))
@@ -103,6 +103,20 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
 
     assert.match(stdout, /^apt-get install .* etcd-server pgbouncer$/m);
     assert.deepEqual(stdout.match(/^service .* stop$/gm), ["service pgbouncer stop"]);
+  });
+
+  test("the kubelet stage fails, and says why, on a machine that cannot run a kubelet", async (t) => {
+    const realStagesWithoutRoot = `
+      cd "${ciFolder}/.."
+      source .ci/stages.sh
+      install_tools() { :; }
+      id() { echo 1000; }
+      export -f id`;
+
+    const { code, stdout } = await runCi(t, ["kubelet"], realStagesWithoutRoot);
+
+    assert.equal(code, 1);
+    assert.match(stdout, /^this machine cannot run a kubelet: it needs root\nFAILED in kubelet: /m);
   });
 
   test("every CI stage in .ci/stages.sh is in exactly one phase", async () => {
