@@ -105,14 +105,18 @@ test("a cursor that follows the end of the WAL decodes each record once", async 
   assert.equal(visits.callCount(), 2 * 100 + 2 * (await segmentNames(fakes.disk)).length);
 });
 
-test("a large segment is read in bounded batches, and the cursor knows the size of the rest", async () => {
+test("a large segment is read in small windows and bounded batches, and the size of the rest is known", async () => {
   const fakes = walFakes();
-  const entries = Array.from({ length: 8 }, (_, at) => ({ ...entryOf(at + 1), data: new Uint8Array(1e6).fill(1) }));
+  const entries = Array.from({ length: 80 }, (_, at) => ({ ...entryOf(at + 1), data: new Uint8Array(1e5).fill(1) }));
   const wal = await createWal(fakes);
   for (const entry of entries)
     await appended(wal, { entries: [entry], hardState: { term: 1, vote: 0n, commit: entry.index } });
 
   const cursor = new CommittedCursor(fakes.disk, walDir);
-  assert.equal((await cursor.read(1)).length, 4);
-  assert.equal(Math.floor((await cursor.unreadBytes()) / 1e6), 4);
+  const batch = await cursor.read(1);
+
+  assert.ok(typeof batch !== "string");
+  assert.equal(batch.length, 12);
+  assert.equal(Math.max(...batch.map(({ data }) => data.buffer.byteLength)), 256 * 1024);
+  assert.equal(Math.floor((await cursor.unreadBytes()) / 1e6), 6);
 });

@@ -11,7 +11,9 @@ import type { TermRuns } from "./term-runs.ts";
 import { WalCorruptionError } from "./wal-errors.ts";
 
 /** A read that has found entries ends after this many bytes of a segment. */
-const batchBytes = 3 * 1024 * 1024;
+const batchBytes = 1024 * 1024;
+/** The member is serving, and a write needs several turns of the event loop. Each of them may wait for one window. */
+const windowBytes = 256 * 1024;
 const goneReason = "the WAL does not have the entries";
 
 /** The entries to read, and their consumer. Reading waits while `consume` runs. */
@@ -116,7 +118,7 @@ export class CommittedCursor {
 
       const file = await this.#disk.open(place.file, "read");
       const end = await reader
-        .readPart(file, { place, isLast: next === undefined, isDone })
+        .readPart(file, { place, isLast: next === undefined, windowBytes, isDone })
         .finally(() => file.close());
       if (end === undefined || next === undefined) return;
       Object.assign(scan, this.#startOf(next));

@@ -17,7 +17,8 @@ import { type RecordFields, readRecordFields } from "./record-fields.ts";
 import { bytesToSectorEnd, tornEvidence } from "./torn-record.ts";
 import { WalCorruptionError } from "./wal-errors.ts";
 
-const windowBytes = 1024 * 1024;
+/** The size of a window if a whole segment is read. */
+const segmentWindowBytes = 1024 * 1024;
 
 /**
  * Called for every record except checksum records; throw to stop reading. `data` is a view that stays valid while
@@ -45,6 +46,8 @@ export interface SegmentPart {
   /** The place of the next record. It advances with each valid record, also if the read then fails. */
   readonly place: RecordPlace;
   readonly isLast: boolean;
+  /** How much is read, and then decoded without yielding. A larger record gets a window of its own size. */
+  readonly windowBytes: number;
   /** Called before each window is read. */
   isDone(): boolean;
 }
@@ -74,13 +77,15 @@ export class RecordReader {
    * `WalCorruptionError`.
    */
   async readSegment(file: ReadableFile, options: { isLast: boolean }): Promise<SegmentEnd> {
-    const end = await this.readPart(file, { ...options, place: { file: file.path, offset: 0 }, isDone: () => false });
+    const place = { file: file.path, offset: 0 };
+    const end = await this.readPart(file, { ...options, place, windowBytes: segmentWindowBytes, isDone: () => false });
     assert(end !== undefined, "a whole segment is read to its end");
     return end;
   }
 
   /** Like `readSegment`, but starts at `part.place`, and returns undefined if it stops before the end. */
-  async readPart(file: ReadableFile, { place, isLast, isDone }: SegmentPart): Promise<SegmentEnd | undefined> {
+  async readPart(file: ReadableFile, part: SegmentPart): Promise<SegmentEnd | undefined> {
+    const { place, isLast, windowBytes, isDone } = part;
     const sizeBytes = await file.sizeBytes();
     const segment = { place, sizeBytes, isLast };
     let window = new Uint8Array(0);
