@@ -3,9 +3,10 @@
  * of a member's return to a cluster of three.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { numberOption, parseOptions } from "@etcd-ts/test";
+import { numberOption, type ProcessCluster, parseOptions } from "@etcd-ts/test";
 import { runCommand } from "../command.ts";
 import { brief, markdownTable } from "../comparison.ts";
+import { inTurn } from "../in-turn.ts";
 import { median } from "../median.ts";
 import { startCluster } from "../servers.ts";
 import { type Absence, figureNames, fill, measureReturn } from "./measure-return.ts";
@@ -33,40 +34,59 @@ export function main(args: readonly string[], binary: string): Promise<number> {
     const names = typeof only === "string" ? only.split(",") : known;
     if (!names.every((name) => known.includes(name))) throw new Error(`--only takes any of ${known.join(",")}`);
 
-    const rows: string[][] = [];
-    for (const [server, path] of Object.entries({ "etcd-ts": binary, earlier, etcd })) {
-      if (typeof path === "string") rows.push(...(await measureServer({ server, path, storeMb, names, rounds })));
+    const servers: Server[] = [];
+    try {
+      for (const [name, path] of Object.entries({ "etcd-ts": binary, earlier, etcd })) {
+        if (typeof path !== "string") continue;
+        servers.push({ name, cluster: await startCluster(path, { members: 3 }), readyAtMs: 0 });
+        await fill(servers.at(-1)!.cluster, storeMb);
+      }
+      console.log(tableOf(await measureRounds(servers, names, rounds)));
+    } finally {
+      for (const { cluster } of servers) await cluster.stop();
     }
-    console.log(markdownTable(["scenario", "server", ...figureNames], rows));
   });
 }
 
-interface ServerRun {
-  readonly server: string;
-  readonly path: string;
-  readonly storeMb: number;
-  readonly names: readonly string[];
-  readonly rounds: number;
+/** One server's cluster, and the time from which its next return may be measured. */
+interface Server {
+  readonly name: string;
+  readonly cluster: ProcessCluster;
+  readyAtMs: number;
 }
 
-/** Fills one cluster, runs all scenarios on it, and returns their rows. */
-async function measureServer({ server, path, storeMb, names, rounds }: ServerRun): Promise<string[][]> {
-  const cluster = await startCluster(path, { members: 3 });
-  try {
-    await fill(cluster, storeMb);
+/** The figures of one return. */
+interface Result {
+  readonly scenario: string;
+  readonly server: string;
+  readonly figures: readonly number[];
+}
 
-    const rows: string[][] = [];
-    for (const name of names) {
-      const runs: number[][] = [];
-      for (let round = 1; round <= rounds; round++) {
-        runs.push(await measureReturn(cluster, scenarios[name]!));
-        console.error(`round ${round}, ${name}, ${server}: ${runs.at(-1)!.map(brief).join("  ")}`);
-        if (server === "etcd" && name !== "restart") await sleep(goLogHoldMs);
+/** Runs each scenario once per round on each server, so that a change of the machine's speed affects them all. */
+async function measureRounds(servers: readonly Server[], names: readonly string[], rounds: number): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let round = 0; round < rounds; round++) {
+    for (const scenario of names) {
+      for (const server of inTurn(servers, round)) {
+        await sleep(Math.max(0, server.readyAtMs - performance.now()));
+        const figures = await measureReturn(server.cluster, scenarios[scenario]!);
+        if (server.name === "etcd" && scenario !== "restart") server.readyAtMs = performance.now() + goLogHoldMs;
+
+        console.error(`round ${round + 1}, ${scenario}, ${server.name}: ${figures.map(brief).join("  ")}`);
+        results.push({ scenario, server: server.name, figures });
       }
-      rows.push([name, server, ...figureNames.map((_, at) => brief(median(runs.map((run) => run[at]!))!))]);
     }
-    return rows;
-  } finally {
-    await cluster.stop();
   }
+  return results;
+}
+
+/** Returns a table with the medians of each scenario and server. */
+function tableOf(results: readonly Result[]): string {
+  const rows = new Map<string, string[]>();
+  for (const { scenario, server } of results) {
+    const runs = results.filter((one) => one.scenario === scenario && one.server === server);
+    const medians = figureNames.map((_, at) => brief(median(runs.map(({ figures }) => figures[at]!))!));
+    rows.set(`${scenario} ${server}`, [scenario, server, ...medians]);
+  }
+  return markdownTable(["scenario", "server", ...figureNames], [...rows.values()]);
 }

@@ -29,21 +29,33 @@ export async function fill(cluster: ProcessCluster, storeMb: number): Promise<vo
   const count = (storeMb * 1e6) / storedValue.length;
   await write(cluster, { count, keyOf: (at) => `stored/${at}`, value: storedValue });
   for (const member of cluster.members) await untilServing(member);
+  await Promise.all(cluster.members.map(untilIdle));
 }
 
-/** Measures one return. "Sent" is all traffic on the loopback interface. Rejects if a write fails. */
+/**
+ * Measures one return, and leaves the cluster idle, with the store that it had before. "Sent" is all traffic on the
+ * loopback interface. Rejects if a write fails.
+ */
 export async function measureReturn(cluster: ProcessCluster, absence: Absence): Promise<number[]> {
   const leader = await cluster.leader();
   const absent = cluster.members.find((member) => member !== leader)!;
   await absent.process!.stop();
   await write(cluster, { count: absence.missedPuts, keyOf: (at) => `missed/${at % 500}`, value: missedValue });
 
-  for (const member of absence.restartsOthers ? cluster.members.filter((one) => one !== absent) : []) {
-    await member.process!.stop();
-    await cluster.run(member);
+  for (const member of cluster.members.filter((one) => one !== absent)) {
+    if (absence.restartsOthers) {
+      await member.process!.stop();
+      await cluster.run(member);
+    }
     await untilIdle(member);
   }
 
+  const figures = await measureStart(cluster, absent);
+  await compact(cluster);
+  return [(absence.missedPuts * missedValue.length) / 1e6, ...figures];
+}
+
+async function measureStart(cluster: ProcessCluster, absent: ClusterMember): Promise<number[]> {
   const client = await connectWire((await cluster.leader()).endpoint);
   try {
     await putP99MsDuring(client, sleep(1_000));
@@ -53,12 +65,19 @@ export async function measureReturn(cluster: ProcessCluster, absence: Absence): 
     const served = cluster.spawn(absent).then(() => untilServing(absent));
     const p99Ms = await putP99MsDuring(client, served);
 
-    const missedMb = (absence.missedPuts * missedValue.length) / 1e6;
     const sentMb = (loopbackBytes() - bytesBefore) / 1e6;
-    return [missedMb, sentMb, ((await served) - startMs) / 1000, p99Ms, diskReadBytes(absent) / 1e6];
+    return [sentMb, ((await served) - startMs) / 1000, p99Ms, diskReadBytes(absent) / 1e6];
   } finally {
     client.close();
   }
+}
+
+/** Drops the history of the missed puts, which would make each later start longer than the one before. */
+async function compact(cluster: ProcessCluster): Promise<void> {
+  const { client } = await cluster.leader();
+  const { header } = await client.call("KV.Range", { key: Buffer.from("x") });
+  await client.call("KV.Compact", { revision: header.revision, physical: true }, returnMsMax);
+  await Promise.all(cluster.members.map(untilIdle));
 }
 
 async function write(cluster: ProcessCluster, puts: { count: number; keyOf(at: number): string; value: Uint8Array }) {
@@ -104,7 +123,7 @@ async function untilServing({ name, clientUrl }: ClusterMember): Promise<number>
   throw new Error(`${name} does not serve`);
 }
 
-/** Waits for the work that follows a start. Only here do members share their cores and disk with each other. */
+/** Waits for the work that follows a start or a burst. Only here do members share their cores and disk with each other. */
 async function untilIdle({ name, process }: ClusterMember): Promise<void> {
   for (const endMs = performance.now() + returnMsMax; performance.now() < endMs; ) {
     const beforeUs = processFigures(process!.pid).cpuUs;
