@@ -123,7 +123,7 @@ async function untilServing({ name, clientUrl }: ClusterMember): Promise<number>
   throw new Error(`${name} does not serve`);
 }
 
-/** Waits for the work that follows a start or a burst. Only here do members share their cores and disk with each other. */
+/** Waits for the work that follows a start or a burst. Only here do members share their cores and disk. */
 async function untilIdle({ name, process }: ClusterMember): Promise<void> {
   for (const endMs = performance.now() + returnMsMax; performance.now() < endMs; ) {
     const beforeUs = processFigures(process!.pid).cpuUs;
