@@ -915,7 +915,7 @@ const features = {
       "snapshot-catchup-entries",
       "unsigned",
       "5000",
-      "Number of Raft log entries retained after a snapshot. If it is set, a follower that is further behind gets " +
+      "Number of Raft log entries retained after a snapshot. If it is set, a follower that needs earlier ones gets " +
         "a snapshot instead of entries from the WAL.",
     ),
   ],
