@@ -11,15 +11,27 @@ import { type Cluster, nodeAddress, until } from "./cluster.ts";
 import { chartDir, Release, testValues } from "./release.ts";
 
 const minioUrl = `http://${nodeAddress}:9000`;
+const smallQuota = "extraArgs={--quota-backend-bytes=4000000}";
 
 /** Release 1.4.0, from whose chart and image a release is upgraded. */
 export const previousRelease = { commit: "44ee9d71", hasAuth: true, isStoreMigrated: false };
 
 /** The checks by name. Each may return a summary. */
 export const chartFeatures: Record<string, (cluster: Cluster, resources: Resources) => Promise<unknown>> = {
-  "NOSPACE clears by itself": async (cluster, resources) => {
+  "NOSPACE clears after a delete": async (cluster, resources) => {
     const release = await Release.open(cluster, resources);
-    await release.install("--set=replicas=1,extraArgs={--quota-backend-bytes=4000000}");
+    await release.install(`--set=replicas=1,${smallQuota}`);
+
+    const fill = "for n in 1 2 3 4 5 6 7 8; do head -c 1000000 /dev/urandom | etcdctl put large/$n || exit; done";
+    await assert.rejects(release.kubectl("exec", "etcd-0", "--", "sh", "-c", fill), /database space exceeded/);
+
+    await release.etcdctl(0, "del", "--prefix", "large/");
+    await until("a put succeeds", () => release.etcdctl(0, "put", "small", "value"));
+  },
+
+  "with a fixed retention, NOSPACE clears after a compaction": async (cluster, resources) => {
+    const release = await Release.open(cluster, resources);
+    await release.install(`--set=replicas=1,autoCompactionRetention=1h,${smallQuota}`);
 
     const fill = "for n in 1 2 3 4 5 6 7 8; do head -c 1000000 /dev/urandom | etcdctl put large || exit; done";
     await assert.rejects(release.kubectl("exec", "etcd-0", "--", "sh", "-c", fill), /database space exceeded/);
