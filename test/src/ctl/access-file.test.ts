@@ -1,8 +1,9 @@
 /** Tests `etcdctl auth export` and `auth apply`, against this server and Go's. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { runInProcess } from "@etcd-ts/ctl/testing";
 import { bin, skipWithout } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 import { startDataServer } from "./data-server.ts";
@@ -92,6 +93,48 @@ test("the chart's rounds change nothing for an hour, undo a change, and revoke i
     roles: { ...roles, reversed: [{ access: "read", key: "b", rangeEnd: "a" }] },
     users: { shop: withPassword, typo: { roles: ["ap"], passwordEnv: "MISSING" } },
   };
-  assert.match(await round(mistakes), /^1 user old: delete\n.*role reversed: .*MISSING must hold.*the role ap,/s);
+  assert.match(
+    await round(mistakes),
+    /^1 user old: delete\n.*role reversed: .*user typo: cannot read the password.*the role ap,/s,
+  );
   await etcd.ctl("--user shop:p put /a 1");
+});
+
+test("a round that cannot use a password's secret changes no password, creates no user, and fails", async (context) => {
+  const etcd = await startDataServer({ binary: bin("etcd"), flags: ["--bcrypt-cost=4"] });
+  context.after(() => etcd.stop());
+  const dir = freshDirectory(context);
+  const save = (name: string, text: string) => writeFileSync(join(dir, name), text);
+  for (const line of ["user add root:r", "auth enable"]) await etcd.ctl(line);
+
+  // The chart of 1.5.0 also passes the passwords of the pod's start as variables.
+  const env = { ETCDCTL_ENDPOINTS: etcd.endpoint, ETCDCTL_USER: "root", ETCDCTL_PASSWORD: "r", ROOT: "r", SHOP: "old" };
+  const users = { root: { roles: ["root"], passwordEnv: "ROOT" }, shop: { roles: [], passwordEnv: "SHOP" } };
+  const round = async (more = {}) => {
+    const flags = [`--state-file=${dir}/state`, `--password-dir=${dir}`, "--command-timeout=60s"];
+    const args = ["auth", "reconcile", JSON.stringify({ users: { ...users, ...more } }), ...flags];
+    const { code, stdout, stderr } = await runInProcess({ args, env });
+    return `${code} ${Buffer.from(stdout)}${stderr}`;
+  };
+
+  save("ROOT", "r");
+  save("SHOP", "current");
+  assert.equal(await round(), "0 user shop: add\n");
+
+  rmSync(join(dir, "SHOP"));
+  const added = { roles: [], passwordEnv: "NEW" };
+  assert.match(await round({ added }), /^1 Error: user shop: cannot read the password.*user added: cannot read/);
+  assert.equal(await etcd.ctl("--user root:r user list"), "root\nshop\n");
+  await etcd.ctl("--user shop:current user get shop");
+
+  save("SHOP", "current");
+  assert.equal(await round(), "0 ");
+
+  // Without authentication, the pod's outdated login does not stop it.
+  for (const line of ["auth disable", "user passwd root --interactive=false"])
+    await etcd.ctl(`--user root:r ${line}`, "new\n");
+  save("ROOT", "new");
+  assert.match(await round(), /^1 .*user root: the secret has a new password/s);
+  await etcd.ctl("auth enable");
+  await etcd.ctl("--user root:new user list");
 });

@@ -26,7 +26,8 @@ while its last round has succeeded. A failure in the first step does not hold up
 {{- $_ := set $plan "trustFile" "/etc/etcd/trust/ca.crt" }}
 {{- end }}
 
-{{- /* The file for `etcdctl auth apply`, and the users' Secrets. A user or role that is null is left out. */}}
+{{- /* The file for `etcdctl auth apply`, and the users' Secrets. A user or role that is null is left out.
+A passwordEnv names a file in the volume "passwords". */}}
 {{- $roles := dict }}
 {{- range $role, $permissions := $auth.roles }}
 {{- if kindIs "slice" $permissions }}
@@ -165,9 +166,6 @@ spec:
             - { name: ETCDCTL_CERT, value: {{ ternary "/tmp" "/etc/etcd/admin" $hasCa }}/tls.crt }
             - { name: ETCDCTL_KEY, value: {{ ternary "/tmp" "/etc/etcd/admin" $hasCa }}/tls.key }
             {{- end }}
-            {{- range $variable, $source := $passwords }}
-            - { name: {{ $variable }}, valueFrom: { secretKeyRef: {{ merge (dict "optional" true) $source | toJson }} } }
-            {{- end }}
           readinessProbe:
             exec: { command: [cat, /tmp/done] }
             periodSeconds: 3
@@ -189,12 +187,12 @@ spec:
       volumes:
         - { name: tmp, emptyDir: { medium: Memory } }
         {{- with $passwords }}
-        # Unlike the variables, these files follow their Secrets. A missing Secret must not keep the pod from starting.
+        # Unlike variables, these files follow their Secrets. A missing Secret must not keep the pod from starting.
         - name: passwords
           projected:
             sources:
-              {{- range $variable, $source := . }}
-              - secret: { name: {{ quote $source.name }}, optional: true, items: [{ key: {{ quote $source.key }}, path: {{ $variable }} }] }
+              {{- range $file, $source := . }}
+              - secret: { name: {{ quote $source.name }}, optional: true, items: [{ key: {{ quote $source.key }}, path: {{ $file }} }] }
               {{- end }}
         {{- end }}
         {{- with $trustSecret }}

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Shell } from "../../ports/index.ts";
-import { bytesOf } from "../../text/index.ts";
+import { bytesOf, textOf } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { chartSecretsCommand } from "./chart-secrets-command.ts";
 import { FakePki } from "./testing/fake-pki.ts";
@@ -9,7 +9,7 @@ import { FakePki } from "./testing/fake-pki.ts";
 const yearMs = 365 * 86_400_000;
 const secrets = [
   { name: "admin", certificate: { name: "root" }, files: { "tls.crt": "/tmp/tls.crt" } },
-  { name: "user", certificate: { name: "user" }, random: "password" },
+  { name: "user", certificate: { name: "user" }, random: "password", files: { password: "/tmp/password" } },
 ];
 
 /** A setup pod with a fake clock, Kubernetes API and Service. */
@@ -18,7 +18,8 @@ class SetupPod {
   readonly pki = new FakePki();
   /** The field manager of the last write. */
   manager: string | undefined;
-  copies: string[] = [];
+  readonly copies = new Map<string, string>();
+  isApiDown = false;
   nowMs = yearMs;
   isServing = false;
   trusted: string | undefined;
@@ -27,13 +28,15 @@ class SetupPod {
   /** Runs one round, and returns the names of the Secrets that it has written. */
   async round(): Promise<string[]> {
     this.#writes = [];
-    this.copies = [];
     const shell = {
       env: { SERVICE_ACCOUNT_DIR: "/account", ETCDCTL_ENDPOINTS: "https://service" },
       out() {},
       nowMs: () => this.nowMs,
       readFile: async () => bytesOf(this.trusted ?? ""),
-      createFile: async (path: string) => ({ write() {}, finish: () => this.copies.push(path) }),
+      createFile: async (path: string) => ({
+        write: (bytes: Uint8Array) => this.copies.set(path, textOf(bytes)),
+        finish() {},
+      }),
       fetchPage: this.#respond.bind(this),
     };
     const plan = { ca: "ca", trustFile: this.trusted && "/trust", metadata: {}, secrets };
@@ -50,6 +53,7 @@ class SetupPod {
     const name = /secrets\/(\w+)/.exec(url)?.[1];
     if (name === undefined) throw new Error(this.isServing ? "failed to verify certificate" : "connection refused");
 
+    if (this.isApiDown) return { status: 503, text: "" };
     if (body !== undefined) {
       const { metadata, data } = JSON.parse(String(body));
       this.stored.set(name, { metadata: { ...metadata, resourceVersion: "1" }, data });
@@ -91,12 +95,24 @@ test("a missing CA is not replaced under a running cluster, and root's certifica
   pod.isServing = true;
 
   pod.stored.delete("ca");
+  pod.copies.clear();
   await assert.rejects(pod.round(), /ca is missing, but admin has a certificate/);
-  assert.deepEqual(pod.copies, ["/tmp/tls.crt"]);
+  assert.equal(pod.copies.get("/tmp/tls.crt"), pod.value("admin", "tls.crt"));
 
   pod.stored.clear();
   await assert.rejects(pod.round(), /ca is missing, but the cluster is running/);
   assert.equal(pod.stored.size, 0);
+});
+
+test("a round that cannot read the Secrets leaves no copy of a password, and keeps that of root's certificate", async () => {
+  const pod = new SetupPod();
+  await pod.round();
+  assert.equal(pod.copies.get("/tmp/password"), pod.value("user", "password"));
+
+  pod.isApiDown = true;
+  await assert.rejects(pod.round(), /HTTP 503/);
+  assert.equal(pod.copies.get("/tmp/password"), "");
+  assert.equal(pod.copies.get("/tmp/tls.crt"), pod.value("admin", "tls.crt"));
 });
 
 test("a Secret that Helm owns is written as Helm, and keeps its annotations, so that a rollback has no conflict", async () => {

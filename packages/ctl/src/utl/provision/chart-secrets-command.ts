@@ -3,7 +3,7 @@
  * randomness nor the cluster's state. Only the chart's setup pod runs it, in each of its rounds.
  *
  * Invariants: a private key, password or token that exists is never replaced, even by a concurrent run. A Secret is
- * written only if it differs.
+ * written only if it differs. The copy of a password never outlasts its round, unlike that of root's certificate.
  */
 import type { Command } from "../../cli/index.ts";
 import { type Credentials, failCommand } from "../../ports/index.ts";
@@ -57,6 +57,10 @@ async function ensureSecrets(session: UtlSession): Promise<void> {
   const runId = session.provisioning.pki.randomHex(8);
   const api = new KubernetesSecrets(shell, { metadata: plan.metadata, runId });
 
+  // If a Secret cannot be read below, its password may have changed, and the last copy would undo that.
+  for (const wanted of plan.secrets)
+    if (wanted.random !== undefined) await copyToFiles(session, { [wanted.random]: "" }, wanted);
+
   // Go on after a failure, because a revocation needs the copy of root's certificate.
   const problems = new Set<string>();
   const note = ({ message }: Error) => void problems.add(message);
@@ -70,13 +74,13 @@ async function ensureSecrets(session: UtlSession): Promise<void> {
 
     const isSame = JSON.stringify(secret) === JSON.stringify(stored);
     const isInForce = isSame || (await api.write(secret).then(() => true, note));
-    await copyToFiles(session, isInForce ? secret : stored, wanted);
+    await copyToFiles(session, (isInForce ? secret : stored).data, wanted);
   };
   await Promise.all(plan.secrets.map((wanted) => ensure(wanted).catch(note)));
   if (problems.size > 0) throw new Error([...problems].join("; "));
 }
 
-async function copyToFiles({ shell }: UtlSession, { data }: Secret, { files = {} }: WantedSecret): Promise<void> {
+async function copyToFiles({ shell }: UtlSession, data: Secret["data"], { files = {} }: WantedSecret): Promise<void> {
   for (const [key, path] of Object.entries(files)) {
     const value = data[key];
     if (value === undefined) continue;

@@ -2,7 +2,8 @@
  * `etcdctl auth reconcile`: one round of the Helm chart's setup pod. `auth apply` changes nothing if any part of its
  * file is wrong. Here nobody reads the error at once, so this command skips that part, applies the rest, and fails.
  *
- * Invariant: no mistake in one user or role holds up the revocation of another.
+ * Invariants: no mistake in one user or role holds up the revocation of another. A password is set only to what its
+ * file holds in this round, because any earlier value may have leaked.
  */
 import { services } from "@etcd-ts/client";
 import {
@@ -36,6 +37,8 @@ interface Declaration extends Access {
   readonly passwords: Map<string, string>;
   /** The roles that have an invalid permission, and therefore stay as they are. */
   readonly invalidRoles: string[];
+  /** The users whose password is unknown. They keep the one that they have, and are not created. */
+  readonly unknownPasswords: string[];
   readonly problems: string[];
 }
 
@@ -53,7 +56,7 @@ export const reconcileCommand: Command<Session> = withSingleFlags({
     switchFlag("prune", "Delete the users and roles that are not declared, except root"),
     switchFlag("require-auth", "Fail while authentication is disabled"),
     textFlag("state-file", "Private file for what was last applied, including the passwords"),
-    textFlag("password-dir", "Folder whose files take the place of the variables of the same names"),
+    textFlag("password-dir", "Folder with a file for each passwordEnv, which is read in place of the variable"),
   ],
   run: (session) => reconcile(session).catch((error) => Promise.reject(session.failure(error))),
 });
@@ -99,6 +102,7 @@ async function readDeclaration(session: Session): Promise<Declaration> {
     users: new Map(),
     passwords: new Map(),
     invalidRoles: [],
+    unknownPasswords: [],
     problems: [],
   };
   const noting = (subject: string) => (error: Error) => void declared.problems.push(`${subject}: ${error.message}`);
@@ -112,21 +116,37 @@ async function readDeclaration(session: Session): Promise<Declaration> {
 
   for (const [name, user] of Object.entries<AccessUser>(users)) {
     declared.users.set(name, { roles: [...new Set(user.roles.map(String))] });
-    const password = await currentPassword(session, name, user).catch(noting(`user ${name}`));
-    if (password !== undefined) declared.passwords.set(name, password);
+    try {
+      const password = await currentPassword(session, name, user);
+      if (password !== undefined) declared.passwords.set(name, password);
+    } catch (error) {
+      declared.unknownPasswords.push(name);
+      noting(`user ${name}`)(error as Error);
+    }
   }
   return declared;
 }
 
-/** The password with which the pod logs in stays that of its start, because a new one would lock the pod out. */
-async function currentPassword({ shell, flags }: Session, name: string, user: AccessUser): Promise<string | undefined> {
-  const env = { ...shell.env };
+/** Returns the password in a user's Secret, if the user has one. Rejects if it cannot be read, or must not be set. */
+async function currentPassword(session: Session, name: string, user: AccessUser): Promise<string | undefined> {
+  const { readFile } = session.shell;
   const { passwordEnv } = user;
-  if (passwordEnv !== undefined && name !== env["ETCDCTL_USER"]) {
-    const path = `${flags.text("password-dir")}/${passwordEnv}`;
-    env[passwordEnv] = await shell.readFile(path).then(textOf, () => env[passwordEnv]);
+
+  const env: Record<string, string> = {};
+  if (passwordEnv !== undefined) {
+    const bytes = await readFile(`${session.flags.text("password-dir")}/${passwordEnv}`).catch(({ message }: Error) => {
+      throw new Error(`cannot read the password, so it stays as it is: restore its secret (${message})`);
+    });
+    env[passwordEnv] = textOf(bytes);
   }
-  return readPassword({ env, readFile: shell.readFile }, { ...user, name, folder: "" });
+  const password = await readPassword({ env, readFile }, { ...user, name, folder: "" });
+
+  // The pod logs in with the password of its start, so setting a new one would lock it out.
+  const { auth } = await session.cluster();
+  const isOwn = auth !== undefined && "username" in auth && auth.username === name;
+  if (isOwn && password !== undefined && password !== auth.password)
+    throw new Error(`the secret has a new password: run "etcdctl user passwd ${name}", and restart the pods`);
+  return password;
 }
 
 async function applyDeclaration(session: Session, declared: Declaration): Promise<void> {
@@ -161,9 +181,9 @@ interface Situation {
   readonly callers: readonly string[];
 }
 
-/** Returns the declaration without the roles that do not exist, and with the pod's own user. */
+/** Returns the declaration without the roles and users that cannot be created, and with the pod's own user. */
 function feasiblePart(declared: Declaration, { current, prunes, callers }: Situation): Access {
-  const { invalidRoles, problems } = declared;
+  const { invalidRoles, unknownPasswords, problems } = declared;
   const roles = new Map(declared.roles);
   for (const name of invalidRoles) roles.set(name, current.roles.get(name) ?? []);
 
@@ -172,6 +192,9 @@ function feasiblePart(declared: Declaration, { current, prunes, callers }: Situa
   for (const [name, user] of declared.users) {
     const unknown = user.roles.filter((role) => !exists(role));
     if (unknown.length > 0) problems.push(`the user ${name} has the role ${unknown[0]}, which auth.roles lacks`);
+
+    // A user who is created without a password cannot get one later.
+    if (unknownPasswords.includes(name) && !current.users.has(name)) continue;
     users.set(name, { roles: user.roles.filter(exists) });
   }
 
