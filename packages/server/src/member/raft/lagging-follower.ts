@@ -1,5 +1,5 @@
 /** A leader's state for one follower that needs, or has recently needed, entries from before the in-memory log. */
-import type { EarlierLog, EarlierRequest } from "@etcd-ts/raft";
+import type { EarlierLog, EarlierRequest, Storage } from "@etcd-ts/raft";
 import { asError } from "../../lib/as-error.ts";
 import { type Clock, DiskError, type Logger } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -14,7 +14,8 @@ export interface LaggingFollowerParts {
   readonly clock: Clock;
   readonly log: Logger;
   openFeed(): WalFeed;
-  leaderFacts(): Pick<FollowerGap, "compactIndex" | "storeBytes">;
+  readonly raftLog: Pick<Storage, "firstIndex" | "lastIndex">;
+  leaderFacts(id: bigint): Pick<FollowerGap, "compactIndex" | "storeBytes" | "quotaRoomBytes">;
   /** Makes the Raft core repeat a request that was pending. */
   resume(id: bigint): void;
   onFatal(error: Error): void;
@@ -73,7 +74,7 @@ export class LaggingFollower {
     if (found !== undefined) return found;
 
     const isUnderWay = index >= (this.neededIndex ?? Number.POSITIVE_INFINITY);
-    const gap = { ...this.#parts.leaderFacts(), index, isUnderWay };
+    const gap = { ...this.#parts.leaderFacts(this.#id), index, isUnderWay };
     const reason = snapshotReason(gap);
     if (reason !== undefined) {
       this.#refuse(index, reason);
@@ -143,7 +144,8 @@ export class LaggingFollower {
     const { cursor } = this.#feed;
     try {
       const missedBytes = isProbing ? await cursor.unreadBytes() : 0;
-      return snapshotReason({ ...gap, term: cursor.terms?.termAt(gap.index), missedBytes });
+      const missedCount = isProbing ? this.#parts.raftLog.lastIndex() - gap.index : 0;
+      return snapshotReason({ ...gap, term: cursor.terms?.termAt(gap.index), missedBytes, missedCount });
     } catch (error) {
       if (error instanceof DiskError) return error.message;
       throw error;

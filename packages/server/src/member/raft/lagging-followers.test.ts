@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type Message, MessageType } from "@etcd-ts/raft";
+import { type Message, MessageType, noBytes } from "@etcd-ts/raft";
 import { RecordedLog } from "../../ports/testing/index.ts";
 import { CommittedCursor } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -89,6 +89,21 @@ test("a member gets a snapshot if that is clearly cheaper", async (t) => {
   const { rejoin } = await withAbsentMember(t);
   t.mock.method(CommittedCursor.prototype, "unreadBytes", async () => 100e6);
   assert.deepEqual(await rejoin(), ["the store is much smaller than the missed entries"]);
+});
+
+test("a member gets a snapshot if it has missed many small entries", async (t) => {
+  const { cluster, leader, rejoin } = await withAbsentMember(t, { snapshotCount: 5_000, walTuning: {} });
+  for (let round = 0; round < 20; round++) {
+    for (let i = 0; i < 1_000; i++) leader.member!.propose("alarm", noBytes, () => {});
+    await cluster.pass(50);
+  }
+  assert.deepEqual(await rejoin(), ["the store is much smaller than the missed entries"]);
+});
+
+test("a member gets a snapshot if the entries could exceed a quota like the leader's", async (t) => {
+  const { rejoin } = await withAbsentMember(t, { quotaBackendBytes: 10e6 });
+  t.mock.method(CommittedCursor.prototype, "unreadBytes", async () => 6e6);
+  assert.deepEqual(await rejoin(), ["the missed entries could exceed its quota"]);
 });
 
 test("a deposed leader's long tail costs a few probes, not one for each entry", async (t) => {

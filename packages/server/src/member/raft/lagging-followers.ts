@@ -2,12 +2,11 @@
  * Feeds followers from the WAL if the in-memory log no longer has their entries (ADR 0041). Only committed entries come
  * from there, so a read that outlasts this member's leadership is merely unused.
  */
-import type { EarlierLog, EarlierRequest, ProgressStatus, Storage } from "@etcd-ts/raft";
+import type { EarlierLog, EarlierRequest, ProgressStatus } from "@etcd-ts/raft";
 import { LaggingFollower, type LaggingFollowerParts } from "./lagging-follower.ts";
 
 /** Dependencies of `LaggingFollowers`: those of each follower, and the state of the peers. */
 export interface LaggingFollowersParts extends LaggingFollowerParts {
-  readonly raftLog: Pick<Storage, "firstIndex">;
   /** Returns the progress of all members; empty unless this member is the leader. */
   progress(): ReadonlyMap<bigint, Pick<ProgressStatus, "match">>;
   isConnected(id: bigint): boolean;

@@ -25,6 +25,7 @@ import { bootstrapPeers } from "../start/bootstrap-peers.ts";
 import type { MemberStorage } from "../start/open-storage.ts";
 import { raftConfigOf } from "../start/raft-config.ts";
 import { LaggingFollowers, type LaggingFollowersParts } from "./lagging-followers.ts";
+import { estimateQuotaRoom, type LeaderSpace } from "./log-or-snapshot.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
 import { RaftReplica } from "./raft-replica.ts";
 import { WalFeed } from "./wal-feed.ts";
@@ -67,9 +68,10 @@ export function raftReplication(resources: RaftResources): CreateReplication {
       progress: () => node.raft.status().progress,
       resume: (id) => node.raft.resumeAppends(id),
       isReceivingSnapshot: (id) => snapshots?.isSendingTo(id) === true,
-      leaderFacts: () => ({
+      leaderFacts: (id) => ({
         compactIndex: local.options.catchesUpFromWal === true ? undefined : snapshotter.compactIndex,
         storeBytes: local.state.backend.sizeInUseBytes,
+        quotaRoomBytes: estimateQuotaRoom(spaceOf(local), { isGo: resources.network.releaseOf(id)?.isOurs !== true }),
       }),
     });
 
@@ -170,6 +172,15 @@ function connect(
 /** Sets the Raft core's witness epoch from the applied membership, or to 0 if there is no witness. */
 function followWitness({ state }: LocalState, raft: RaftReplica): void {
   raft.setWitness(state.membership.witness?.epoch ?? 0);
+}
+
+function spaceOf({ backendQuota, state }: LocalState): LeaderSpace {
+  return {
+    quotaBytes: backendQuota.quotaBytes,
+    usedBytes: backendQuota.usage.bytes,
+    fileBytes: state.backend.sizeBytes,
+    recordBytes: state.store.sizes.recordBytes,
+  };
 }
 
 function createLaggingFollowers(

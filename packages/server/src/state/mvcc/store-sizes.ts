@@ -29,6 +29,11 @@ export class StoreSizes {
     return scanSizes(this.#index, slice, visit);
   }
 
+  /** The estimated size of the records of all keys and their history, before compression. */
+  get recordBytes(): number {
+    return historyCost(this.#index, "store") + liveCost(this.#index);
+  }
+
   /** The estimated memory that the history takes in the key index. */
   get historyMemoryBytes(): number {
     return historyCost(this.#index, "memory");
@@ -37,7 +42,7 @@ export class StoreSizes {
   /** Estimates how many of the backend's `usedBytes` are history. */
   historyBytesOf(usedBytes: number): number {
     const history = historyCost(this.#index, "store");
-    const scale = usedBytes / Math.max(1, history + liveCost(this.#index));
+    const scale = usedBytes / Math.max(1, this.recordBytes);
     return Math.round(history * Math.min(scale, pageOverheadMax));
   }
 
