@@ -23,6 +23,7 @@ import type { LaggingFollowers } from "../raft/lagging-followers.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import { WitnessLink } from "../raft/witness-link.ts";
 import { catchUp } from "../requests/catch-up.ts";
+import { commitNoOp } from "../requests/no-op.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { ChangeProposals } from "./change-proposals.ts";
@@ -346,6 +347,7 @@ function sharedInputsOf(parts: MemberClusterParts) {
     leaderId: () => core.leader.id,
     isLeader: () => core.leader.isSelf,
     linearizableRead: (done: ReadDone) => core.requests.linearizableRead(done),
+    proposeNoOp: () => void commitNoOp(core.requests).catch(() => {}),
     status: () => raft.status(),
     // A member of priority 0 skips all early campaigns, and waits for its own longer election timeout.
     campaign: () => (options.leaderPriority === 0 ? undefined : raft.campaign()),

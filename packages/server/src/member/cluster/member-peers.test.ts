@@ -4,6 +4,7 @@ import { PutRequest, Request, wrapInternalRequest } from "@etcd-ts/proto";
 import { EntryType, MessageType, newMessage } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
 import { ProposalTracker } from "../raft/proposal-tracker.ts";
+import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { BareCluster } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 import { MemberPeers } from "./member-peers.ts";
@@ -38,6 +39,31 @@ for (const [kind, type] of [
 
     await putFrom(follower.memberId);
     assert.equal(leader.store.keyCount, 1);
+  });
+
+for (const [receiver, isOurs, ok, addedCount] of [
+  ["Go etcd has received a snapshot", false, true, 1],
+  ["a snapshot for Go etcd has failed", false, false, 0],
+  ["etcd-ts has received a snapshot", true, true, 0],
+] as const)
+  test(`a quiet leader appends ${addedCount} entries after ${receiver}`, async (t) => {
+    const starts = t.mock.method(MemberPeers.prototype, "start");
+    const cluster = await BareCluster.start(3);
+    await cluster.until(() => cluster.leader !== undefined);
+    await cluster.pass(5_000);
+
+    const leader = cluster.leader!.member!;
+    const follower = cluster.hosts.find((host) => host !== cluster.leader)!.member!;
+    const peers = starts.mock.calls[cluster.hosts.indexOf(cluster.leader!)]!.this as MemberPeers;
+    const before = { index: follower.appliedIndex, revision: follower.store.currentRevision };
+
+    t.mock.method(SnapshotExchange.prototype, "sent", () => {});
+    t.mock.method(cluster.network, "releaseOf", () => ({ version: "3.7.5", isOurs }));
+    peers.onSnapshotSent(follower.memberId, ok);
+    await cluster.pass(500);
+
+    assert.equal(follower.appliedIndex, before.index + addedCount);
+    assert.equal(follower.store.currentRevision, before.revision);
   });
 
 test("a leader does not forward a proposal of its own tasks if it is deposed in the same event loop turn", async (t) => {

@@ -34,6 +34,8 @@ export interface MemberPeersParts extends PeerResponseParts {
   readonly departures: Departures;
   readonly witness: WitnessLink;
   readonly services: Pick<Services, "writePause">;
+  /** Proposes an entry without effect, and ignores a failure. */
+  proposeNoOp(): void;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
@@ -98,8 +100,13 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onSnapshotSent(id: bigint, ok: boolean): void {
-    this.#parts.snapshots.sent(id);
-    this.#parts.raft.reportSnapshot(id, ok);
+    const { snapshots, raft, network } = this.#parts;
+    snapshots.sent(id);
+    raft.reportSnapshot(id, ok);
+
+    // A snapshot advances Go etcd's commit index, but not its count of applied entries. Until it has applied another
+    // entry, it refuses every proposal as "too many requests", including the one that it must make before it serves.
+    if (ok && network.releaseOf(id)?.isOurs !== true) this.#parts.proposeNoOp();
   }
 
   onRequest(request: PeerRequest): Promise<PeerResponse> {
