@@ -52,7 +52,6 @@ for (const [receiver, isOurs, ok, addedCount] of [
     await cluster.until(() => cluster.leader !== undefined);
     await cluster.pass(5_000);
 
-    const leader = cluster.leader!.member!;
     const follower = cluster.hosts.find((host) => host !== cluster.leader)!.member!;
     const peers = starts.mock.calls[cluster.hosts.indexOf(cluster.leader!)]!.this as MemberPeers;
     const before = { index: follower.appliedIndex, revision: follower.store.currentRevision };

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type Message, MessageType, noBytes } from "@etcd-ts/raft";
+import { type Message, MessageType } from "@etcd-ts/raft";
 import { RecordedLog } from "../../ports/testing/index.ts";
 import { CommittedCursor } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { BareCluster, trackedPut } from "../testing/index.ts";
+import { worthwhileLogBytes } from "./log-or-snapshot.ts";
 
 const tiny = { snapshotCount: 5, snapshotCatchupEntries: 2, walTuning: { segmentSizeBytes: 1024 } };
 
@@ -91,12 +92,10 @@ test("a member gets a snapshot if that is clearly cheaper", async (t) => {
   assert.deepEqual(await rejoin(), ["the store is much smaller than the missed entries"]);
 });
 
-test("a member gets a snapshot if it has missed many small entries", async (t) => {
-  const { cluster, leader, rejoin } = await withAbsentMember(t, { snapshotCount: 5_000, walTuning: {} });
-  for (let round = 0; round < 20; round++) {
-    for (let i = 0; i < 1_000; i++) leader.member!.propose("alarm", noBytes, () => {});
-    await cluster.pass(50);
-  }
+test("the number of missed entries counts too", async (t) => {
+  const { leader, rejoin } = await withAbsentMember(t);
+  const bytesMax = worthwhileLogBytes(leader.member!.state.backend.sizeInUseBytes);
+  t.mock.method(CommittedCursor.prototype, "unreadBytes", async () => bytesMax - 10_000);
   assert.deepEqual(await rejoin(), ["the store is much smaller than the missed entries"]);
 });
 
