@@ -5270,14 +5270,17 @@ export interface InternalAuthenticateRequest {
   name: string;
   password: string;
   simpleToken: string;
+  timeMs?: number | undefined;
 }
 
 export function createInternalAuthenticateRequest(init: Partial<InternalAuthenticateRequest> = {}): InternalAuthenticateRequest {
-  return {
+  const result: InternalAuthenticateRequest = {
     name: init.name ?? "",
     password: init.password ?? "",
     simpleToken: init.simpleToken ?? "",
   };
+  if (init.timeMs !== undefined) result.timeMs = init.timeMs;
+  return result;
 }
 
 export function sizeInternalAuthenticateRequest(message: InternalAuthenticateRequest): number {
@@ -5285,11 +5288,13 @@ export function sizeInternalAuthenticateRequest(message: InternalAuthenticateReq
   { const v = message.name; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.password; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.simpleToken; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.timeMs; if (v !== undefined) { size += 2 + sizeOfVarint(v); } }
   return size;
 }
 
 export function writeInternalAuthenticateRequest(message: InternalAuthenticateRequest, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.timeMs; if (v !== undefined) { p = writeVarint(bytes, p, v); bytes[--p] = 62; bytes[--p] = 192; } }
   { const v = message.simpleToken; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
   { const v = message.password; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
   { const v = message.name; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
@@ -5300,16 +5305,20 @@ export function readInternalAuthenticateRequest(r: Reader, end: number, base?: I
   let name: string = base === undefined ? "" : base.name;
   let password: string = base === undefined ? "" : base.password;
   let simpleToken: string = base === undefined ? "" : base.simpleToken;
+  let timeMs: number | undefined = base?.timeMs;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 10: name = readString(r, end); break;
       case 18: password = readString(r, end); break;
       case 26: simpleToken = readString(r, end); break;
+      case 8000: timeMs = readUint64(r, end); break;
       default: skipField(r, tag, { end, type: InternalAuthenticateRequest });
     }
   }
-  return { name, password, simpleToken, };
+  const result: InternalAuthenticateRequest = { name, password, simpleToken, };
+  if (timeMs !== undefined) result.timeMs = timeMs;
+  return result;
 }
 
 /** Codec of etcdserverpb.InternalAuthenticateRequest. */
@@ -5317,6 +5326,7 @@ export const InternalAuthenticateRequest: Codec<InternalAuthenticateRequest> = d
   { number: 1, protoName: "name", localName: "name", goName: "Name", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "password", localName: "password", goName: "Password", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 3, protoName: "simple_token", localName: "simpleToken", goName: "SimpleToken", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 1000, protoName: "time_ms", localName: "timeMs", goName: "TimeMs", type: "uint64", repeated: false, packed: false, presence: "optional", integer64: "saturating" },
 ], { create: createInternalAuthenticateRequest, size: sizeInternalAuthenticateRequest, write: writeInternalAuthenticateRequest, read: readInternalAuthenticateRequest });
 
 /** Message etcdserverpb.Request. */

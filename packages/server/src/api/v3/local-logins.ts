@@ -37,7 +37,8 @@ export class LocalLogins {
     this.#member = member;
     this.#random = random;
     const ttlMs = (member.options.authTokenTtlSeconds || ttlSecondsDefault) * 1000;
-    this.#tokens = new SimpleTokens({ nowMs: () => clock.wallMs() }, { ttlMs, countMax: 10_000 });
+    const wallMs = () => clock.wallMs();
+    this.#tokens = new SimpleTokens({ nowMs: wallMs, wallMs }, { ttlMs, countMax: 10_000 });
   }
 
   /** Whether this member is isolated and has no leader, in which case every login gets a local token. */

@@ -61,7 +61,8 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
     const prefix = tokens.prefix();
     const digest = tokens.digestOf?.(prefix);
     const secret = digest === undefined ? { simpleToken: prefix } : { password: digest };
-    const response = await propose(parts, InternalAuthenticateRequest.create({ name, ...secret }));
+    const timeMs = Math.floor(member.ports.clock.wallMs());
+    const response = await propose(parts, InternalAuthenticateRequest.create({ name, ...secret, timeMs }));
     const token = digest === undefined ? response.token : response.token.replace(digest, prefix);
     if (member.auth.store.revision === revision) return { ...response, token: await tokens.issue(name, token) };
   }

@@ -9,6 +9,7 @@ import {
   type ConfChangeV2,
   type ConfState,
   type Message,
+  MessageType,
   noBytes,
   type ProposeResult,
   type RaftConfig,
@@ -25,6 +26,8 @@ import { RaftDriver, type RaftDriverParts } from "./raft-driver.ts";
 /** Dependencies of `RaftReplica`: those of the driver, except for the Raft core and the consumer. */
 export interface RaftReplicaParts extends Omit<RaftDriverParts, "node" | "consumer" | "askWitness"> {
   readonly leader: RaftDriverParts["leader"] & LeaderView;
+  /** Called with an index up to which entries are late: they were stored before this start, or arrive committed. */
+  onLate?(index: number): void;
 }
 
 /** This member's replica of the Raft log. `ReplicatedLog` and `RaftControl` document its methods. */
@@ -33,6 +36,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   readonly #node: RawNode;
   readonly #driver: RaftDriver;
   readonly #raftLog: RaftReplicaParts["raftLog"];
+  readonly #onLate: RaftReplicaParts["onLate"];
   #consumer: LogConsumer | undefined;
   #askWitness: ((request: WitnessRequest) => void) | undefined;
   #probeIndex = 0;
@@ -40,6 +44,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   constructor(parts: RaftReplicaParts, config: RaftConfig) {
     this.leader = parts.leader;
     this.#raftLog = parts.raftLog;
+    this.#onLate = parts.onLate;
 
     this.#node = new RawNode(config);
     this.#driver = new RaftDriver({
@@ -118,6 +123,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   }
 
   start(peers: readonly BootstrapPeer[]): void {
+    this.#onLate?.(this.#raftLog.lastIndex());
     this.#driver.run((node) => {
       if (peers.length > 0) node.bootstrap(peers);
     });
@@ -149,6 +155,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   }
 
   step(messages: readonly Message[]): void {
+    // A follower that keeps up gets each entry before it is committed.
+    for (const { type, entries, index, commit } of messages) {
+      if (type === MessageType.app && entries.length > 0 && commit > index) this.#onLate?.(commit);
+    }
     this.#driver.step(messages);
   }
 

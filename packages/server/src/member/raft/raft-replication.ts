@@ -241,6 +241,7 @@ function createNode(
       leader,
       stalls,
       hasBacklog,
+      onLate: (index) => state.auth.tokens.markLate(index),
       sendSnapshot: events.snapshotNeeded.emit,
       onFatal: events.failed.emit,
     },

@@ -194,7 +194,7 @@ function change<Request>(
  */
 function authenticate(
   { store, tokens }: Auth,
-  { name, password, simpleToken }: etcdserverpb.InternalAuthenticateRequest,
+  { name, password, simpleToken, timeMs }: etcdserverpb.InternalAuthenticateRequest,
   index: number,
 ): string {
   if (!store.isEnabled) throw etcdError("authNotEnabled");
@@ -203,7 +203,7 @@ function authenticate(
   const prefix = simpleToken === "" && password.startsWith(digestPrefix) ? password : simpleToken;
   if (prefix === "") return "";
   const token = `${prefix}.${index - 1}`;
-  tokens.assign(token, name);
+  tokens.assign(token, name, { index, timeMs });
   return token;
 }
 

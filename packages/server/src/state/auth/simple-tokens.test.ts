@@ -16,6 +16,27 @@ test("a token's TTL restarts with each use", () => {
   assert.equal(tokens.use("b"), undefined);
 });
 
+test("the time in a login's entry counts only if the entry is late, and never extends the TTL", () => {
+  const clock = new FakeClock();
+  const tokens = new SimpleTokens(clock, { ttlMs: 1000 });
+  const assign = (token: string, index: number, ageMs: number) =>
+    tokens.assign(token, "u", { index, timeMs: clock.wallMs() - ageMs });
+
+  tokens.markLate(10);
+  tokens.markLate(5);
+  assign("late and old", 10, 1001);
+  assign("late and recent", 9, 900);
+  assign("late, from a clock that is ahead", 8, -60_000);
+  assign("in time, from a clock that is behind", 11, 60_000);
+  tokens.assign("late, without a time", "u", { index: 7, timeMs: undefined });
+
+  assert.equal(tokens.use("late and old"), undefined);
+  for (const token of ["late and recent", "in time, from a clock that is behind", "late, without a time"])
+    assert.equal(tokens.use(token), "u", token);
+  clock.advance(1001);
+  assert.equal(tokens.use("late, from a clock that is ahead"), undefined);
+});
+
 test("after a user's tokens are invalidated, the old ones fail and new ones work", () => {
   const tokens = new SimpleTokens(new FakeClock(), { ttlMs: 1000 });
   tokens.assign("a", "u");

@@ -3,6 +3,9 @@
  * expires a token by its own clock, one TTL after the token was last used on that member. As in etcd, no token survives
  * a restart, and clients log in again.
  *
+ * A login that is applied late must not revive an expired token, so the TTL then starts at the time of the login. The
+ * journal supplies that time (`backdate`). Under Raft, the entry has it (`markLate`).
+ *
  * Bounds: at most `countMax` tokens are kept, beyond which the oldest are evicted. Expired tokens are dropped when new
  * ones are added.
  */
@@ -28,6 +31,13 @@ export interface TokenDigests {
   of(secret: string): string;
 }
 
+/** The log entry of a login. */
+export interface LoginEntry {
+  readonly index: number;
+  /** The wall clock of the member that proposed it. Undefined if that was Go etcd or a release before 1.6. */
+  readonly timeMs: number | undefined;
+}
+
 const countMaxDefault = 1_000_000;
 /**
  * Maximum number of expired tokens that are dropped each time a token is assigned. It is large enough to keep up with
@@ -50,14 +60,15 @@ interface Token {
 
 /** The table of "simple" tokens, which expire some time after their last use on this member. */
 export class SimpleTokens {
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
   readonly #ttlMs: number;
   readonly #countMax: number;
   readonly #tokens = new Map<string, Token>();
   readonly #holders = new Map<string, Holder>();
   #issuedMs: number | undefined;
+  #lateIndex = 0;
 
-  constructor(clock: Pick<Clock, "nowMs">, { ttlMs, countMax = countMaxDefault }: SimpleTokensOptions) {
+  constructor(clock: Pick<Clock, "nowMs" | "wallMs">, { ttlMs, countMax = countMaxDefault }: SimpleTokensOptions) {
     this.#clock = clock;
     this.#ttlMs = ttlMs;
     this.#countMax = countMax;
@@ -73,12 +84,17 @@ export class SimpleTokens {
   }
 
   /** Records a token for a user, after dropping some expired tokens. */
-  assign(token: string, username: string): void {
+  assign(token: string, username: string, entry?: LoginEntry): void {
     const nowMs = this.#clock.nowMs();
     this.#dropExpired(nowMs);
     const holder = this.#holders.get(username) ?? { username, isGone: false };
     this.#holders.set(username, holder);
-    this.#tokens.set(token, { holder, usedMs: this.#issuedMs ?? nowMs, placedMs: nowMs });
+    this.#tokens.set(token, { holder, usedMs: this.#issuedMs ?? nowMs - this.#ageMs(entry), placedMs: nowMs });
+  }
+
+  /** Records that the entries up to `index` may have been committed long before this member applies them. */
+  markLate(index: number): void {
+    this.#lateIndex = Math.max(this.#lateIndex, index);
   }
 
   /**
@@ -119,6 +135,12 @@ export class SimpleTokens {
   clear(): void {
     this.#tokens.clear();
     this.#holders.clear();
+  }
+
+  /** Returns the age of a login. It is 0 unless the entry is late, so that a wrong clock breaks no ordinary login. */
+  #ageMs(entry: LoginEntry | undefined): number {
+    if (entry?.timeMs === undefined || entry.index > this.#lateIndex) return 0;
+    return Math.max(0, this.#clock.wallMs() - entry.timeMs);
   }
 
   /**
