@@ -48,6 +48,8 @@ const generations: Chapter = {
     { run: `curl http://127.0.0.1:2379/v3/kv/put -d '{"key": "eA=="}'`, status: 200, text: /"revision":"2"/ },
     { run: `curl ${url}/v2/machines`, text: url },
     { run: `curl ${url}/v2/leader`, text: admin },
+    { run: `curl ${url}/v2/members`, status: 200, text: /"clientURLs":\["http:..localhost:2379"\]/ },
+    { run: `curl ${url}/v2/keys/session -XPUT -d refresh=true -d ttl=60`, status: 200, text: /"value":"ann"/ },
 
     missingLock(`${lock} -XPUT -d value=nobody -d ttl=20`),
     { run: `curl ${lock} -d ttl=60`, status: 200, text: /^\d+$/ },
@@ -75,6 +77,8 @@ const generations: Chapter = {
     ),
     { run: `curl ${url}/v1/keys/session`, status: 401 },
     { run: `curl ${lock}`, status: 401 },
+    { run: `curl ${url}/v2/members`, status: 401 },
+    { run: `curl ${url}/v2/keys/session -XPUT -d refresh=true -d ttl=60`, status: 401 },
     { run: `curl ${admin}/v2/admin/config -XPUT -d '{}'`, status: 401 },
   ],
 };

@@ -25,11 +25,10 @@ export interface LegacyTraits {
   readonly firstTexts: boolean;
   /** Whether events have the node's fields at the top level, instead of in a nested `node` object. */
   readonly flatEvents: boolean;
-  /**
-   * Whether booleans are case-insensitive. If so, every parameter value that spells `true` or `false` is converted to
-   * lower case.
-   */
+  /** Whether booleans are case-insensitive. If so, a parameter that spells one is converted to lower case. */
   readonly foldsBooleans: boolean;
+  /** Whether that conversion also applies to `value` and `prevValue`. */
+  readonly foldsValues: boolean;
   /** Whether `dir=true`, compare-and-delete and `stream=true` are supported. */
   readonly knowsDirectories: boolean;
   /** Whether `quorum=true` is supported, which reads through the log. */
@@ -45,6 +44,8 @@ export interface LegacyTraits {
   readonly watchRules: WatchRules;
   /** Whether `/v2/peers` and `/v1/peers` are served. */
   readonly servesPeers: boolean;
+  /** Whether responses of the keys API have the header `X-Etcd-Cluster-Id`. */
+  readonly sendsClusterId: boolean;
 }
 
 const text = "text/plain; charset=utf-8";
@@ -58,6 +59,7 @@ const first: LegacyTraits = {
   firstTexts: true,
   flatEvents: true,
   foldsBooleans: false,
+  foldsValues: false,
   knowsDirectories: false,
   knowsQuorum: false,
   watchSendsHeaders: false,
@@ -66,6 +68,7 @@ const first: LegacyTraits = {
   marksUpdatedDirectories: false,
   watchRules: "0.2",
   servesPeers: false,
+  sendsClusterId: false,
 };
 
 const third: LegacyTraits = {
@@ -75,6 +78,7 @@ const third: LegacyTraits = {
   firstTexts: false,
   flatEvents: false,
   foldsBooleans: true,
+  foldsValues: true,
   knowsDirectories: true,
   watchRules: "0.4",
   servesPeers: true,
@@ -97,6 +101,16 @@ export const legacyTraits: Readonly<Record<LegacyDialect, LegacyTraits>> = {
   "0.2": first,
   "0.3": third,
   "0.4": fourth,
+};
+
+/**
+ * The traits that differ on a port that also serves v2 clients. These expect a value to be stored as it was sent, a
+ * watch from a past index to report the removal of a parent directory, and the cluster ID.
+ */
+export const traitsWithV2: Partial<LegacyTraits> = {
+  foldsValues: false,
+  watchRules: "3.4",
+  sendsClusterId: true,
 };
 
 /** The context of the 0.x handlers: the member, its auth guard, and the release to emulate. */

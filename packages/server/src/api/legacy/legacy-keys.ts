@@ -44,9 +44,10 @@ const handlers: Handlers<KeysCall> = new Map([
 export function legacyValues(request: HttpRequest, { traits }: LegacyParts): ReadonlyMap<string, string> {
   const values = traits.firstTexts && request.method === "POST" ? anyFormValues(request) : parseForm(request).values;
   if (!traits.foldsBooleans) return values;
-  return new Map(
-    [...values].map(([name, value]) => [name, /^(?:true|false)$/i.test(value) ? value.toLowerCase() : value]),
-  );
+
+  const folds = (name: string, value: string) =>
+    /^(?:true|false)$/i.test(value) && (traits.foldsValues || (name !== "value" && name !== "prevValue"));
+  return new Map([...values].map(([name, value]) => [name, folds(name, value) ? value.toLowerCase() : value]));
 }
 
 async function read(call: KeysCall): Promise<HttpResponse> {

@@ -16,13 +16,19 @@ export function textResponse(body: string, headers: Readonly<Record<string, stri
 }
 
 /** Returns the headers of a keys API response: the content type, the v2 index, and the Raft index and term. */
-export function keysHeaders({ member, traits }: LegacyParts, index: number): Record<string, string> {
+export function keysHeaders(parts: LegacyParts, index: number): Record<string, string> {
+  const { member, traits } = parts;
   return {
     "Content-Type": traits.eventType ?? guessedType,
+    ...clusterIdHeader(parts),
     "X-Etcd-Index": String(index),
     "X-Raft-Index": String(member.raftIndex()),
     "X-Raft-Term": String(member.raftTerm()),
   };
+}
+
+function clusterIdHeader({ member, traits }: LegacyParts): Record<string, string> {
+  return traits.sendsClusterId ? { "X-Etcd-Cluster-Id": member.clusterId.toString(16) } : {};
 }
 
 /** Returns the error for an invalid parameter, with the current index. */
@@ -76,12 +82,14 @@ function inWordsOf(failure: V2Failure, { traits }: LegacyParts): V2Failure {
   return failure;
 }
 
-function numberedError(failure: V2Failure, { traits }: LegacyParts): HttpResponse {
+function numberedError(failure: V2Failure, parts: LegacyParts): HttpResponse {
+  const { traits } = parts;
   const known: V2Error = v2Errors[failure.code];
   const message = (traits.firstTexts ? known.message02 : undefined) ?? known.message;
   const headers = {
     "Content-Type": traits.errorType,
     "X-Content-Type-Options": "nosniff",
+    ...clusterIdHeader(parts),
     "X-Etcd-Index": String(failure.index),
   };
   const isOfRaft = failure.code >= 300 && failure.code < 400;

@@ -1,6 +1,6 @@
 /**
  * The client routes of a release before 2.0. Like the router of those releases, it matches on path and method, and
- * responds with 404 to anything else.
+ * responds with 404 to anything else, unless the port also serves v2.
  */
 
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
@@ -18,10 +18,11 @@ import {
 } from "../http/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
 import { whenAllowed } from "../v2/index.ts";
-import { guessedType, type LegacyDialect, type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
+import { guessedType, type LegacyDialect, type LegacyParts, legacyTraits, traitsWithV2 } from "./legacy-dialect.ts";
 import { serveKeys } from "./legacy-keys.ts";
 import { showLeader, showLeaderStats, showMachines, showSelfStats, showStoreStats } from "./legacy-pages.ts";
 import { accessError, bareRedirect, textResponse } from "./legacy-responses.ts";
+import { needsV2 } from "./needs-v2.ts";
 import { serveV1Keys, serveV1Watch } from "./v1-keys.ts";
 
 /** Options of the 0.x client routes: the member, its auth guard, and the release to emulate. */
@@ -33,6 +34,8 @@ export interface LegacyOptions {
   readonly cors: readonly string[];
   /** Additional routes, which are tried after the built-in ones. */
   readonly others?: readonly LegacyRoute[];
+  /** Serves what v2 has and 0.4 lacks. Without it, the emulation is exact. */
+  readonly v2?: HttpHandler | undefined;
   /**
    * Wraps all routes in authentication. The wrapper sees only canonical paths, and its responses get the CORS headers.
    */
@@ -49,12 +52,14 @@ export function createLegacyHandler({
   guard,
   cors,
   others = [],
+  v2,
   protect,
 }: LegacyOptions): HttpHandler {
-  const parts = { member, dialect, guard, traits: legacyTraits[dialect] };
+  const traits = { ...legacyTraits[dialect], ...(v2 && traitsWithV2) };
+  const parts = { member, dialect, guard, traits };
   const migration = dialect === "0.4" ? [createMigration(parts)] : [];
 
-  const routes = [createPages(parts), createKeyRoutes(parts), ...migration, ...others];
+  const routes = [createPages(parts), createKeyRoutes(parts, v2), ...migration, ...others];
   const serve: HttpHandler = (request) => {
     const path = decodePath(request.path) ?? request.path;
     const tooLarge = pathProblem(path);
@@ -63,19 +68,21 @@ export function createLegacyHandler({
       const response = route(request, path);
       if (response !== undefined) return response;
     }
-    return pageNotFound();
+    return v2?.(request) ?? pageNotFound();
   };
 
   const form: CorsForm = corsForms[dialect];
   return withDecodablePaths(withCors(withCleanPaths(protect?.(serve) ?? serve, bareRedirect), { origins: cors, form }));
 }
 
-function createKeyRoutes(parts: LegacyParts): LegacyRoute {
+function createKeyRoutes(parts: LegacyParts, v2: HttpHandler | undefined): LegacyRoute {
   const below = (prefix: string, path: string): string | undefined =>
     path.startsWith(`${prefix}/`) && !path.includes("\n") ? path.slice(prefix.length) : undefined;
   return (request, path) => {
     const key = below("/v2/keys", path);
-    if (key !== undefined) return serveKeys(request, { ...parts, key });
+    if (key !== undefined)
+      return v2 !== undefined && needsV2(request) ? v2(request) : serveKeys(request, { ...parts, key });
+
     const v1Key = below("/v1/keys", path);
     if (v1Key !== undefined) return serveV1Keys(request, { ...parts, key: v1Key });
     const watched = below("/v1/watch", path);

@@ -52,6 +52,8 @@ export interface ClientPagesParts {
   readonly meter?: RequestMeter;
   /** The dashboard, unless it is disabled. */
   readonly dashboard?: DashboardPages | undefined;
+  /** For a 0.4 listener that v2 clients use too: the routes, without access control, for what 0.4 lacks. */
+  readonly v2Routes?: HttpHandler | undefined;
 }
 
 /**
@@ -141,14 +143,17 @@ function pagesOf(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
  * `config.modules`.
  */
 function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHandler {
-  const { config, member, auth, access } = parts;
+  const { config, member, auth, access, v2Routes: v2 } = parts;
   const generation = dialect === "0.2" && config.modules ? "0.3" : dialect;
   const hasModules = dialect !== "0.4" || config.modules;
   const others = hasModules ? modulesOf(generation, parts) : [];
-  // These releases redirect writes to the leader, except writes to the modules.
-  const redirects = ({ path }: RouteRule) => member.leaderId() !== member.id && !path.startsWith("/mod/");
+  // These releases redirect writes to the leader, except writes to the modules. v2 never does.
+  const redirects = ({ path }: RouteRule) =>
+    v2 === undefined && member.leaderId() !== member.id && !path.startsWith("/mod/");
   const protect = (routes: HttpHandler) => access.protect(routes, { rules: clientRouteRules, redirects });
-  return createLegacyHandler({ member, dialect, guard: auth.guard, cors: config.cors, others, protect });
+
+  const pages = createLegacyHandler({ member, dialect, guard: auth.guard, cors: config.cors, others, v2, protect });
+  return v2 === undefined ? pages : withAccessControlOf3(pages, parts);
 }
 
 function pagesOf23(parts: ClientPagesParts): HttpHandler {
@@ -162,20 +167,24 @@ function pagesOf23(parts: ClientPagesParts): HttpHandler {
 }
 
 function pagesOf3(parts: ClientPagesParts): HttpHandler {
-  const { config, member, auth, access, ops, meter, gateway } = parts;
-  const routes = [
+  const pages = parts.access.protect(routesOf3(parts), { rules: clientRouteRules });
+  return withDecodablePaths(withAccessControlOf3(withCleanPaths(pages, goRedirect), parts));
+}
+
+/** Returns the routes of a 3.x listener, without any access control. */
+export function routesOf3(parts: ClientPagesParts): HttpHandler {
+  const { config, member, auth, ops, meter, gateway } = parts;
+  return firstRoute([
     ...(gateway === undefined ? [] : [gateway]),
     ...(config.enableV2 ? [createV2Routes({ member, dialect: "3.4", auth, meter })] : []),
     ...moduleRoutes(parts),
     ...createOpsRoutes({ ...ops, hasGateway: gateway !== undefined }),
-  ];
-  const pages = access.protect(firstRoute(routes), { rules: clientRouteRules });
-  const guarded = withAccessControl(withCleanPaths(pages, goRedirect), {
-    hostWhitelist: [],
-    cors: config.cors,
-    refusesCommonNames: parts.refusesCommonNames ?? (() => false),
-  });
-  return withDecodablePaths(guarded);
+  ]);
+}
+
+function withAccessControlOf3(pages: HttpHandler, parts: ClientPagesParts): HttpHandler {
+  const { config, refusesCommonNames = () => false } = parts;
+  return withAccessControl(pages, { hostWhitelist: [], cors: config.cors, refusesCommonNames });
 }
 
 /** Returns the routes of the 0.3 modules for a later release, if modules are enabled. */

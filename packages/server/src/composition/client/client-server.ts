@@ -154,7 +154,7 @@ export class ClientServer {
       const handler = createClientPages(dialect, { ...shared, ops: opsFor(dialect) });
       this.#pages.set(dialect, new PageServer({ ...http, handler, ...(this.#isSplit ? {} : { grpc }) }));
     }
-    const legacyHandlers = config.opensLegacyPorts ? createLegacyPages({ ...shared, ops: opsFor("0.4") }) : [];
+    const legacyHandlers = config.opensLegacyPorts ? createLegacyPages({ ...shared, ops: opsFor("3.7") }) : [];
     this.#legacyPages = legacyHandlers.map((handler) => new PageServer({ ...http, handler }));
     const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));
     this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });

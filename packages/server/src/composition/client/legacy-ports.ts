@@ -1,6 +1,8 @@
 /**
  * The client and admin ports of etcd 0.4, which a plain `npm start` opens beside the usual ones. They are only another
  * view of the v2 tree: they store nothing of their own, and carry no peer traffic.
+ *
+ * The default endpoints of v2 clients include the client port, so it also serves what v2 has and 0.4 lacks.
  */
 import { ClientListener, type ClientListenerOptions } from "../../adapters/index.ts";
 import { decodePath, peerRouteRules, plainError } from "../../api/http/index.ts";
@@ -8,7 +10,7 @@ import { createLegacyPeerHandler } from "../../api/legacy/index.ts";
 import { type V2Member, withBusyResponse } from "../../api/v2/index.ts";
 import { asError } from "../../lib/as-error.ts";
 import type { HttpHandler } from "../../ports/index.ts";
-import { type ClientPagesParts, createClientPages, withBrowserGuards } from "./client-pages.ts";
+import { type ClientPagesParts, createClientPages, routesOf3, withBrowserGuards } from "./client-pages.ts";
 
 const host = "127.0.0.1";
 const clientPort = 4001;
@@ -30,7 +32,9 @@ export function createLegacyPages(shared: ClientPagesParts): HttpHandler[] {
   };
 
   const admin = createLegacyPeerHandler({ member, dialect: "0.4", guard: auth.guard, activeSize: 1, protect });
-  return [createClientPages("0.4", parts), withBrowserGuards(admin, parts)];
+  // These routes list the member's real URLs, to which v2 clients then move.
+  const v2Routes = routesOf3({ ...shared, gateway: undefined });
+  return [createClientPages("0.4", { ...parts, v2Routes }), withBrowserGuards(admin, parts)];
 }
 
 /**
