@@ -343,6 +343,7 @@ export interface MemberReport {
   trust: Trust[];
   lastWriteMs: number;
   podNamespace: string;
+  lacksBootstrapFromBackup: boolean;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -383,6 +384,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     trust: init.trust ?? [],
     lastWriteMs: init.lastWriteMs ?? 0,
     podNamespace: init.podNamespace ?? "",
+    lacksBootstrapFromBackup: init.lacksBootstrapFromBackup ?? false,
   };
 }
 
@@ -424,11 +426,13 @@ export function sizeMemberReport(message: MemberReport): number {
   for (const v of message.trust) { const n = sizeTrust(v); size += 2 + sizeOfVarint32(n) + n; }
   { const v = message.lastWriteMs; if (v !== 0) { size += 2 + sizeOfVarint(v); } }
   { const v = message.podNamespace; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.lacksBootstrapFromBackup; if (v) { size += 2 + 1; } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.lacksBootstrapFromBackup; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 2; bytes[--p] = 216; } }
   { const v = message.podNamespace; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 210; } }
   { const v = message.lastWriteMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 2; bytes[--p] = 200; } }
   for (let i = message.trust.length - 1; i >= 0; i--) { const v = message.trust[i]!; const q = p; p = writeTrust(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 194; }
@@ -505,6 +509,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   const trust: Trust[] = base === undefined ? [] : base.trust;
   let lastWriteMs: number = base === undefined ? 0 : base.lastWriteMs;
   let podNamespace: string = base === undefined ? "" : base.podNamespace;
+  let lacksBootstrapFromBackup: boolean = base === undefined ? false : base.lacksBootstrapFromBackup;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -544,10 +549,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 322: trust.push(readTrust(r, enter(r, end))); leave(r); break;
       case 328: lastWriteMs = readInt64(r, end); break;
       case 338: podNamespace = readString(r, end); break;
+      case 344: lacksBootstrapFromBackup = readBool(r, end); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, trust, lastWriteMs, podNamespace, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, trust, lastWriteMs, podNamespace, lacksBootstrapFromBackup, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -588,6 +594,7 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 40, protoName: "trust", localName: "trust", goName: "Trust", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Trust },
   { number: 41, protoName: "last_write_ms", localName: "lastWriteMs", goName: "LastWriteMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 42, protoName: "pod_namespace", localName: "podNamespace", goName: "PodNamespace", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 43, protoName: "lacks_bootstrap_from_backup", localName: "lacksBootstrapFromBackup", goName: "LacksBootstrapFromBackup", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.Security. */

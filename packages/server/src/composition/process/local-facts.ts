@@ -44,6 +44,8 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
     podNamespace: config.podNamespace ?? "",
     backupUrl: config.backup?.url ?? "",
     backupKeyFile: absolutePath(config.backup?.keyFile),
+    lacksBootstrapFromBackup:
+      config.backup?.bootstraps === false && config.join !== undefined && config.restoreArgs === undefined,
   };
 }
 

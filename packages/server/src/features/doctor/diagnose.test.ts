@@ -414,3 +414,16 @@ test("history that fills the store is named with the flag, and so is a retention
   assert.doesNotMatch(messageOf({ usedBytes: 85 }), /cause/);
   assert.match(messageOf({ retentionLimitedBy: "--memory-limit" }), /retention is not being met.*Raise --memory-limit/);
 });
+
+test("members that report the lack of --bootstrap-from-backup get a note, which leaves the status ok", () => {
+  const lacking = { lacksBootstrapFromBackup: true };
+  const noteOf = (...members: Member[]) => examine(...members).notes.find((note) => note.includes("bootstrap"));
+
+  const mixed = [member(1, lacking), member(2, { backupUrl: "s3://older/release" }), member(3, lacking)];
+  assert.match(noteOf(...mixed)!, /not set on m1, m3\. .*"bootstrap-from-backup: true"/);
+  assert.equal(examine(...mixed).status, "ok");
+  assert.match(noteOf(member(1, { ...lacking, podNamespace: "default" }))!, /backup\.bootstrap=true/);
+
+  assert.equal(noteOf(member(1, { backupUrl: "s3://older/release" })), undefined);
+  assert.equal(noteOf(member(1, { ...lacking, isReadOnly: true })), undefined);
+});

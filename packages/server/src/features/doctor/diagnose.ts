@@ -20,6 +20,7 @@ import {
   type Finding,
   type MemberSummary,
   nameOf,
+  namesOf,
   reporting,
   type Unchecked,
 } from "./finding.ts";
@@ -288,5 +289,22 @@ function notesOf({ members }: ClusterView, { voters, usesJournal }: Availability
     notes.push("The cluster is a replica, and rejects clients' writes until it is promoted.");
   if (reports.every(({ backup }) => !backup?.url))
     notes.push("No member reports a continuous backup (--backup-url). Snapshot files are not checked.");
-  return notes;
+  return [...notes, ...bootstrapNotes(members)];
+}
+
+/**
+ * Names the members that would not restore their backup after the loss of every disk. That is no finding, because an
+ * operator may prefer to restore by hand. A replica loads its primary's backup instead.
+ */
+function bootstrapNotes(members: ClusterView["members"]): string[] {
+  const lacking = reporting(members).filter(({ report }) => report.lacksBootstrapFromBackup && !report.isReadOnly);
+  if (lacking.length === 0) return [];
+
+  const advice = lacking.some(({ report }) => report.podNamespace !== "")
+    ? "set backup.bootstrap=true in the chart's values"
+    : 'add the flag, or "bootstrap-from-backup: true" to each etcd.yaml, also in the folder of etcdutl init';
+  return [
+    `--bootstrap-from-backup is not set on ${namesOf(lacking)}. If all disks are lost, the cluster starts empty ` +
+      `unless you restore the backup first. To restore it automatically, ${advice}.`,
+  ];
 }
