@@ -42,6 +42,7 @@ export const releasedCommits = [
   { commit: "c80cd9f1", hasAuth: true, isStoreMigrated: false },
   { commit: "e91f2b55", hasAuth: true, isStoreMigrated: false },
   { commit: "44ee9d71", hasAuth: true, isStoreMigrated: false },
+  { commit: "f77d90fa", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
 /** A built source tree, from which members can be started. */
