@@ -9,6 +9,8 @@ export interface ProcessFigures {
   /** User and system CPU time of all threads, including those that have exited, in microseconds. */
   readonly cpuUs: number;
   readonly rssBytes: number;
+  /** The highest RSS since the process started. */
+  readonly peakRssBytes: number;
   /** The private part of the RSS, without mapped files such as the store. */
   readonly ownBytes: number;
   readonly descriptors: number;
@@ -29,10 +31,12 @@ export function processFigures(pid: number): ProcessFigures {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     const cpuUs = (Number(fields[11]) + Number(fields[12])) * tickUs;
-    const ownKib = /^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0;
+    const status = readFileSync(`/proc/${pid}/status`, "utf8");
+    const bytesOf = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(status)?.[1] ?? 0) * 1024;
     const descriptors = readdirSync(`/proc/${pid}/fd`).length;
-    return { cpuUs, rssBytes: Number(fields[21]) * pageBytes, ownBytes: Number(ownKib) * 1024, descriptors };
+    const rssBytes = Number(fields[21]) * pageBytes;
+    return { cpuUs, rssBytes, peakRssBytes: bytesOf("VmHWM"), ownBytes: bytesOf("RssAnon"), descriptors };
   } catch {
-    return { cpuUs: 0, rssBytes: 0, ownBytes: 0, descriptors: 0 };
+    return { cpuUs: 0, rssBytes: 0, peakRssBytes: 0, ownBytes: 0, descriptors: 0 };
   }
 }

@@ -58,7 +58,10 @@ func watch(client *clientv3.Client, folder string) {
 				fmt.Println("event", string(event.Kv.Key))
 			}
 		}
-		fmt.Println("lost", folder, "watch:", last.Err())
+		// A channel that closes without an error tells the usual loop nothing.
+		if err := last.Err(); err != nil {
+			fmt.Println("lost", folder, "watch:", err)
+		}
 	}()
 }
 

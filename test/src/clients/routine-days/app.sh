@@ -19,8 +19,10 @@ gateway_login() {
 }
 
 gateway_watch() {
-  gateway watch "{\"create_request\":{\"key\":\"$(encode "/$1/")\",\"range_end\":\"$(encode "/${1}0")\"}}" --no-buffer |
-    field key | while read -r key; do echo "event $(base64 -d <<<"$key")"; done
+  gateway watch "{\"create_request\":{\"key\":\"$(encode "/$1/")\",\"range_end\":\"$(encode "/${1}0")\"}}" --no-buffer 2>&1 |
+    grep --line-buffered -oE '"(key|cancel_reason|message)":"[^"]+|curl: .*' | while read -r found; do
+    if [[ $found == '"key"'* ]]; then echo "event $(base64 -d <<<"${found##*\"}")"; else echo "lost $1 watch: $found"; fi
+  done
 }
 
 gateway_acquire() {
@@ -36,9 +38,14 @@ v2_write() { v2 "data/$APP_NAME" -X PUT --data value=x --max-time 10; }
 v2_read() { v2 "data/$APP_NAME" --max-time 10; }
 v2_renew() { v2 "${1}s/$APP_NAME" -X PUT --data "ttl=$APP_TTL&refresh=true&prevExist=true" --max-time 10; }
 v2_login() { flags+=(--user "$APP_USER:$APP_PASSWORD"); }
-v2_watch() { v2 "$1?wait=true&recursive=true&stream=true" --no-buffer | field key | while read -r key; do echo "event $key"; done; }
 v2_create() { v2 "$1/$APP_NAME" -X PUT --data "value=x&ttl=$APP_TTL&prevExist=false"; }
 v2_acquire() { v2_create leases && v2_create locks; }
+
+# A v2 stream has no message for an error, so its end is the report.
+v2_watch() {
+  v2 "$1?wait=true&recursive=true&stream=true" --no-buffer | field key | while read -r key; do echo "event $key"; done
+  echo "lost $1 watch: the response ended"
+}
 
 # Takes an ability, a round and a command.
 attempt() {
@@ -47,12 +54,7 @@ attempt() {
 }
 
 if [ -n "$APP_USER" ]; then "${api}_login"; fi
-for folder in config jobs; do
-  {
-    "${api}_watch" $folder
-    echo "lost $folder watch: the response ended"
-  } &
-done
+for folder in config jobs; do "${api}_watch" $folder & done
 
 "${api}_acquire" >&2 || kill 0
 while sleep $((APP_TTL / 3)); do

@@ -8,6 +8,8 @@
  *     ok ABILITY ROUND
  *     failed ABILITY: ERROR    (it may work again)
  *     lost ABILITY: ERROR      (the library has given up)
+ *
+ * It prints only errors that its library reports, and nothing if a watch ends without one.
  */
 import { Program, type TlsFiles } from "../../harness/index.ts";
 

@@ -21,6 +21,8 @@ export const buildOptions: { judged: string; reference: string } = {
 /** A server, whose binary also runs its gRPC proxy. */
 export interface Server {
   readonly name: string;
+  /** The folder of the build. */
+  readonly root: string;
   readonly binary: string;
   /** Whether it is Go etcd, which has no v2 API. */
   readonly isGo: boolean;
@@ -29,7 +31,8 @@ export interface Server {
 /** The servers that are compared, and the libraries that use each. */
 export interface Builds {
   readonly judged: Server;
-  readonly references: readonly Server[];
+  readonly release: Server;
+  readonly go: Server;
   readonly libraries: readonly Library[];
 }
 
@@ -41,11 +44,9 @@ export async function buildAll(commits: typeof buildOptions): Promise<Builds> {
 
   const node = [process.execPath, join(workingTree, "test/dist/clients/routine-days/app-main.js")];
   return {
-    judged: { name: commits.judged || "this build", binary: join(judged, "bin/etcd"), isGo: false },
-    references: [
-      { name: commits.reference, binary: join(reference, "bin/etcd"), isGo: false },
-      { name: `Go ${goVersion}`, binary: join(go, "etcd"), isGo: true },
-    ],
+    judged: { name: commits.judged || "this build", root: judged, binary: join(judged, "bin/etcd"), isGo: false },
+    release: { name: commits.reference, root: reference, binary: join(reference, "bin/etcd"), isGo: false },
+    go: { name: `Go ${goVersion}`, root: go, binary: join(go, "etcd"), isGo: true },
     libraries: [
       { name: "clientv3", api: "grpc", command: [join(go, "app")] },
       { name: "python-etcd3", api: "grpc", command: ["/usr/bin/python3", join(sources, "app.py")] },

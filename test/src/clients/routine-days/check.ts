@@ -5,15 +5,16 @@ import { workingTree } from "../../upgrade/index.ts";
 import { buildAll } from "./builds.ts";
 import type { routineOptions } from "./compare.ts";
 import { events } from "./events.ts";
+import { trials } from "./trials.ts";
 
-/** Returns the check, whose parts are the routine events. */
+/** Returns the check, whose parts are the routine events and the trials. */
 export function routineDays(options: typeof routineOptions, isSample: boolean): Check {
   return {
     name: "routine days",
-    parts: [...events.keys()],
+    parts: [...events.keys(), ...Object.keys(trials)],
     needs: ["go", "curl", "openssl", "/usr/bin/python3"],
     isExclusive: true,
-    timeoutMs: 60 * 60_000,
+    timeoutMs: 120 * 60_000,
 
     async run({ parts }) {
       // Fill the cache now, because nothing can be downloaded inside the namespaces.
@@ -29,7 +30,7 @@ export function routineDays(options: typeof routineOptions, isSample: boolean): 
       ];
       const { runInNamespaces } = await import(join(workingTree, "scripts/in-namespaces.mjs"));
       const code = await runInNamespaces(new URL("compare.js", import.meta.url).href, args.filter(Boolean));
-      if (code !== 0) throw new Error("a routine event failed; see above");
+      if (code !== 0) throw new Error("an event or a trial failed; see above");
     },
   };
 }

@@ -22,11 +22,15 @@ import {
 } from "../../harness/index.ts";
 import { makeCa, makeCert } from "../../process/index.ts";
 import { App, type Library } from "./app.ts";
-import type { Server } from "./builds.ts";
+import type { Builds, Server } from "./builds.ts";
 
 /** The configuration in which an event takes place. */
 export interface Setup {
   readonly memberCount: 1 | 3;
+  /** Whether m2 runs Go etcd. Such a cluster has no v2 applications. */
+  readonly hasGoMember: boolean;
+  /** More flags for every member, which Go etcd must have too. */
+  readonly flags: readonly string[];
   /** The kind of token. With `off`, the users exist, but authentication is disabled and no application logs in. */
   readonly auth: "simple" | "jwt" | "off";
   readonly tokenTtlSeconds: number;
@@ -34,7 +38,21 @@ export interface Setup {
   readonly leaseTtlSeconds: number;
 }
 
-const defaultSetup: Setup = { memberCount: 1, auth: "simple", tokenTtlSeconds: 600, leaseTtlSeconds: 30 };
+/** A member or proxy to measure. Its process may have exited. */
+export interface Consumer {
+  readonly kind: "a member" | "the proxy";
+  readonly pid: number;
+  readonly dataDir: string;
+}
+
+const defaultSetup: Setup = {
+  memberCount: 1,
+  hasGoMember: false,
+  flags: [],
+  auth: "simple",
+  tokenTtlSeconds: 600,
+  leaseTtlSeconds: 30,
+};
 const timeoutMs = 60_000;
 
 /** The initial password of every user. */
@@ -65,10 +83,12 @@ export class Day {
   /** The keys that the watches of every application must have delivered. */
   readonly publishedKeys: string[] = [];
   proxyPort = 0;
+  readonly #builds: Builds;
   #proxy: EtcdProcess | undefined;
 
-  constructor(server: Server, setup: Partial<Setup>, dir: string) {
+  constructor(server: Server, { builds, setup, dir }: { builds: Builds; setup: Partial<Setup>; dir: string }) {
     this.server = server;
+    this.#builds = builds;
     this.setup = { ...defaultSetup, ...setup };
     this.dir = dir;
     this.tls = tlsFilesIn(dir, "node");
@@ -76,12 +96,25 @@ export class Day {
     const { auth, tokenTtlSeconds } = this.setup;
     const jwt = `jwt,sign-method=HS256,priv-key=${join(dir, "ca-key.pem")},ttl=${tokenTtlSeconds}s`;
     const tokenFlag = auth === "jwt" ? `--auth-token=${jwt}` : `--auth-token-ttl=${tokenTtlSeconds}`;
-    const flags = [tokenFlag, "--bcrypt-cost=4", "--unsafe-no-fsync", "--log-level=info"];
-    this.cluster = new ProcessCluster({ binary: server.binary, clientTls: this.tls, flags });
+    const flags = [tokenFlag, "--bcrypt-cost=4", "--unsafe-no-fsync", "--log-level=info", ...this.setup.flags];
+    this.cluster = new ProcessCluster({ clientTls: this.tls, flags });
+  }
+
+  /** The members that run this day's server, and its proxy. */
+  get consumers(): Consumer[] {
+    const members = this.cluster.members.filter((member) => this.#serverOf(member) === this.server);
+    return [
+      ...members.map(({ process, dataDir }) => ({ kind: "a member", pid: process?.pid ?? 0, dataDir }) as const),
+      { kind: "the proxy", pid: this.#proxy?.pid ?? 0, dataDir: join(this.dir, "proxy") },
+    ];
+  }
+
+  get #hasV2(): boolean {
+    return !this.server.isGo && !this.setup.hasGoMember;
   }
 
   /** Starts all processes, with m1 as the leader. Rejects unless every application reads, writes and gets events. */
-  async start(libraries: readonly Library[]): Promise<void> {
+  async start(): Promise<void> {
     await makeCa(this.dir, "ca");
     await makeCert(this.dir, "node", "ca", certOptions);
 
@@ -91,13 +124,13 @@ export class Day {
     await this.#startProxy();
     await this.#addUsers();
 
-    for (const library of libraries) this.#startApps(library);
+    for (const library of this.#builds.libraries) this.#startApps(library);
     await this.#waitForApps();
   }
 
   /** Starts a member and waits until it is healthy. It follows the log first, because polling over TLS is costly. */
-  async run(member: ClusterMember, state: "new" | "existing"): Promise<void> {
-    const server = await this.cluster.spawn(member, state);
+  async run(member: ClusterMember, state: "new" | "existing", flags: readonly string[] = []): Promise<void> {
+    const server = await this.cluster.spawn(member, state, { binary: this.#serverOf(member).binary, flags });
     await server.logged("ready to serve client requests");
     await server.waitUntilHealthy(timeoutMs);
   }
@@ -163,7 +196,11 @@ export class Day {
 
   async #put(key: string, value: string): Promise<void> {
     await this.call("KV.Put", { key: Buffer.from(key), value: Buffer.from(value) });
-    if (!this.server.isGo) await this.callV2(key, value);
+    if (this.#hasV2) await this.callV2(key, value);
+  }
+
+  #serverOf({ name }: ClusterMember): Server {
+    return this.setup.hasGoMember && name === "m2" ? this.#builds.go : this.server;
   }
 
   #runningMember(): ClusterMember {
@@ -204,7 +241,7 @@ export class Day {
   }
 
   #startApps(library: Library): void {
-    if (library.api === "v2" && this.server.isGo) return;
+    if (library.api === "v2" && !this.#hasV2) return;
 
     const login = this.setup.auth === "off" ? undefined : { name: library.api === "v2" ? "v2-app" : "app", password };
     const options = { tls: this.tls, login, ttlSeconds: this.setup.leaseTtlSeconds };

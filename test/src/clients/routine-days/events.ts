@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Day, grants, password, rangeOf, type Setup } from "./day.ts";
 import {
+  churnQuotaBytes,
   compactAndDefragment,
   dropPackets,
   moveLeader,
@@ -10,6 +11,7 @@ import {
   renewCertificate,
   replaceMember,
   restartMembers,
+  returnAfterChurn,
   underLoad,
 } from "./operations.ts";
 
@@ -55,6 +57,12 @@ const allPorts = ({ cluster }: Day) => cluster.members.flatMap(({ ports }) => po
 const expiring = { tokenTtlSeconds: 10, leaseTtlSeconds: 90 };
 /** Leases outlast a slow start of the only member that an application uses. */
 const restart: RoutineEvent = { memberCount: 3, leaseTtlSeconds: 60, steps: [underLoad(restartMembers)] };
+const returning: RoutineEvent = {
+  memberCount: 3,
+  leaseTtlSeconds: 60,
+  flags: [`--quota-backend-bytes=${churnQuotaBytes}`, "--election-timeout=3000"],
+  steps: [returnAfterChurn],
+};
 
 const table = {
   "packet loss to clients": { ...lossy, isInSample: true, steps: [(day) => dropPackets(day, clientPorts(day))] },
@@ -65,11 +73,15 @@ const table = {
   "expired token": { ...expiring, steps: [outliveTokens] },
   "expired JWT": { auth: "jwt", tokenTtlSeconds: 20, steps: [underLoad(outliveTokens)] },
 
+  "returning member": returning,
+  "returning Go member": { ...returning, hasGoMember: true },
   "rolling restart": restart,
+  "rolling restart with a Go member": { ...restart, hasGoMember: true },
   "rolling restart with JWTs": { ...restart, auth: "jwt" },
   "rolling restart without authentication": { ...restart, auth: "off" },
   "replaced member": { memberCount: 3, steps: [underLoad(replaceMember)] },
   "moved leader": { memberCount: 3, isInSample: true, steps: [underLoad(moveLeader)] },
+  "leadership moved to a Go member": { memberCount: 3, hasGoMember: true, steps: [underLoad(moveLeader)] },
   "compaction and defragmentation": { steps: [underLoad(compactAndDefragment)] },
   "renewed certificate": { steps: [underLoad(renewCertificate)] },
 

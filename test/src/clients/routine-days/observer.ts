@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Ability, type App, abilities } from "./app.ts";
 import type { Day } from "./day.ts";
-import { hasSurvived, type Outcome } from "./verdict.ts";
+import { hasSurvived, type Outcome, silentLoss } from "./verdict.ts";
 
 const pollMs = 4_000;
 /** TTLs are rounded, and a new leader extends them by an election timeout. Neither may count as a renewal. */
@@ -49,7 +49,7 @@ export class Observer {
 
   async #findLoss(app: App, ability: Ability): Promise<string | undefined> {
     if (await this.#works(app, ability)) return undefined;
-    return app.errorOf("failed", ability) ?? (app.alive ? "no error was reported" : "the application exited");
+    return app.errorOf("failed", ability) ?? (app.alive ? silentLoss : "the application exited");
   }
 
   async #works(app: App, ability: Ability): Promise<boolean> {

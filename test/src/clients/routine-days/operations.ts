@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { renameSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { runProgram, tlsFilesIn } from "../../harness/index.ts";
+import { type ClusterMember, runProgram, tlsFilesIn } from "../../harness/index.ts";
 import { makeCert } from "../../process/index.ts";
 import { certOptions, type Day, rangeOf } from "./day.ts";
 
@@ -34,9 +34,14 @@ export async function renewCertificate({ dir, tls }: Day): Promise<void> {
 
 /** Compacts at the current revision, and defragments every member. */
 export async function compactAndDefragment(day: Day): Promise<void> {
-  const { header } = await day.call("KV.Range", rangeOf("data"));
-  await day.call("KV.Compact", { revision: header.revision, physical: true });
+  await compact(day, day.cluster.member("m1"));
   for (const member of day.cluster.members) await day.call("Maintenance.Defragment", {}, member);
+}
+
+async function compact(day: Day, member: ClusterMember): Promise<void> {
+  const { header } = await day.call("KV.Range", rangeOf("data"), member);
+  // A compaction cannot be repeated, so its only attempt gets enough time for a busy machine.
+  await member.client.call("KV.Compact", { revision: header.revision, physical: true }, 120_000);
 }
 
 /** Transfers leadership to the member that single-endpoint libraries use, and away from it. */
@@ -50,6 +55,37 @@ export async function restartMembers(day: Day): Promise<void> {
     await member.process?.stop();
     await day.run(member, "existing");
   }
+}
+
+/** The quota that `returnAfterChurn` expects. Its store takes about half of that, and its writes exceed it. */
+export const churnQuotaBytes = 64 * 2 ** 20;
+
+/** Stops m2 while 11,000 puts overwrite a few keys, with a compaction after each tenth of them, and starts it again. */
+export async function returnAfterChurn(day: Day): Promise<void> {
+  const leader = day.cluster.member("m1");
+  const absent = day.cluster.member("m2");
+  const putOf = (key: string, bytes: number) => ({ key: Buffer.from(key), value: Buffer.alloc(bytes, "x") });
+
+  for (let batch = 0; batch < 34; batch++) {
+    const success = Array.from({ length: 100 }, (_, index) => ({
+      requestPut: putOf(`/bulk/${batch}/${index}`, 7_900),
+    }));
+    await day.call("KV.Txn", { success }, leader);
+  }
+  await absent.process?.stop();
+
+  const puts = Array.from({ length: 50 }, (_, index) => putOf(`/churn/${index}`, 6_000));
+  for (let round = 0; round < 10; round++) {
+    // A watch resumes after its last event, so one that got none would need a compacted revision on any server.
+    await day.publish();
+    for (let count = 0; count < 22; count++) await Promise.all(puts.map((put) => day.call("KV.Put", put, leader)));
+    await compact(day, leader);
+  }
+
+  // Each compaction takes seconds, as on a store of real size, so a replay of the missed writes runs ahead of them.
+  await day.run(absent, "existing", ["--compaction-batch-limit=100", "--compaction-sleep-interval=100ms"]);
+  // A linearizable read waits until the member has caught up.
+  await day.call("KV.Range", rangeOf("data"), absent);
 }
 
 /** Removes the leader, which is every application's first endpoint, and adds a member with a new address. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { findDifferences, intendedDifferences, type Outcome } from "./verdict.ts";
+import type { EventName } from "./events.ts";
+import { findDifferences, intendedDifferences, type Outcome, silentLoss } from "./verdict.ts";
 
 const kept: Outcome = { server: "Go", library: { name: "a" }, route: "direct", ability: "jobs watch", loss: undefined };
 const lost: Outcome = { ...kept, server: "etcd-ts", loss: "ended" };
@@ -35,10 +36,21 @@ test("an intended difference excuses only its own abilities", () => {
   assert.equal(config?.isIntended, false);
 });
 
-test("each intended difference names a section of the manual", () => {
-  for (const { manual } of intendedDifferences) {
+test("an intended difference does not excuse a silent loss, unless the library cannot report that loss", () => {
+  const isIntended = (event: EventName, name: string) => {
+    const library = { name };
+    return findDifferences(event, [{ ...lost, library, loss: silentLoss }], [{ ...kept, library }])[0]?.isIntended;
+  };
+  assert.equal(isIntended("revoked permission", "clientv3"), false);
+  assert.equal(isIntended("revoked permission", "python-etcd3"), true);
+  assert.equal(isIntended("changed password", "python-etcd3"), false);
+});
+
+test("each intended difference names a section of the manual, and the page names its silent libraries", () => {
+  for (const { manual, silentLibraries = [] } of intendedDifferences) {
     const [page = "", anchor = ""] = manual.split("#");
     const text = readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
     assert.match(text, new RegExp(`^#+ ${anchor.replaceAll("-", "[- ]")}$`, "im"), manual);
+    for (const name of silentLibraries) assert(text.includes(name), `${page} does not name ${name}`);
   }
 });

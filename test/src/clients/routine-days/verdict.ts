@@ -1,6 +1,12 @@
-/** The rule of the comparison: whatever survives an event on a reference must survive it on the judged build. */
+/**
+ * The rule of the comparison: whatever survives an event on a reference must survive it on the judged build. An
+ * intended difference is excused only if the application gets an error.
+ */
 import type { Ability, AppOptions, Library } from "./app.ts";
 import type { EventName } from "./events.ts";
+
+/** The loss of an application that got no error. */
+export const silentLoss = "no error was reported";
 
 /** Whether one ability of one application has survived on one server. */
 export interface Outcome {
@@ -8,13 +14,13 @@ export interface Outcome {
   readonly library: Pick<Library, "name" | "predecessor">;
   readonly route: AppOptions["route"];
   readonly ability: Ability;
-  /** The application's error, or undefined if the ability has survived. Its text is never compared. */
+  /** The application's error or `silentLoss`, or undefined if the ability has survived. Errors are never compared. */
   readonly loss: string | undefined;
 }
 
-/** An ability that the judged build lost and a reference kept. */
+/** An ability that the judged build lost and a reference kept, or a resource of which it needs more. */
 export interface Difference {
-  /** The application and its ability. */
+  /** The application and its ability, or the resource. */
   readonly subject: string;
   readonly detail: string;
   readonly isIntended: boolean;
@@ -25,6 +31,8 @@ interface IntendedDifference {
   readonly manual: string;
   readonly events: readonly EventName[];
   readonly abilities: readonly Ability[];
+  /** The libraries that have no means to report this loss. The manual must name them. */
+  readonly silentLibraries?: readonly string[];
 }
 
 /** Everything that etcd-ts ends on purpose although a reference does not, with its place in the manual. */
@@ -40,6 +48,7 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     manual: "docs/security.md#revocation",
     events: ["revoked permission"],
     abilities: ["jobs watch"],
+    silentLibraries: ["python-etcd3"],
   },
   {
     why: "Enabling authentication ends the watches of anonymous clients.",
@@ -73,10 +82,12 @@ export function findDifferences(
     if (loss === undefined || survivors.length === 0) return [];
 
     const servers = new Set(survivors.map(({ server }) => server));
+    const intended = intendedDifferences.find((one) => one.events.includes(event) && one.abilities.includes(ability));
+    const isExcused = loss !== silentLoss || intended?.silentLibraries?.includes(library.name) === true;
     return {
       subject: `${library.name}, ${route}, ${ability}`,
       detail: `survives on ${[...servers].join(" and ")}, but here: ${loss}`,
-      isIntended: intendedDifferences.some((one) => one.events.includes(event) && one.abilities.includes(ability)),
+      isIntended: intended !== undefined && isExcused,
     };
   });
 }
