@@ -211,6 +211,7 @@ export class MemberCluster {
   /** Restarts the election retry delay. Call it when the leader, this member's role or the term changes. */
   leaderChanged(): void {
     this.#electionRetry.changed();
+    this.#peers.followUp.leaderChanged();
   }
 
   /** Logs a membership change and updates the peer connections. `before` is the previous member list. */

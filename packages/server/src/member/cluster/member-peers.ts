@@ -21,9 +21,10 @@ import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapsho
 import type { Departures } from "./departures.ts";
 import type { ExtensionFence } from "./extension-fence.ts";
 import { type PeerResponseParts, servePeer } from "./peer-requests.ts";
+import { SnapshotFollowUp, type SnapshotFollowUpParts } from "./snapshot-follow-up.ts";
 
 /** Dependencies of `MemberPeers`: the peer network, and the components that handle incoming traffic. */
-export interface MemberPeersParts extends PeerResponseParts {
+export interface MemberPeersParts extends PeerResponseParts, Pick<SnapshotFollowUpParts, "proposeNoOp"> {
   readonly memberId: bigint;
   readonly network: PeerNetwork;
   readonly membership: Membership;
@@ -34,8 +35,6 @@ export interface MemberPeersParts extends PeerResponseParts {
   readonly departures: Departures;
   readonly witness: WitnessLink;
   readonly services: Pick<Services, "writePause">;
-  /** Proposes an entry without effect, and ignores a failure. */
-  proposeNoOp(): void;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
@@ -52,11 +51,13 @@ export class MemberPeers implements PeerReceiver {
   /** Handles the requests of optional features, and returns undefined for all others. */
   handler: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
   filter: MessageFilter | undefined;
+  readonly followUp: SnapshotFollowUp;
   readonly #parts: MemberPeersParts;
   readonly #admits = (message: Message) => this.#isWanted(message) && (this.filter?.admits(message) ?? true);
 
   constructor(parts: MemberPeersParts) {
     this.#parts = parts;
+    this.followUp = new SnapshotFollowUp(parts);
   }
 
   /** Adds the members as peers and starts the network. */
@@ -75,7 +76,9 @@ export class MemberPeers implements PeerReceiver {
   onMessages(messages: readonly Message[]): void {
     const { raft, fence, witness } = this.#parts;
     const admitted = messages.every(this.#admits) ? messages : messages.filter(this.#admits);
-    raft.step(witness.filter(fence.filter(admitted)));
+    const passed = witness.filter(fence.filter(admitted));
+    this.followUp.received(passed);
+    raft.step(passed);
   }
 
   onSnapshot(
@@ -100,13 +103,9 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onSnapshotSent(id: bigint, ok: boolean): void {
-    const { snapshots, raft, network } = this.#parts;
-    snapshots.sent(id);
-    raft.reportSnapshot(id, ok);
-
-    // A snapshot advances Go etcd's commit index, but not its count of applied entries. Until it has applied another
-    // entry, it refuses every proposal as "too many requests", including the one that it must make before it serves.
-    if (ok && network.releaseOf(id)?.isOurs !== true) this.#parts.proposeNoOp();
+    this.#parts.snapshots.sent(id);
+    this.#parts.raft.reportSnapshot(id, ok);
+    if (ok) this.followUp.snapshotSent(id);
   }
 
   onRequest(request: PeerRequest): Promise<PeerResponse> {
