@@ -56,6 +56,7 @@ export {
 } from "./errors/index.ts";
 export * from "./generated/index.ts";
 export * from "./go/index.ts";
+export { isGoClient } from "./go-client.ts";
 export {
   allMethods,
   type MethodRules,
@@ -76,3 +77,4 @@ export {
   wrapInternalRequest,
 } from "./raw/index.ts";
 export { requestMetadata } from "./request-metadata.ts";
+export { type WatchEnding, type WatchFailure, type WatchStreamStatus, watchEndingOf } from "./watch-ending.ts";

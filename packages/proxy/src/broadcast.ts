@@ -144,8 +144,12 @@ export class Broadcasts {
 
   /** Returns whether a client's watch has been sent every event up to `revision`, and no later revision. */
   isAt(listener: Listener, revision: number): boolean {
-    const upstreamNext = this.#homes.get(listener)?.subscription.nextRevision ?? 0;
-    return listener.reportedRevision <= revision && revision < Math.max(upstreamNext, listener.nextRevision);
+    return listener.reportedRevision <= revision && revision < this.firstUnsentOf(listener);
+  }
+
+  /** Returns the first revision that may have an event which a client's watch has not been sent. */
+  firstUnsentOf(listener: Listener): number {
+    return Math.max(this.#homes.get(listener)?.subscription.nextRevision ?? 0, listener.nextRevision);
   }
 
   #place(listener: Listener, broadcast: Broadcast): void {

@@ -5,11 +5,13 @@ import {
   formatStatus,
   type GrpcCode,
   grpcCodes,
+  isGoClient,
   type ResponseHeader,
   services,
   type WatchCreateRequest,
   WatchRequest,
   WatchResponse,
+  watchEndingOf,
   wireErrors,
 } from "@etcd-ts/proto";
 import { type GrpcStatus, retainable, type StreamCall } from "@etcd-ts/wire";
@@ -25,6 +27,8 @@ import { ProgressRounds, type ProgressWaiter } from "./progress-rounds.ts";
 const noWatch = -1;
 /** How long the proxy looks for a member with a leader, before it ends the streams that require one. */
 const leaderSearchMs = 2_000;
+/** How long each of the two upstream requests may take that prepare a stream for its resumption. */
+const resumptionStepMs = 1_000;
 /** How much may be queued for a client that reads slowly, before its watches stop receiving events. */
 const anonymousBacklogBytesMax = 4 * 1024 * 1024;
 /**
@@ -47,6 +51,12 @@ interface Upstream {
   readonly broadcasts: Broadcasts;
   readonly progress: ProgressRounds;
   readonly backlogBytesMax: number;
+}
+
+/** A client's watch, as its stream tracks it. */
+interface ClientWatch extends Listener {
+  /** The revision from which the client would watch again, going by the events that it was sent. */
+  resumeRevision: number;
 }
 
 /** Serves the watches of all clients. */
@@ -97,7 +107,7 @@ export class WatchProxy {
 class ProxiedStream implements ProgressWaiter {
   readonly #call: StreamCall;
   readonly #parts: WatchProxyParts & Upstream;
-  readonly #listeners = new Map<number, Listener>();
+  readonly #listeners = new Map<number, ClientWatch>();
   /** The watches that have left their broadcasts until the client has read its backlog. */
   readonly #paused = new Set<Listener>();
   readonly #needsLeader: boolean;
@@ -105,6 +115,9 @@ class ProxiedStream implements ProgressWaiter {
   #header = emptyHeader;
   #nextId = 0;
   #isClosed = false;
+  /** Whether `#endForResumption` has begun. */
+  #isEnding = false;
+  #isProgressPrepared = false;
   /** The timer that ends the stream, unless its upstream watches resume at a member that has a leader. */
   #leaderSearch: { cancel(): void } | undefined;
   /**
@@ -151,6 +164,9 @@ class ProxiedStream implements ProgressWaiter {
   }
 
   offerProgress(revision: number): boolean {
+    // The response would also advance the failed watch, past the events that it was denied.
+    if (this.#isEnding) return true;
+
     const listeners = [...this.#listeners.values()];
     if (!listeners.every((listener) => this.#parts.broadcasts.isAt(listener, revision))) return false;
 
@@ -191,11 +207,22 @@ class ProxiedStream implements ProgressWaiter {
       this.#listeners.set(watchId, listener);
       this.#send({ header, watchId, created: true });
       broadcasts.add(listener);
+      this.#prepareProgress();
     } catch (error) {
       const { code, message } = statusOf(error);
       if (code === grpcCodes.unavailable) this.#requestReconnect(message);
       else this.#refuse(formatStatus({ grpc: code as GrpcCode, text: message }));
     }
+  }
+
+  /**
+   * Runs one round of progress for a stream that may need `#endForResumption`. The first round asks for the member's
+   * version, which fails once the token has expired.
+   */
+  #prepareProgress(): void {
+    if (this.#isProgressPrepared || this.#listeners.size < 2 || !isGoClient(this.#call.metadata)) return;
+    this.#isProgressPrepared = true;
+    this.#parts.progress.request({ offerProgress: () => true });
   }
 
   /** Returns the reason with which a member would refuse the watch, if any. */
@@ -212,7 +239,7 @@ class ProxiedStream implements ProgressWaiter {
     this.#send({ header: this.#header, watchId: noWatch, created: true, canceled: true, cancelReason });
   }
 
-  #listener(about: { request: WatchCreateRequest; watchId: number; nextRevision: number }): Listener {
+  #listener(about: { request: WatchCreateRequest; watchId: number; nextRevision: number }): ClientWatch {
     const { request, watchId, nextRevision } = about;
 
     const report = (revision: number, response: Partial<WatchResponse>): void => {
@@ -220,11 +247,13 @@ class ProxiedStream implements ProgressWaiter {
       this.#send({ ...response, header: this.#headerAt(revision), watchId });
     };
 
-    const listener: Listener = {
+    const listener: ClientWatch = {
       request,
       nextRevision,
       reportedRevision: this.#header.revision,
+      resumeRevision: request.startRevision || this.#header.revision,
       tell: (events, revision) => {
+        listener.resumeRevision = revision + 1;
         const own = ownEvents(events, this.#parts.namespace);
         const pieces = request.fragment ? fragmentsOf(own) : [own];
         for (const piece of pieces) report(revision, { events: piece, fragment: piece !== pieces.at(-1) });
@@ -249,14 +278,69 @@ class ProxiedStream implements ProgressWaiter {
     return listener;
   }
 
-  /** Cancels a client's watch because its upstream watch has ended. */
+  /** Ends a client's watch because its upstream watch has ended. */
   #endWatch(watchId: number, error: EtcdError): void {
     if (isStaleToken(error)) return this.#requestReconnect(`the proxy cannot resume the watch: ${error.message}`);
 
     this.#drop(watchId);
     const { grpc, message, compactRevision = 0 } = error;
-    const cancelReason = compactRevision > 0 ? message : formatStatus({ grpc: grpc as GrpcCode, text: message });
-    this.#send({ header: this.#header, watchId, canceled: true, compactRevision, cancelReason });
+    const canceled = { header: this.#header, watchId, canceled: true };
+    if (compactRevision > 0) return this.#send({ ...canceled, compactRevision, cancelReason: message });
+
+    const reason = formatStatus({ grpc: grpc as GrpcCode, text: message });
+    const ending = watchEndingOf(this.#call.metadata, { reason, hasOthers: this.#listeners.size > 0 });
+    switch (ending.kind) {
+      case "cancel":
+        return this.#send({ ...canceled, cancelReason: reason });
+      case "cancelAndEnd":
+        this.#send({ ...canceled, cancelReason: reason });
+        return this.#end(ending.status);
+      case "resume":
+        return void this.#endForResumption(ending.status);
+      case "end":
+        return this.#end(ending.status);
+    }
+  }
+
+  /**
+   * Ends the stream of a client that then resumes its watches. A watch that would resume at a compacted revision first
+   * gets a progress notification. That is not sent to all, because a program may not expect a response without events.
+   */
+  async #endForResumption(status: GrpcStatus): Promise<void> {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+
+    const { broadcasts, progress, clock } = this.#parts;
+    if (await this.#mayResumeCompacted()) {
+      // A round of progress moves the upstream watches of quiet keys to the current revision.
+      await new Promise<void>((resolve) => {
+        const timer = clock.setTimer(resumptionStepMs, resolve);
+        const offerProgress = (): boolean => {
+          timer.cancel();
+          resolve();
+          return true;
+        };
+        progress.request({ offerProgress });
+      });
+
+      for (const [watchId, listener] of this.#listeners) {
+        const revision = broadcasts.firstUnsentOf(listener) - 1;
+        if (revision > listener.resumeRevision) this.#send({ header: this.#headerAt(revision), watchId });
+      }
+    }
+    this.#end(status);
+  }
+
+  /** Returns false if the member still has the history from which each watch would resume. */
+  async #mayResumeCompacted(): Promise<boolean> {
+    const [oldest] = [...this.#listeners.values()].sort((left, right) => left.resumeRevision - right.resumeRevision);
+    if (oldest === undefined) return false;
+
+    const read = { key: oldest.request.key, revision: oldest.resumeRevision, countOnly: true, serializable: true };
+    return this.#parts.client.call(services.KV.Range, read, { timeoutMs: resumptionStepMs }).then(
+      () => false,
+      (error: EtcdError) => error.code !== "futureRevision",
+    );
   }
 
   /**

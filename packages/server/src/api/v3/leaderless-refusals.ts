@@ -7,7 +7,7 @@
  * refused for three election timeouts, only libraries that are known to retry are refused, and a request that comes
  * back to this member is accepted before its library runs out of retries.
  */
-import { grpcCodes, needsQuorum, requestMetadata } from "@etcd-ts/proto";
+import { grpcCodes, isGoClient, needsQuorum, requestMetadata } from "@etcd-ts/proto";
 import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
 import type { Clock } from "../../ports/index.ts";
 import type { V3Methods } from "./call-gate.ts";
@@ -58,7 +58,7 @@ export function withLeaderlessRefusals(server: V3Methods, { member, clock }: Lea
 
     // The Go client balances its calls over all members, so its calls wait here, where they can still be refused. A
     // call that requires a leader does not: the gate rejects it sooner.
-    const mayWait = isGoClient(call) && call.metadata.get("hasleader") !== "true";
+    const mayWait = isGoClient(call.metadata) && call.metadata.get("hasleader") !== "true";
     if (!mayWait || !leaders.awaitLeaderOrMissing(decide)) decide();
   };
 
@@ -88,22 +88,17 @@ class Refusals {
 
     const fingerprint = fingerprintOf(call);
     const firstMs = this.#firstRefusedMs.get(fingerprint);
-    if (firstMs !== undefined) return isGoClient(call) && nowMs - firstMs < goRefusalMs ? goRetry : undefined;
+    if (firstMs !== undefined) return isGoClient(call.metadata) && nowMs - firstMs < goRefusalMs ? goRetry : undefined;
 
     // Refuse only what can be remembered, or else its retry would be refused too.
     if (this.#firstRefusedMs.size >= rememberedCountMax) return undefined;
     this.#firstRefusedMs.set(fingerprint, nowMs);
-    return isGoClient(call) ? goRetry : refusedStream;
+    return isGoClient(call.metadata) ? goRetry : refusedStream;
   }
 }
 
-/** Returns whether the call has passed the retry interceptor of etcd's Go client, which adds this metadata. */
-function isGoClient({ metadata }: UnaryCall): boolean {
-  return metadata.get("client-api-version") !== undefined && /\bgrpc-go\//.test(metadata.get("user-agent") ?? "");
-}
-
 function isRetried(call: UnaryCall): boolean {
-  if (isGoClient(call)) return true;
+  if (isGoClient(call.metadata)) return true;
   if (call.metadata.get(requestMetadata.pinned) !== undefined) return false;
 
   const agent = call.metadata.get("user-agent") ?? "";
@@ -121,6 +116,6 @@ function fingerprintOf(call: UnaryCall): string {
   let hash = 0x811c9dc5;
   for (const byte of call.message) hash = Math.imul(hash ^ byte, 0x01000193);
 
-  const deadline = isGoClient(call) ? Math.floor((call.deadlineMs ?? 0) / deadlineStepMs) : 0;
+  const deadline = isGoClient(call.metadata) ? Math.floor((call.deadlineMs ?? 0) / deadlineStepMs) : 0;
   return `${call.peer.address} ${call.path} ${hash} ${deadline}`;
 }

@@ -12,8 +12,9 @@ import {
   grpcCodes,
   type WatchCreateRequest,
   type WatchRequest,
+  watchEndingOf,
 } from "@etcd-ts/proto";
-import type { StreamCall } from "@etcd-ts/wire";
+import { Metadata, type StreamCall } from "@etcd-ts/wire";
 import type { Client } from "../../member/index.ts";
 import type { NamedKeys, OpenRead } from "../../state/auth/index.ts";
 import type { WatchAccess, WatchSink, WatchStream } from "../../state/mvcc/watch/index.ts";
@@ -57,7 +58,15 @@ class WatchCall {
     this.#member = member;
     this.#call = call;
     this.#allowance = watchAllowanceOf(router, member, call);
-    this.#stream = member.watchHub.openStream(sinkOf(call, member.overload, this), this.#createAccess());
+
+    // The internal watch of a lock or an election has its caller's metadata, but it is the server that reads it.
+    const metadata = (call.peer as CallPeer).isNested === true ? Metadata.empty : call.metadata;
+    const failures: WatchSink["failures"] = {
+      endingOf: (failure) => watchEndingOf(metadata, failure),
+      end: (status) => this.#end(status),
+    };
+    const sink = { ...sinkOf(call, member.overload, this), failures };
+    this.#stream = member.watchHub.openStream(sink, this.#createAccess());
 
     // An anonymous stream ends with `auth enable` even if it has no watch, because it could never create one.
     if (!router.callers.isEnabled) this.#trackLogin();

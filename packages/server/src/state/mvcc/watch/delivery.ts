@@ -48,7 +48,9 @@ export function deliver(
   if (bytes > answerBytes && lastRevisionAt > 0) eventFields.length = lastRevisionAt;
 
   const count = eventFields.length;
-  const headerField = headers.field(pending[count - 1]!.revision);
+  const { revision } = pending[count - 1]!;
+  const headerField = headers.field(revision);
+  watcher.resumeRevision = revision + 1;
   if (count === pending.length) watcher.pending = [];
   else pending.splice(0, count);
   const parts = { headerField, idField, fragment: false, eventFields };

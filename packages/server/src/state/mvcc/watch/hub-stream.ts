@@ -11,7 +11,7 @@ import type { SampledTimer } from "../../../lib/sampled-timer.ts";
 import type { Clock, Timer } from "../../../ports/index.ts";
 import { deliver } from "./delivery.ts";
 import type { HeaderCache } from "./header-cache.ts";
-import { Outbox, type WatchSink } from "./outbox.ts";
+import { type FailureSink, Outbox, type WatchSink } from "./outbox.ts";
 import type { ResponseWriter } from "./response-writer.ts";
 import { headBytesMax } from "./revision-scan.ts";
 import { type EventChunks, RevisionSender } from "./revision-sender.ts";
@@ -70,6 +70,7 @@ export class HubStream implements WatchStream, WatcherStream {
   readonly #parts: StreamParts;
   readonly #outbox: Outbox;
   readonly #access: WatchAccess | undefined;
+  readonly #failures: FailureSink | undefined;
   readonly #watchers = new Map<number, Watcher>();
   /** Watchers with pending events, each once, in the order they will be served. */
   #queue: Watcher[] = [];
@@ -92,6 +93,7 @@ export class HubStream implements WatchStream, WatcherStream {
 
   constructor(sink: WatchSink, parts: StreamParts, access?: WatchAccess) {
     this.#access = access;
+    this.#failures = sink.failures;
     this.#parts = parts;
     this.#outbox = new Outbox(sink, parts.writer);
     this.queueReplay = sink.queueReplay;
@@ -160,17 +162,56 @@ export class HubStream implements WatchStream, WatcherStream {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined) return;
     if (watcher === this.sendingTo) this.#isCancelDue = true;
-    else this.#cancel(watcher, "");
+    else {
+      this.#remove(watcher);
+      this.#sendCanceled(watcher, "");
+    }
   }
 
-  #cancel(watcher: Watcher, cancelReason: string): void {
+  #remove(watcher: Watcher): void {
     this.#watchers.delete(watcher.id);
     this.#drop(watcher);
+  }
+
+  #sendCanceled(watcher: Watcher, cancelReason: string): void {
     this.#control({ header: this.#header(), watchId: watcher.id, canceled: true, cancelReason });
     this.sendRequestedProgress();
   }
 
-  /** Returns whether a watcher may receive events now, and otherwise cancels it. */
+  /** Tells the client why a watcher was removed. That may close the stream. */
+  #reportFailure(watcher: Watcher, reason: string): void {
+    const failures = this.#failures;
+    if (failures === undefined) return this.#sendCanceled(watcher, reason);
+
+    const ending = failures.endingOf({ reason, hasOthers: this.#hasRunningWatchers() });
+    if (ending.kind === "cancel" || ending.kind === "cancelAndEnd") this.#sendCanceled(watcher, reason);
+    if (ending.kind === "cancel") return;
+
+    if (ending.kind === "resume") this.#advanceResumeRevisions();
+    this.#outbox.emit();
+    failures.end(ending.status);
+  }
+
+  #hasRunningWatchers(): boolean {
+    for (const { state } of this.#watchers.values()) if (state !== watcherStates.ended) return true;
+    return false;
+  }
+
+  /**
+   * Sends a progress notification to each watcher that has missed nothing, but would resume at a compacted revision.
+   * The others get none, because their programs may not expect a response without events.
+   */
+  #advanceResumeRevisions(): void {
+    const { history, headers, revision } = this.#parts;
+    for (const { id, state, pending, position, resumeRevision } of this.#watchers.values()) {
+      if (state === watcherStates.ended || resumeRevision >= history.compactRevision) continue;
+
+      const firstUnsent = pending[0]?.revision ?? (state === watcherStates.synced ? revision() + 1 : position);
+      if (firstUnsent >= history.compactRevision) this.#control({ header: headers.at(firstUnsent - 1), watchId: id });
+    }
+  }
+
+  /** Returns whether a watcher may receive events now, and otherwise ends it. */
   #authorize(watcher: Watcher): boolean {
     const access = this.#access;
     if (access === undefined || watcher.authorizedAt === access.version()) return true;
@@ -182,8 +223,9 @@ export class HubStream implements WatchStream, WatcherStream {
       return true;
     }
 
-    this.#cancel(watcher, refusal);
+    this.#remove(watcher);
     access.onCancelled(keys, refusal);
+    this.#reportFailure(watcher, refusal);
     return false;
   }
 
@@ -251,7 +293,8 @@ export class HubStream implements WatchStream, WatcherStream {
     if (this.#sender === undefined) {
       if (!this.#authorize(watcher)) return 1;
       if (share.responseBytes[0]! > messageBytesMax - headBytesMax) {
-        this.#cancel(watcher, watchRefusals.revisionTooLarge);
+        this.#remove(watcher);
+        this.#reportFailure(watcher, watchRefusals.revisionTooLarge);
         return 1;
       }
       this.#outbox.reserve();
@@ -260,6 +303,7 @@ export class HubStream implements WatchStream, WatcherStream {
     const cost = this.#sender.send(this.#outbox);
     if (this.#closed || !this.#sender.isDone) return cost;
     watcher.busy = true;
+    watcher.resumeRevision = watcher.position + 1;
     this.#parts.metrics.sentEvents.inc(share.eventCount);
     onSent();
     this.#endShare(watcher);

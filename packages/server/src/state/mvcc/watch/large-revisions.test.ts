@@ -8,6 +8,7 @@ import { MemoryBackend } from "../../../storage/backend/testing/index.ts";
 import { applyDeleteRange, isFailure, type LeaseAttachments, MvccStore } from "../index.ts";
 import type { AppliedEvents } from "../stored-event.ts";
 import { WatchHub } from "./index.ts";
+import type { WatchSink } from "./outbox.ts";
 import { WatchClient } from "./testing/watch-fixture.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };
@@ -257,5 +258,30 @@ for (const [kind, keys] of Object.entries({ small: 2, large: 2_000 })) {
       [0, 0, "denied"],
       [1, 1, ""],
     ]);
+  });
+
+  test(`a denial in place of a ${kind} revision can end the stream, and nothing follows that`, () => {
+    const member = new Member({ keys, valueBytes: 1_000 });
+    const status = { code: 14, message: "resume" } as const;
+    const seen: unknown[] = [];
+    const failures: WatchSink["failures"] = {
+      endingOf(failure) {
+        seen.push(failure);
+        return { kind: "resume", status };
+      },
+      end(ended) {
+        seen.push(ended);
+        client.stream.close();
+      },
+    };
+    const access = { version: () => 0, refusalOf: () => "denied", onCancelled() {} };
+    const client = new WatchClient(member.hub, { framed: true, access, failures });
+    client.room = 0;
+    for (let count = 0; count < 2; count++) client.create("k", { ...prefix, startRevision: 1 });
+    client.take();
+
+    client.resume(Number.POSITIVE_INFINITY);
+    member.clock.advance(1_000);
+    assert.deepEqual([seen, client.take()], [[{ reason: "denied", hasOthers: true }, status], []]);
   });
 }

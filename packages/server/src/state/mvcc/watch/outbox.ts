@@ -3,7 +3,7 @@
  * are passed to the sink directly. While the sink is paused, no events are written. The few responses to requests are
  * still sent, in order, except that they wait while a large revision is being sent.
  */
-import { WatchResponse } from "@etcd-ts/proto";
+import { type WatchEnding, type WatchFailure, WatchResponse, type WatchStreamStatus } from "@etcd-ts/proto";
 import { joined } from "../../../lib/bytes.ts";
 import {
   encodeResponse,
@@ -41,6 +41,15 @@ export interface WatchSink {
    * replay is served like any other lagging watcher.
    */
   readonly queueReplay?: (slice: () => void) => void;
+  /** The handler of running watches that fail. If this is absent, such a watch gets a `canceled` response. */
+  readonly failures?: FailureSink;
+}
+
+/** Chooses how a failed watch ends, and ends the stream if that is the choice. */
+export interface FailureSink {
+  endingOf(failure: WatchFailure): WatchEnding;
+  /** Closes the stream, and ends its call after the responses that were sent. */
+  end(status: WatchStreamStatus): void;
 }
 
 /** A sink that receives one watch response in several pieces. */

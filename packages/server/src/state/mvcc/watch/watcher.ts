@@ -101,6 +101,8 @@ export class Watcher {
   readonly progressNotify: boolean;
   state: WatcherState = watcherStates.synced;
   position: number;
+  /** The revision from which the client would watch again, going by the events that it was sent. */
+  resumeRevision: number;
   /** The events that are queued for sending on the stream, oldest first. */
   pending: SharedEvent[] = [];
   /**
@@ -121,6 +123,8 @@ export class Watcher {
     this.idField = encodeIdField(options.id);
     this.range = options.range;
     this.position = options.position;
+    // Go's client resumes a watch without a start revision at the revision of its creation, not at the next one.
+    this.resumeRevision = options.position === options.createdAt + 1 ? options.createdAt : options.position;
     this.#createdAt = options.createdAt;
     this.noPut = options.noPut;
     this.noDelete = options.noDelete;

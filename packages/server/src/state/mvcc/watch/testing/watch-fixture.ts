@@ -42,13 +42,17 @@ export class WatchClient implements WatchSink {
 
   constructor(
     hub: WatchHub,
-    { framed, queueReplay, access }: { framed: boolean; access?: WatchAccess } & Pick<WatchSink, "queueReplay">,
+    {
+      framed,
+      access,
+      ...more
+    }: { framed: boolean; access?: WatchAccess } & Pick<WatchSink, "queueReplay" | "failures">,
   ) {
     this.framed = framed;
     const sink: WatchSink = { send: (message) => this.send(message), ...(framed && { pieces: this.#pieceSink() }) };
     if (framed) sink.sendFramed = (frames) => this.sendFramed(frames);
     if (framed) sink.sendWith = (sizeBytes, encode) => this.sendWith(sizeBytes, encode);
-    this.stream = hub.openStream({ ...sink, ...(queueReplay && { queueReplay }) }, access);
+    this.stream = hub.openStream({ ...sink, ...more }, access);
   }
 
   send(message: Uint8Array): boolean {
