@@ -16,6 +16,7 @@ import { Namespace } from "./namespace.ts";
 import { serveQuotas } from "./quota-proxy.ts";
 import { RangeCache } from "./range-cache.ts";
 import { ReadOrder } from "./read-order.ts";
+import { type Collector, SharedEvents } from "./shared-events.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
 /** Dependencies and settings of a proxy. */
@@ -28,6 +29,8 @@ export interface ProxyParts {
   readonly registration: Registration;
   /** If true, a read never returns an older revision than an earlier response did. */
   readonly ordersReads?: boolean;
+  /** The garbage collector, which the proxy runs only while it has events queued for slow clients. */
+  readonly collector?: Collector;
 }
 
 /** A running gRPC proxy: its range cache, and its counts of coalesced watchers and events. */
@@ -38,13 +41,14 @@ export interface GrpcProxy {
 }
 
 /** Creates the proxy and registers all of its services. */
-export function createProxy({ server, client, clock, namespace, registration, ordersReads }: ProxyParts): GrpcProxy {
+export function createProxy(options: ProxyParts): GrpcProxy {
+  const { server, client, clock, namespace, registration, ordersReads, collector } = options;
   const identities = new Identities(client, clock);
   const cache = new RangeCache();
   const counts: SharingCounts = { coalescedWatchers: 0, coalescedEvents: 0 };
   const parts = { server, identities, clock, namespace: new Namespace(namespace), cache, counts };
   new KvProxy({ ...parts, order: ordersReads ? new ReadOrder() : undefined });
-  new WatchProxy(parts);
+  new WatchProxy({ ...parts, shared: new SharedEvents(collector) });
   new LeaseProxy(parts);
   forwardLogins(parts);
   serveLocks(parts);

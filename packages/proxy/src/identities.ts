@@ -17,9 +17,12 @@ const spareLoginMs = 2 * refreshIntervalMs;
 export interface Identity {
   readonly token: string;
   readonly client: EtcdClient;
+  /** Whether the token came from a login through this proxy, which shows that its client has the password. */
+  readonly hasLoggedIn: boolean;
 }
 
 interface CachedIdentity extends Identity {
+  hasLoggedIn: boolean;
   refreshedMs: number;
   /** When a member issued the token, or last accepted it in a refresh. */
   acceptedMs: number;
@@ -43,12 +46,14 @@ export class Identities {
   }
 
   /**
-   * Remembers the login that has returned a simple token. A member that has restarted since rejects that token, and a
-   * write that is resent to it cannot be left to the client, whose retry might be applied a second time.
+   * Records a login, and keeps its password if the token is simple. A member that has restarted since rejects that
+   * token, and a write that is resent to it cannot be left to the client, whose retry might be applied a second time.
    */
   recordLogin(token: string, login: { readonly username: string; readonly password: string }): void {
-    if (!isSimple(token)) return;
     const identity = this.#use(token);
+    identity.hasLoggedIn = true;
+
+    if (!isSimple(token)) return;
     identity.client.setSpareLogin(login, () => this.#clock.nowMs() - identity.acceptedMs < spareLoginMs);
   }
 
@@ -70,7 +75,7 @@ export class Identities {
   #create(token: string): CachedIdentity {
     const nowMs = this.#clock.nowMs();
     const client = this.#root.as(token === "" ? undefined : { token });
-    return { token, client, refreshedMs: nowMs, acceptedMs: nowMs };
+    return { token, client, hasLoggedIn: false, refreshedMs: nowMs, acceptedMs: nowMs };
   }
 
   /** Keeps a simple token valid on every member, each of which expires it by its own last use. */

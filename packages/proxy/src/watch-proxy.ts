@@ -22,6 +22,8 @@ import { fragmentsOf } from "./fragments.ts";
 import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 import { ProgressRounds, type ProgressWaiter } from "./progress-rounds.ts";
+import type { SharedEvents } from "./shared-events.ts";
+import { type Credential, WatchBacklog } from "./watch-backlog.ts";
 
 /** The watch ID of responses that apply to no specific watch. */
 const noWatch = -1;
@@ -29,20 +31,12 @@ const noWatch = -1;
 const leaderSearchMs = 2_000;
 /** How long each of the two upstream requests may take that prepare a stream for its resumption. */
 const resumptionStepMs = 1_000;
-/** How much may be queued for a client that reads slowly, before its watches stop receiving events. */
-const anonymousBacklogBytesMax = 4 * 1024 * 1024;
-/**
- * The same limit for a client with a token. Pausing its watches is a last resort: they catch up on new upstream
- * watches, which a member refuses once the token has expired.
- */
-const tokenBacklogBytesMax = 64 * 1024 * 1024;
-/** The send queue that a watch stream needs: its backlog, and the events that each watch sends before it pauses. */
-export const watchQueueBytesMax = 2 * tokenBacklogBytesMax;
 
 /** Dependencies of the proxy's Watch service. */
 export interface WatchProxyParts extends ForwardParts {
   readonly namespace: Namespace;
   readonly counts: SharingCounts;
+  readonly shared: SharedEvents;
 }
 
 /** The upstream watches and progress requests that the clients with one token share. */
@@ -50,7 +44,6 @@ interface Upstream {
   readonly client: EtcdClient;
   readonly broadcasts: Broadcasts;
   readonly progress: ProgressRounds;
-  readonly backlogBytesMax: number;
 }
 
 /** A client's watch, as its stream tracks it. */
@@ -79,24 +72,31 @@ export class WatchProxy {
   }
 
   #serve(call: StreamCall): void {
-    const stream = new ProxiedStream(call, { ...this.#parts, ...this.#upstreamOf(call) });
+    const { identities, shared } = this.#parts;
+    const identity = identities.of(call.metadata);
+    const backlog = new WatchBacklog(call, { shared, credential: credentialOf(identity, call) });
+    const stream = new ProxiedStream(call, backlog, { ...this.#parts, ...this.#upstreamOf(identity) });
+
     call.limitStalls();
     call.onMessage((message) => stream.receive(message));
-    call.onWritable(() => stream.resume());
+    call.onWritable(() => {
+      if (backlog.flush()) stream.resume();
+    });
     // As on a member, a half-close does not end the watches.
-    call.onCancel(() => stream.close());
+    call.onCancel(() => {
+      stream.close();
+      backlog.discard();
+    });
   }
 
-  #upstreamOf(call: StreamCall): Upstream {
-    const { identities, counts, clock } = this.#parts;
-    const identity = identities.of(call.metadata);
-    const { client, token } = identity;
+  #upstreamOf(identity: Identity): Upstream {
+    const { counts, clock } = this.#parts;
+    const { client } = identity;
 
     const upstream = this.#upstreams.get(identity) ?? {
       client,
       broadcasts: new Broadcasts(client.watches, counts),
       progress: new ProgressRounds(client.watches, clock),
-      backlogBytesMax: token === "" ? anonymousBacklogBytesMax : tokenBacklogBytesMax,
     };
     this.#upstreams.set(identity, upstream);
     return upstream;
@@ -106,6 +106,7 @@ export class WatchProxy {
 /** One watch stream of a client, with the watches that were created on it. */
 class ProxiedStream implements ProgressWaiter {
   readonly #call: StreamCall;
+  readonly #backlog: WatchBacklog;
   readonly #parts: WatchProxyParts & Upstream;
   readonly #listeners = new Map<number, ClientWatch>();
   /** The watches that have left their broadcasts until the client has read its backlog. */
@@ -115,7 +116,7 @@ class ProxiedStream implements ProgressWaiter {
   #header = emptyHeader;
   #nextId = 0;
   #isClosed = false;
-  /** Whether `#endForResumption` has begun. */
+  /** Whether the stream is about to end, so that its client resumes. */
   #isEnding = false;
   #isProgressPrepared = false;
   /** The timer that ends the stream, unless its upstream watches resume at a member that has a leader. */
@@ -126,8 +127,9 @@ class ProxiedStream implements ProgressWaiter {
    */
   #creating: Promise<void> = Promise.resolve();
 
-  constructor(call: StreamCall, parts: WatchProxyParts & Upstream) {
+  constructor(call: StreamCall, backlog: WatchBacklog, parts: WatchProxyParts & Upstream) {
     this.#call = call;
+    this.#backlog = backlog;
     this.#parts = parts;
     this.#needsLeader = call.metadata.get("hasleader") === "true";
   }
@@ -258,7 +260,7 @@ class ProxiedStream implements ProgressWaiter {
         const pieces = request.fragment ? fragmentsOf(own) : [own];
         for (const piece of pieces) report(revision, { events: piece, fragment: piece !== pieces.at(-1) });
 
-        if ((this.#call.queuedBytes ?? 0) <= this.#parts.backlogBytesMax || this.#isClosed) return;
+        if (!this.#backlog.isFull || this.#isClosed) return;
         this.#parts.broadcasts.remove(listener);
         this.#paused.add(listener);
       },
@@ -354,7 +356,7 @@ class ProxiedStream implements ProgressWaiter {
   #end(status: GrpcStatus): void {
     if (this.#isClosed) return;
     this.close();
-    this.#call.end(status);
+    this.#backlog.end(status);
   }
 
   #cancel(watchId: number): void {
@@ -385,11 +387,19 @@ class ProxiedStream implements ProgressWaiter {
 
   #send(response: Partial<WatchResponse>): void {
     if (this.#isClosed) return;
-    this.#call.send(WatchResponse.encode(WatchResponse.create(response)));
+    if (!this.#backlog.send(WatchResponse.create(response))) this.close();
   }
 }
 
 const emptyHeader: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
+
+/** Only Go's client and ours log in again when they resume a stream, and only if they have the password. */
+function credentialOf({ token, hasLoggedIn }: Identity, { metadata }: StreamCall): Credential {
+  if (token === "") return "none";
+
+  const resumes = isGoClient(metadata) || (metadata.get("user-agent") ?? "").startsWith("etcd-ts-");
+  return resumes && hasLoggedIn ? "renewable" : "fixed";
+}
 
 function ownEvents(events: readonly Event[], namespace: Namespace): Event[] {
   if (namespace.isRoot) return [...events];

@@ -114,6 +114,43 @@ test("a watcher whose token has expired gets every event after a pause", async (
   assert.equal(received, 400);
 });
 
+test("ten stalled watchers with different tokens get every event, even after a compaction", async (t) => {
+  const { root, app } = await watchThroughProxy(t);
+  const streams = [];
+  for (let count = 0; count < 10; count++) {
+    const client = app.as({ username: "app", password: "app" });
+    t.after(() => client.close());
+
+    const stream = client.stream(services.Watch.Watch, { timeoutMs: 120_000 });
+    await stream.send({ createRequest: WatchCreateRequest.create({ key }) });
+    await stream.next();
+    await root.put("a", "first");
+    await stream.next();
+    streams.push(stream);
+  }
+
+  // Together, the streams lag by more than 64 MiB. Each event counts only once toward that limit.
+  const reading = streams.pop()!;
+  let last = 0;
+  const readUpTo = async (stream: typeof reading): Promise<number> => {
+    let count = 0;
+    for (let revision = 0; revision < last; ) {
+      const { events, canceled } = (await stream.next()).value!;
+      assert.equal(canceled, false);
+      count += events.filter(({ kv }) => kv!.value.length > 100).length;
+      revision = events.at(-1)!.kv!.modRevision;
+    }
+    return count;
+  };
+  for (let count = 0; count < 80; count++) {
+    last = (await root.put("a", "x".repeat(250_000))).revision;
+    await readUpTo(reading);
+  }
+  await root.compact(last - 20);
+
+  for (const stream of streams) assert.equal(await readUpTo(stream), 80);
+});
+
 test("a watch survives routine changes, is cancelled alone at a forbidden event, and ends with its user", async (t) => {
   const { root, app, next } = await watchThroughProxy(t);
   await root.call(Auth.UserChangePassword, { name: "app", password: "app" });

@@ -7,6 +7,7 @@ import type { EventEmitter } from "node:events";
 import { hostname } from "node:os";
 import { EtcdClient } from "@etcd-ts/client";
 import {
+  collectGarbage,
   createProxyMonitoring,
   discoverClients,
   type HttpRoute,
@@ -19,13 +20,13 @@ import {
   PinoLogger,
   type ProxyTls,
   type ServiceState,
+  scavenge,
 } from "@etcd-ts/server/node";
 import { GrpcServer } from "@etcd-ts/wire";
 import { SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
 import { register } from "../cluster-proxy.ts";
 import { createProxy } from "../create-proxy.ts";
 import { type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
-import { watchQueueBytesMax } from "../watch-proxy.ts";
 import { withCallLog } from "./call-log.ts";
 import { proxyPages } from "./http-pages.ts";
 import { declareProxyMetrics } from "./proxy-metrics.ts";
@@ -62,8 +63,15 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
     ttlSeconds: flags["resolver-ttl"],
     hostName: hostname(),
   };
-  const ordersReads = flags["experimental-serializable-ordering"];
-  const proxy = createProxy({ server, client, clock, namespace: flags.namespace, registration, ordersReads });
+  const proxy = createProxy({
+    server,
+    client,
+    clock,
+    registration,
+    namespace: flags.namespace,
+    ordersReads: flags["experimental-serializable-ordering"],
+    collector: { collectYoung: scavenge, collectAll: collectGarbage },
+  });
   declareProxyMetrics(monitoring.metrics, proxy);
   if (flags.cert !== "") monitoring.tlsStatus.declareExpiry("upstream", "client", () => dialer.ownExpiryMs());
 
@@ -150,7 +158,6 @@ function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0
   return {
     messageSizeMax: Math.min(int32Max, ...sizeLimits),
     streamCountMax: Math.min(int32Max, flags["max-concurrent-streams"] || int32Max),
-    sendQueueSizeMax: watchQueueBytesMax,
     pingIntervalMinMs: flags["grpc-keepalive-min-time"],
     keepaliveIntervalMs: Math.max(1_000, orNever(flags["grpc-keepalive-interval"])),
     keepaliveTimeoutMs: orNever(flags["grpc-keepalive-timeout"]),

@@ -37,7 +37,7 @@ export { releaseMemoryByLoad, releaseMemoryWhenIdle } from "./os/memory-release.
 export { checkNativeLibraries, retainNativeLibraries } from "./os/native-libraries.ts";
 export { NodeClock } from "./os/node-clock.ts";
 export { NodeDisk } from "./os/node-disk.ts";
-export { openProcessMemory } from "./os/node-memory.ts";
+export { collectGarbage, openProcessMemory, scavenge } from "./os/node-memory.ts";
 export { NodeRandom } from "./os/node-random.ts";
 export { openSha256 } from "./os/node-sha256.ts";
 export { guardingOwners } from "./os/owner-guard.ts";

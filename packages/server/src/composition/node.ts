@@ -3,6 +3,7 @@
  * listener, logger, monitoring, signal handling and discovery that a proxy shares with the server.
  */
 export {
+  collectGarbage,
   describeCertificate,
   guardingOwners,
   handleDaemonSignals,
@@ -16,6 +17,7 @@ export {
   PinoLogger,
   parseRevocationLists,
   type ServiceState,
+  scavenge,
   tryLockDescriptor,
 } from "../adapters/index.ts";
 export { type ArchivePoint, isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";

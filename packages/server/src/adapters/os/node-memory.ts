@@ -68,6 +68,14 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
   collect(true);
 }
 
+/**
+ * Runs a single young-generation collection. Unlike the two of `collectGarbage`, it does not promote a buffer that is
+ * in use for only a moment.
+ */
+export function scavenge(): void {
+  exposedGc()(true);
+}
+
 /** Measures and releases the memory of this process, through Node and glibc. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
@@ -118,7 +126,7 @@ export class NodeMemory implements ProcessMemory {
   /** Collects the young generation if it holds more than `bytesMax`. Does not trim the C heap. */
   limitYoung(bytesMax: number): void {
     const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
-    if (young !== undefined && young.space_used_size > bytesMax) exposedGc()(true);
+    if (young !== undefined && young.space_used_size > bytesMax) scavenge();
   }
 
   /**
