@@ -107,19 +107,22 @@ test("a round that cannot use a password's secret changes no password, creates n
   const save = (name: string, text: string) => writeFileSync(join(dir, name), text);
   for (const line of ["user add root:r", "auth enable"]) await etcd.ctl(line);
 
-  // The chart of 1.5.0 also passes the passwords of the pod's start as variables.
+  // The chart also passes the passwords of the pod's start as variables.
   const env = { ETCDCTL_ENDPOINTS: etcd.endpoint, ETCDCTL_USER: "root", ETCDCTL_PASSWORD: "r", ROOT: "r", SHOP: "old" };
   const users = { root: { roles: ["root"], passwordEnv: "ROOT" }, shop: { roles: [], passwordEnv: "SHOP" } };
-  const round = async (more = {}) => {
-    const flags = [`--state-file=${dir}/state`, `--password-dir=${dir}`, "--command-timeout=60s"];
+  const round = async (more = {}, folder = dir) => {
+    const flags = [`--state-file=${dir}/state`, `--password-dir=${folder}`, "--command-timeout=60s"];
     const args = ["auth", "reconcile", JSON.stringify({ users: { ...users, ...more } }), ...flags];
     const { code, stdout, stderr } = await runInProcess({ args, env });
     return `${code} ${Buffer.from(stdout)}${stderr}`;
   };
 
+  assert.equal(await round({}, join(dir, "no folder")), "0 user shop: add\n");
+  await etcd.ctl("--user shop:old user get shop");
+
   save("ROOT", "r");
   save("SHOP", "current");
-  assert.equal(await round(), "0 user shop: add\n");
+  assert.match(await round(), /^0 user shop: /);
 
   rmSync(join(dir, "SHOP"));
   const added = { roles: [], passwordEnv: "NEW" };

@@ -27,7 +27,7 @@ while its last round has succeeded. A failure in the first step does not hold up
 {{- end }}
 
 {{- /* The file for `etcdctl auth apply`, and the users' Secrets. A user or role that is null is left out.
-A passwordEnv names a file in the volume "passwords". */}}
+A passwordEnv names a variable, and the file in the volume "passwords" that replaces it. */}}
 {{- $roles := dict }}
 {{- range $role, $permissions := $auth.roles }}
 {{- if kindIs "slice" $permissions }}
@@ -165,6 +165,10 @@ spec:
             - { name: ETCDCTL_CACERT, value: {{ $plan.trustFile | default "/tmp/ca.crt" }} }
             - { name: ETCDCTL_CERT, value: {{ ternary "/tmp" "/etc/etcd/admin" $hasCa }}/tls.crt }
             - { name: ETCDCTL_KEY, value: {{ ternary "/tmp" "/etc/etcd/admin" $hasCa }}/tls.key }
+            {{- end }}
+            {{- /* The image of 1.5.0 reads root's password only from its variable. */}}
+            {{- range $variable, $source := $passwords }}
+            - { name: {{ $variable }}, valueFrom: { secretKeyRef: {{ merge (dict "optional" true) $source | toJson }} } }
             {{- end }}
           readinessProbe:
             exec: { command: [cat, /tmp/done] }

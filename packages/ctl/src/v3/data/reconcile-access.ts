@@ -2,8 +2,8 @@
  * `etcdctl auth reconcile`: one round of the Helm chart's setup pod. `auth apply` changes nothing if any part of its
  * file is wrong. Here nobody reads the error at once, so this command skips that part, applies the rest, and fails.
  *
- * Invariants: no mistake in one user or role holds up the revocation of another. A password is set only to what its
- * file holds in this round, because any earlier value may have leaked.
+ * Invariants: no mistake in one user or role holds up the revocation of another. A password whose file is missing
+ * never falls back to a variable or an earlier round, because any earlier value may have leaked.
  */
 import { services } from "@etcd-ts/client";
 import {
@@ -56,7 +56,7 @@ export const reconcileCommand: Command<Session> = withSingleFlags({
     switchFlag("prune", "Delete the users and roles that are not declared, except root"),
     switchFlag("require-auth", "Fail while authentication is disabled"),
     textFlag("state-file", "Private file for what was last applied, including the passwords"),
-    textFlag("password-dir", "Folder with a file for each passwordEnv, which is read in place of the variable"),
+    textFlag("password-dir", "Folder whose files replace the variables that passwordEnv names, if it exists"),
   ],
   run: (session) => reconcile(session).catch((error) => Promise.reject(session.failure(error))),
 });
@@ -131,10 +131,13 @@ async function readDeclaration(session: Session): Promise<Declaration> {
 async function currentPassword(session: Session, name: string, user: AccessUser): Promise<string | undefined> {
   const { readFile } = session.shell;
   const { passwordEnv } = user;
+  const folder = session.flags.text("password-dir");
 
-  const env: Record<string, string> = {};
-  if (passwordEnv !== undefined) {
-    const bytes = await readFile(`${session.flags.text("password-dir")}/${passwordEnv}`).catch(({ message }: Error) => {
+  // The folder outlasts a missing Secret. Only where there is none are the variables the passwords.
+  const env = { ...session.shell.env };
+  const isAbsent = (error: { readonly code?: string }) => error.code === "ENOENT";
+  if (passwordEnv !== undefined && !(await readFile(folder).then(() => false, isAbsent))) {
+    const bytes = await readFile(`${folder}/${passwordEnv}`).catch(({ message }: Error) => {
       throw new Error(`cannot read the password, so it stays as it is: restore its secret (${message})`);
     });
     env[passwordEnv] = textOf(bytes);
