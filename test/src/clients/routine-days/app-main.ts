@@ -31,6 +31,8 @@ async function startEtcd3(): Promise<Requests> {
     const watcher = await client.watch().prefix(`/${folder}/`).create();
     watcher.on("put", ({ key }) => console.log(`event ${key}`));
     watcher.on("error", (error) => console.log(`failed ${folder} watch: ${error}`));
+    // After a reconnection, the library stops at the first denied watch, so this is the only error that the others get.
+    watcher.on("disconnected", (error) => console.log(`failed ${folder} watch: ${error}`));
   }
 
   const lease = client.lease(ttlSeconds);
