@@ -13,8 +13,9 @@ import { planRestore, replaceData } from "../offline/restore-in-place.ts";
 export function initialDataOf(
   config: ServerConfig,
   ports: FullMemberPorts,
-  open = openArchive,
+  place?: { readonly openArchive?: typeof openArchive; readonly runProgram?: typeof runProgram },
 ): InitialData | undefined {
+  const { openArchive: open = openArchive, runProgram: run = runProgram } = place ?? {};
   const { dataDir, walDir, name, advertisePeerUrls: peerUrls, restoreArgs } = config;
   const target = { dataDir, walDir, isFirstStart: true };
 
@@ -27,7 +28,7 @@ export function initialDataOf(
     ];
     const build = (scratch: Pick<ServerConfig, "dataDir" | "walDir">) => {
       const directories = [`--data-dir=${scratch.dataDir}`, `--wal-dir=${scratch.walDir ?? ""}`];
-      return runProgram(["etcdutl", "snapshot", "restore", ...restoreArgs, ...member, ...directories]);
+      return run(["etcdutl", "snapshot", "restore", ...restoreArgs, ...member, ...directories]);
     };
     return {
       examine: async () => ({ kind: "restorable" }),

@@ -14,6 +14,7 @@ import {
   type openArchive,
   openWitnessStore,
   PasswordChecks,
+  type runProgram,
   TlsStatus,
 } from "../../adapters/index.ts";
 import { MachineMonitor } from "../../api/legacy/index.ts";
@@ -72,6 +73,8 @@ export interface ServerPlace {
   readonly cancelled?: Promise<never>;
   readonly journal?: JournalPlace | undefined;
   readonly openArchive?: typeof openArchive;
+  /** Runs the `etcdutl snapshot restore` of the chart's `restore.url`. */
+  readonly runProgram?: typeof runProgram;
   /** Returns the ports that the member gets in place of `ports`. */
   adaptPorts?(ports: FullMemberPorts): FullMemberPorts;
   /** Called before the member starts, which may have to wait. */
@@ -299,7 +302,7 @@ async function startMemberBehind(
     openBackend: parts.place?.openBackend ?? ((path) => LmdbBackend.open(path, declareCommitTimes(ports.metrics))),
     openNetwork: (self) => peers.openNetwork(self),
     peerClient: peers.client,
-    replicaSource: replicaSourceOf(config),
+    replicaSource: replicaSourceOf(config, parts.place?.openArchive),
     witness: {
       url: config.witnessUrl,
       open: (url) => openWitnessStore(url, { ownDirs: [config.dataDir, config.walDir ?? config.dataDir] }),
@@ -316,7 +319,7 @@ async function startMemberBehind(
     if (config.journal !== undefined)
       return await startOnJournal(config.journal, { ports: all, options, place: parts.place?.journal, onFatal });
     const start = parts.place?.startMember ?? startMember;
-    const initialData = initialDataOf(config, all, parts.place?.openArchive);
+    const initialData = initialDataOf(config, all, parts.place);
     const joining = new Joining<FullMemberPorts, FullMember>(start, {
       ports: all,
       options: { ...options, initialData },
