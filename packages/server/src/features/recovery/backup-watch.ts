@@ -16,7 +16,9 @@ import {
 /** The state of a backup. `watched` lasts until it is known whether a cluster still writes the default timeline. */
 export type BackupState =
   | { readonly kind: "empty" | "restorable" }
-  | { readonly kind: "watched" | "written" | "ambiguous" | "unreachable" | "damaged"; readonly detail: string };
+  | { readonly kind: "watched" | "written" | "unreachable" | "damaged"; readonly detail: string }
+  /** An operator has to choose. `detail` is the complete reason, with its commands. */
+  | { readonly kind: "undecided"; readonly detail: string };
 
 /** The shortest watch, which outlasts a handover between two uploaders. */
 const watchMsMin = 15_000;
@@ -57,7 +59,10 @@ export class BackupWatch {
     const histories = currentTimelines(all);
     const [only] = histories;
     const detail = histories.map(({ timeline }) => timeline.path).join(", ");
-    if (only === undefined || histories.length > 1) return { kind: "ambiguous", detail };
+    if (only === undefined || histories.length > 1) {
+      const advice = "choose one with etcdutl snapshot set-default";
+      return { kind: "undecided", detail: `the backup holds more than one history (${detail}): ${advice}` };
+    }
     if (!this.#isSilent(only)) return { kind: this.#wasWritten ? "written" : "watched", detail };
 
     // A cluster that was lost before its first entry was uploaded has not even its root user in the backup.

@@ -26,7 +26,8 @@ export type StartDecision =
   | { readonly kind: "bootstrap"; readonly placement: Placement; readonly reason: string }
   | { readonly kind: "join"; readonly leaderUrl: string }
   | { readonly kind: "newId" }
-  | { readonly kind: "readBackup" | "restore" }
+  | { readonly kind: "readBackup"; readonly peerUrls: readonly (readonly string[])[] }
+  | { readonly kind: "restore" }
   | { readonly kind: "awaitBackup" | "awaitRestore"; readonly reason: string; readonly emptyIds?: readonly string[] }
   | { readonly kind: "called"; readonly caller: Caller }
   | { readonly kind: "wait"; readonly reason: string; readonly emptyIds?: readonly string[] };
@@ -122,9 +123,13 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
 export function checkBackup(view: StartView): StartDecision | undefined {
   const { backup } = view;
   if (backup === undefined || backup.kind === "empty") return undefined;
-  if (!("detail" in backup)) return { kind: backup.kind === "unread" ? "readBackup" : "restore" };
 
-  const emptyIds = initialMembersIn(view).members.map(({ id }) => id);
+  const { members } = initialMembersIn(view);
+  if (backup.kind === "unread") return { kind: "readBackup", peerUrls: members.map(({ peerUrls }) => peerUrls) };
+  if (!("detail" in backup)) return { kind: "restore" };
+
+  const emptyIds = members.map(({ id }) => id);
+  if (backup.kind === "undecided") return { kind: "awaitBackup", reason: backup.detail, emptyIds };
   const reason = backupWaits[backup.kind](backup.detail);
   if (backup.kind === "watched") return { kind: "awaitRestore", reason, emptyIds };
   return { kind: "awaitBackup", reason: `${reason}. ${stopBeforeRecover}`, emptyIds };

@@ -167,8 +167,6 @@ export const backupWaits = {
   written: (timeline: string): string =>
     `another cluster still writes timeline ${timeline} of the backup: give this one another --backup-url; ` +
     "to replace that cluster, stop it, and restart these members or wait 10 minutes",
-  ambiguous: (timelines: string): string =>
-    `the backup holds more than one history (${timelines}): choose one with etcdutl snapshot set-default`,
   unreachable: (error: string): string => `the backup may have this cluster's data, but cannot be read: ${error}`,
   damaged: (error: string): string => `the backup cannot be restored: ${error}`,
 } as const;

@@ -139,7 +139,7 @@ export class FirstStart {
     switch (decision.kind) {
       case "readBackup":
         // The peers may change meanwhile, so the next round decides.
-        return void (await this.#restore?.examine());
+        return void (await this.#restore?.examine(decision.peerUrls));
       case "awaitBackup":
         return this.#needsOperator("backup", decision.reason);
       case "awaitRestore":

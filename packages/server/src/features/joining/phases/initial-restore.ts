@@ -5,7 +5,10 @@ import type { BackupState } from "../../recovery/index.ts";
 
 /** The data of a cluster whose members are all empty, as its configuration names it. */
 export interface InitialData {
-  examine(): Promise<BackupState>;
+  /** Returns the state of the source, given each empty member's advertised peer URLs. `empty` allows a bootstrap. */
+  examine(peerUrls: readonly (readonly string[])[]): Promise<BackupState>;
+  /** Resolves with whether this member's backup is empty, and rejects if unknown. Absent if no proof is needed. */
+  isBackupEmpty?(): Promise<boolean>;
   /** Makes the data directory that of a restored cluster's only member. The caller has its lock. */
   restore(): Promise<void>;
 }
@@ -40,8 +43,8 @@ export class InitialRestore {
   }
 
   /** Reads the state of the backup again. */
-  async examine(): Promise<void> {
-    const state = await this.#data.examine();
+  async examine(peerUrls: readonly (readonly string[])[]): Promise<void> {
+    const state = await this.#data.examine(peerUrls);
     this.#last = { state, dueMs: this.#clock.nowMs() + pollMs };
   }
 
