@@ -9,9 +9,9 @@ import type { UtlSession } from "./utl-session.ts";
 const setDefaultCommand: Command<UtlSession> = {
   use: "set-default <url>",
   short: "Declares which timeline of an archive is production's",
-  long: `Makes a timeline the one that restores and replicas use without --timeline. It supersedes all others that exist now.
+  long: `Makes a timeline the one that restores and replicas use without --timeline. It gives up the writes that other timelines have now.
 
-Run it when "etcdctl snapshot backup-status" asks for it. It needs write access to the archive, and no key.`,
+Run it when "etcdctl snapshot backup-status" or a waiting member asks for it. It needs write access to the archive, and no key.`,
   example: "  etcdutl snapshot set-default s3://backups/production --timeline 20260131T093000Z-1a2b3c4d",
   flags: archiveFlags,
   async run(session) {
@@ -23,8 +23,8 @@ Run it when "etcdctl snapshot backup-status" asks for it. It needs write access 
 const pruneCommand: Command<UtlSession> = {
   use: "prune <url>",
   short: "Deletes old timelines from the archive of a continuous backup",
-  long: `Deletes superseded timelines and side branches that were last written before --older-than. It never deletes from the default
-timeline, which its cluster prunes, and deletes nothing if the archive has no default.`,
+  long: `Deletes the timelines other than production's (the default) that were last written before --older-than. It keeps a timeline
+with later writes than the default until set-default has decided, and deletes nothing if the archive has no default.`,
   example: "  etcdutl snapshot prune s3://backups/production --older-than 30d --dry-run",
   flags: [
     ...archiveFlags.filter(({ name }) => name !== "timeline"),
@@ -51,9 +51,15 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
       );
     };
 
-    const source = { url: args[0]!, keyFile: flags.text("backup-key-file") || undefined };
+    let isUndecided = false;
+    const warn = (message: string) => {
+      isUndecided = true;
+      shell.err(`warning: ${message}\n`);
+    };
+
+    const source = { url: args[0]!, keyFile: flags.text("backup-key-file") || undefined, warn };
     await archives.prune(source, { ageMs: age.value, isDryRun, onPruned }).catch(failCommand);
-    if (count === 0) shell.out("no timeline is old enough to delete\n");
+    if (count === 0) shell.out(`no ${isUndecided ? "other " : ""}timeline is old enough to delete\n`);
   },
 };
 

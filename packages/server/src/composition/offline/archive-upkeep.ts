@@ -1,15 +1,19 @@
 /** Offline changes to a backup archive: choosing its default timeline, and deleting old timelines. */
-import { type ArchiveAccess, NodeClock } from "../../adapters/index.ts";
 import {
   ArchiveError,
   chooseTimeline,
   deleteTimeline,
+  describeLaterWrites,
+  findLaterWrites,
   listTimelines,
   makeDefault,
   obsoleteTimelines,
+  productionLine,
+  setDefaultCommand,
 } from "../../features/backup/archive/index.ts";
 import { required } from "../../lib/assert.ts";
 import { type ArchiveSource, withArchive } from "./archive-tools.ts";
+import { offlinePorts } from "./offline-ports.ts";
 
 /** A timeline that is, or would be, deleted. */
 export interface PrunedTimeline {
@@ -43,10 +47,10 @@ export function setArchiveDefault(source: ArchiveSource): Promise<string> {
 
 /**
  * Reports to `onPruned` the superseded timelines and side branches that ended over `ageMs` ago, and deletes them unless
- * `isDryRun`.
+ * `isDryRun`. It keeps those with later writes than the default, and warns of them.
  */
 export function pruneArchive(
-  source: ArchiveAccess,
+  source: ArchiveSource,
   {
     ageMs,
     isDryRun,
@@ -55,9 +59,21 @@ export function pruneArchive(
 ): Promise<void> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
-    if (chooseTimeline(all, undefined).checkpoints.length === 0)
-      throw new ArchiveError("the default timeline has no complete snapshot yet");
-    for (const { timeline, completeAtMs } of obsoleteTimelines(all, { nowMs: new NodeClock().wallMs(), ageMs })) {
+    const chosen = chooseTimeline(all, undefined);
+    if (chosen.checkpoints.length === 0) throw new ArchiveError("the default timeline has no complete snapshot yet");
+
+    const later = await findLaterWrites(chosen, all);
+    for (const one of later) {
+      source.warn?.(
+        `${describeLaterWrites(one)}. It is kept until you choose: if it is production's, run ` +
+          `"${setDefaultCommand(one)}". To give it up, run "${setDefaultCommand(chosen)}"`,
+      );
+    }
+
+    // The default's predecessors show when production was not running, so the open choice depends on them.
+    const keeps = later.length === 0 ? [] : [...later, ...productionLine(chosen, all)];
+    const nowMs = (source.ports ?? offlinePorts()).clock.wallMs();
+    for (const { timeline, completeAtMs } of obsoleteTimelines(all, { nowMs, ageMs, keeps })) {
       if (!isDryRun) await deleteTimeline(timeline);
       onPruned({ timeline: timeline.path, completeAtMs });
     }

@@ -3,7 +3,15 @@
  * The restore goes to a scratch folder first, so a failure leaves the member as it was. The old data is set aside.
  */
 
-import { findTimelines, type TimelineOverview } from "../../features/backup/archive/index.ts";
+import {
+  ArchiveError,
+  chooseTimeline,
+  earlierStateOf,
+  findTimelines,
+  listTimelines,
+  type TimelineOverview,
+  whyUndecided,
+} from "../../features/backup/archive/index.ts";
 import {
   locationsOf,
   moveAside,
@@ -22,7 +30,7 @@ import {
 import { within } from "../../lib/wait.ts";
 import { memberPaths, type RestoreOptions } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { addressHash, formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { type ArchiveSource, restoreArchive, withArchive } from "./archive-tools.ts";
 import type { OfflinePorts } from "./offline-ports.ts";
@@ -138,9 +146,33 @@ async function timelinesAt(
 async function restoreTimeline(source: ArchiveSource, member: RestoreOptions): Promise<string[]> {
   const lines: string[] = [];
   const warn = (message: string) => void lines.push(`Warning: ${message}`);
-  const point = await restoreArchive({ ...source, warn }, member);
+  const target = source.timeline === undefined ? await defaultTarget({ ...source, warn }, member) : {};
+  const point = await restoreArchive({ ...source, ...target, warn }, member);
 
   return [...lines, `Restored revision ${point.revision} (${new Date(point.timeMs).toISOString()}).`];
+}
+
+/** Returns what to restore if no timeline is named. Throws an `ArchiveError` if an operator must choose one. */
+function defaultTarget(
+  source: ArchiveSource,
+  member: RestoreOptions,
+): Promise<Pick<ArchiveSource, "timeline" | "toIndex">> {
+  return withArchive(source, async (store) => {
+    const all = await listTimelines(store);
+    const chosen = chooseTimeline(all, undefined);
+    const undecided = await whyUndecided(all, [formatId(addressHash(member.advertisePeerUrls))]);
+    if (undecided !== undefined) throw new ArchiveError(undecided);
+
+    const hasPoint = (source.toTimeMs ?? source.toRevision ?? source.toIndex) !== undefined;
+    const earlier = hasPoint ? undefined : earlierStateOf(chosen, all);
+    if (earlier === undefined) return {};
+
+    source.warn?.(
+      `timeline ${chosen.timeline.path} has no snapshot, so its writes cannot be restored. ` +
+        `Using the point of timeline ${earlier.timeline} from which it began.`,
+    );
+    return earlier;
+  });
 }
 
 interface Directories {

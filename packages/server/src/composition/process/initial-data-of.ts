@@ -3,45 +3,79 @@ import { openArchive, runProgram } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 import type { InitialData } from "../../features/joining/index.ts";
-import { BackupWatch } from "../../features/recovery/index.ts";
+import { BackupWatch, type EmptyStartSource } from "../../features/recovery/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { silentLogger, unreadMetrics } from "../../ports/index.ts";
 import type { OfflinePorts } from "../offline/offline-ports.ts";
 import { planRestore, replaceData } from "../offline/restore-in-place.ts";
 
-/** Returns the source in the chart's `restore.url`, or else that of `--bootstrap-from-backup`, if there is one. */
+/** The member that restores, and the ways in which it reaches an archive and `etcdutl`. */
+interface Restorer {
+  readonly config: ServerConfig;
+  readonly ports: FullMemberPorts;
+  readonly open: typeof openArchive;
+  readonly run: typeof runProgram;
+}
+
+/**
+ * Returns the data of an empty start, if the configuration names any. With `--bootstrap-from-backup`, every source
+ * passes the gate in `BackupWatch`.
+ */
 export function initialDataOf(
   config: ServerConfig,
   ports: FullMemberPorts,
   place?: { readonly openArchive?: typeof openArchive; readonly runProgram?: typeof runProgram },
 ): InitialData | undefined {
-  const { openArchive: open = openArchive, runProgram: run = runProgram } = place ?? {};
-  const { dataDir, walDir, name, advertisePeerUrls: peerUrls, restoreArgs } = config;
-  const target = { dataDir, walDir, isFirstStart: true };
-
-  // An operator has named this source, so it may be that of a running cluster.
-  if (restoreArgs !== undefined) {
-    const member = [
-      `--name=${name}`,
-      `--initial-advertise-peer-urls=${peerUrls[0]}`,
-      `--initial-cluster=${name}=${peerUrls[0]}`,
-    ];
-    const build = (scratch: Pick<ServerConfig, "dataDir" | "walDir">) => {
-      const directories = [`--data-dir=${scratch.dataDir}`, `--wal-dir=${scratch.walDir ?? ""}`];
-      return run(["etcdutl", "snapshot", "restore", ...restoreArgs, ...member, ...directories]);
-    };
-    return {
-      examine: async () => ({ kind: "restorable" }),
-      restore: async () => void (await replaceData(ports, target, build)),
-    };
+  const restorer = { config, ports, open: place?.openArchive ?? openArchive, run: place?.runProgram ?? runProgram };
+  if (config.backup?.bootstraps !== true || ports.backup === undefined) {
+    if (config.restoreArgs === undefined) return undefined;
+    return { examine: async () => ({ kind: "restorable" }), restore: () => restoreNamed(restorer, undefined) };
   }
 
-  // A replica starts empty, and loads its primary's backup while it runs.
-  if (config.backup?.bootstraps !== true || ports.backup === undefined || ports.replicaSource !== undefined)
-    return undefined;
+  const source = sourceOf(config, ports);
+  const watch = new BackupWatch(ports.clock, ports.backup.store, source);
+  return {
+    examine: (peerUrls) => watch.examine(peerUrls),
+    // A replica starts empty beside a backup with data.
+    ...(source.kind !== "primary" && { isBackupEmpty: () => watch.isEmpty() }),
+    restore() {
+      const { allowed } = watch;
+      return allowed.from === "backup" ? restoreBackup(restorer) : restoreNamed(restorer, allowed.revisionBump);
+    },
+  };
+}
 
-  const watch = new BackupWatch(ports.clock, ports.backup.store);
-  const choice = { ...target, name, peerUrls, backupUrl: config.backup.url, keyFile: config.backup.keyFile };
+function sourceOf({ backup, restoreArgs = [] }: ServerConfig, ports: FullMemberPorts): EmptyStartSource {
+  const namedRestore = ports.backup?.namedRestore;
+  if (namedRestore === undefined)
+    return ports.replicaSource === undefined ? { kind: "backup" } : { ...ports.replicaSource, kind: "primary" };
+
+  const namesPoint = restoreArgs.some((word) => /^--(timeline|to-)/.test(word));
+  return { kind: "named", digest: namedRestore.digest, isOwnBackup: restoreArgs[0] === backup?.url && !namesPoint };
+}
+
+/** Restores the chart's `restore.url`. `revisionBump` replaces that of its arguments. */
+async function restoreNamed({ config, ports, run }: Restorer, revisionBump: number | undefined): Promise<void> {
+  const { dataDir, walDir, name, advertisePeerUrls: peerUrls, restoreArgs = [] } = config;
+  const flags = [
+    ...(revisionBump === undefined ? [] : [`--bump-revision=${revisionBump}`, "--mark-compacted"]),
+    `--name=${name}`,
+    `--initial-advertise-peer-urls=${peerUrls[0]}`,
+    `--initial-cluster=${name}=${peerUrls[0]}`,
+  ];
+
+  await replaceData(ports, { dataDir, walDir, isFirstStart: true }, (scratch) => {
+    const directories = [`--data-dir=${scratch.dataDir}`, `--wal-dir=${scratch.walDir ?? ""}`];
+    return run(["etcdutl", "snapshot", "restore", ...restoreArgs, ...flags, ...directories]);
+  });
+
+  const namedRestore = ports.backup?.namedRestore;
+  if (namedRestore !== undefined) namedRestore.isUsed = true;
+}
+
+/** Restores the cluster's own backup, as `etcdutl recover --keep backup` does. */
+async function restoreBackup({ config, ports, open }: Restorer): Promise<void> {
+  const { dataDir, walDir, name, advertisePeerUrls: peerUrls, backup } = config;
   const { disk, clock, random, openBackend } = ports;
   const tool: OfflinePorts = {
     disk,
@@ -52,12 +86,9 @@ export function initialDataOf(
     metrics: unreadMetrics,
     openArchive: (url, access) => open({ ...access, url }),
   };
-  return {
-    examine: () => watch.examine(),
-    async restore() {
-      const restore = await planRestore(tool, choice);
-      assert(typeof restore !== "string", "a server knows its name, its peer URLs and its backup");
-      ports.log.warn("restored the backup", { report: (await restore()).join(" ") });
-    },
-  };
+
+  const locations = { dataDir, walDir, name, peerUrls, backupUrl: backup?.url, keyFile: backup?.keyFile };
+  const restore = await planRestore(tool, { ...locations, isFirstStart: true });
+  assert(typeof restore !== "string", "a server knows its name, its peer URLs and its backup");
+  ports.log.warn("restored the backup", { report: (await restore()).join(" ") });
 }

@@ -22,6 +22,8 @@ export interface BackupOptions {
    * from production's.
    */
   readonly uploader?: string | undefined;
+  /** The chart's `restore.url`, if it is set. `isUsed` tells whether this process has restored its data from it. */
+  readonly namedRestore?: { readonly digest: string; isUsed: boolean } | undefined;
   readonly recentLimits?: RecentLimits | undefined;
 }
 

@@ -24,6 +24,7 @@ import {
   type TimelineHeader,
   type TimelineOverview,
   whyNotDefault,
+  whyNotLatest,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
@@ -219,7 +220,8 @@ export class Uploader {
     if (isLast) {
       // Only the single voter of a cluster can be sure that nothing is committed after its last entry.
       const isSole = state.membership.voters.length === 1;
-      await this.#beat({ activity: "stopped", ...(isSole && { complete: this.#position() }) });
+      const position = this.#position();
+      await this.#beat({ activity: "stopped", stoppedAtMs: position.timeMs, ...(isSole && { complete: position }) });
       return undefined;
     }
 
@@ -266,10 +268,22 @@ export class Uploader {
     const { record, progress } = this.#target;
     const { appliedIndex } = this.#context.member.state.store;
     const { parent, reason, replaces } = record;
-    return headerOf(
-      { path: progress.timeline.path, parent, reason, appliedIndex, isChosen: replaces !== undefined },
-      all,
-    );
+    const beginning = { path: progress.timeline.path, parent, reason, appliedIndex, isChosen: replaces !== undefined };
+    return { ...headerOf(beginning, all), restoredBy: this.#restoredBy(all) };
+  }
+
+  /** Returns the mark by which an empty start knows that this cluster has used its `restore.url`. */
+  #restoredBy(all: readonly TimelineOverview[]): TimelineHeader["restoredBy"] {
+    const { namedRestore } = this.#context.options;
+    if (namedRestore === undefined) return undefined;
+
+    const { digest, isUsed } = namedRestore;
+    const { reason, parent } = this.#target.record;
+    if (isUsed && (reason === "restore" || reason === "bootstrap")) return { digest, isInherited: false };
+
+    const earlier = [...currentTimelines(all), ...all.filter(({ timeline }) => timeline.path === parent?.timeline)];
+    const wasUsed = isUsed || earlier.some(({ heartbeat }) => heartbeat?.header.restoredBy?.digest === digest);
+    return wasUsed ? { digest, isInherited: true } : undefined;
   }
 
   async #uploadSegments(): Promise<void> {
@@ -344,7 +358,7 @@ export class Uploader {
         alertTimelines(currentTimelines(all).filter((one) => one !== own)),
       );
 
-    const problem = whyNotDefault(own, all) ?? divergedCopy({ chosen: own, all });
+    const problem = whyNotDefault(own, all) ?? divergedCopy({ chosen: own, all }) ?? (await whyNotLatest(own, all));
     if (problem !== undefined && problem !== this.#lineage.problem)
       ports.log.warn("the backup is not the archive's default", { problem });
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
@@ -418,6 +432,8 @@ export class Uploader {
 
     const previous = heartbeats.newest;
     const header = { supersedes: [], outlived: [], ...previous?.header, ...headerChanges };
+    // Once the setting has been removed or changed, setting it again is a new choice.
+    if (header.restoredBy?.digest !== options.namedRestore?.digest) header.restoredBy = undefined;
     assert(!previous?.keyId || this.keyId !== "", "an encrypted timeline never gets plain objects");
 
     await heartbeats.write({

@@ -1,24 +1,40 @@
 /**
- * Finds out whether empty members may restore their backup. It only reads the archive, so it cannot disturb a cluster
- * that writes there. Such a cluster shows by its heartbeats, which takes watching for a while.
+ * The gate of an empty start with `--bootstrap-from-backup`: whatever the source of the data, it first reads the
+ * cluster's own backup. It only reads, so it cannot disturb a cluster that writes there. Such a cluster shows by its
+ * heartbeats, which takes watching for a while.
  */
 import { AssertionError } from "../../lib/assert.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";
+import { addressHash, formatId } from "../../state/membership/index.ts";
 import {
-  currentTimelines,
+  chooseTimeline,
   findTimelines,
   isArchiveDamage,
   overdueMsOf,
   seemsStopped,
   type TimelineOverview,
+  whyUndecided,
 } from "../backup/archive/index.ts";
+import { highestRevisionIn, revisionAbove } from "./recovery-record.ts";
+import { timelinesRestoredBy, whyReplicaIsSpent, whyRestoreIsSpent } from "./standing-sources.ts";
 
-/** The state of a backup. `watched` lasts until it is known whether a cluster still writes the default timeline. */
+/** The source of an empty cluster's data, as its configuration names it. */
+export type EmptyStartSource =
+  | { readonly kind: "backup" }
+  /** The chart's `restore.url`. `isOwnBackup` means the newest point of the cluster's own backup. */
+  | { readonly kind: "named"; readonly digest: string; readonly isOwnBackup: boolean }
+  | { readonly kind: "primary"; readonly timeline: string | undefined; open(): Promise<ObjectStore> };
+
+/** The restore that the gate allows. A named one that has been used before gets the bump that its repetition needs. */
+export type AllowedRestore = { readonly from: "backup" } | { readonly from: "named"; readonly revisionBump?: number };
+
+/**
+ * The verdict of the gate. `empty` allows a bootstrap. `watched` lasts until it is known whether a cluster still writes
+ * the default timeline. The detail of `undecided` is a whole reason, with the commands that decide.
+ */
 export type BackupState =
   | { readonly kind: "empty" | "restorable" }
-  | { readonly kind: "watched" | "written" | "unreachable" | "damaged"; readonly detail: string }
-  /** An operator has to choose. `detail` is the complete reason, with its commands. */
-  | { readonly kind: "undecided"; readonly detail: string };
+  | { readonly kind: "watched" | "written" | "undecided" | "unreachable" | "damaged"; readonly detail: string };
 
 /** The shortest watch, which outlasts a handover between two uploaders. */
 const watchMsMin = 15_000;
@@ -27,22 +43,28 @@ const outageMsMax = 600_000;
 
 /** Watches one archive. Call `examine` repeatedly. */
 export class BackupWatch {
+  /** The restore to which the last verdict `restorable` refers. */
+  allowed: AllowedRestore = { from: "backup" };
   readonly #clock: Clock;
   readonly #store: ObjectStore;
-  /** The end of the default timeline, and since when every read has found it. */
-  #last: { readonly end: string; readonly sinceMs: number } | undefined;
-  #wasWritten = false;
+  readonly #source: EmptyStartSource;
+  /** The default timeline and its end, and since when every read has found them. */
+  #last: { readonly path: string; readonly end: string; readonly sinceMs: number } | undefined;
+  /** The timeline that a cluster was seen writing. */
+  #writtenPath: string | undefined;
   #hadOutage = false;
 
-  constructor(clock: Clock, store: ObjectStore) {
+  constructor(clock: Clock, store: ObjectStore, source: EmptyStartSource) {
     this.#clock = clock;
     this.#store = store;
+    this.#source = source;
   }
 
-  /** Reads the archive, and returns its state. A failure of the store is a state too. */
-  async examine(): Promise<BackupState> {
+  /** Reads the archive, and returns the verdict for members with these peer URLs. A failure of a store is one too. */
+  async examine(peerUrls: readonly (readonly string[])[]): Promise<BackupState> {
     try {
-      return this.#stateOf(await findTimelines(this.#store));
+      const addresses = peerUrls.map((urls) => formatId(addressHash(urls)));
+      return await this.#judge(await findTimelines(this.#store), addresses);
     } catch (error) {
       if (error instanceof AssertionError) throw error;
 
@@ -53,33 +75,83 @@ export class BackupWatch {
     }
   }
 
-  #stateOf(all: readonly TimelineOverview[]): BackupState {
+  /** Returns whether the archive has no data. Rejects if the store fails. */
+  async isEmpty(): Promise<boolean> {
+    return (await findTimelines(this.#store)).every(isUnused);
+  }
+
+  #judge(all: readonly TimelineOverview[], addresses: readonly string[]): Promise<BackupState> {
+    const source = this.#source;
+    switch (source.kind) {
+      case "backup":
+        return this.#judgeBackup(all, addresses);
+      case "named":
+        return this.#judgeNamed(source, { all, addresses });
+      case "primary":
+        return judgeReplica(source, { all, addresses });
+    }
+  }
+
+  async #judgeBackup(all: readonly TimelineOverview[], addresses: readonly string[]): Promise<BackupState> {
     if (all.length === 0) return { kind: "empty" };
 
-    const histories = currentTimelines(all);
-    const [only] = histories;
-    const detail = histories.map(({ timeline }) => timeline.path).join(", ");
-    if (only === undefined || histories.length > 1) {
-      const advice = "choose one with etcdutl snapshot set-default";
-      return { kind: "undecided", detail: `the backup holds more than one history (${detail}): ${advice}` };
-    }
-    if (!this.#isSilent(only)) return { kind: this.#wasWritten ? "written" : "watched", detail };
+    const undecided = await whyUndecided(all, addresses);
+    if (undecided !== undefined) return { kind: "undecided", detail: undecided };
 
-    // A cluster that was lost before its first entry was uploaded has not even its root user in the backup.
-    const isUnused = ({ end, heartbeat }: TimelineOverview) =>
-      end.index === 0 && heartbeat?.header.reason === "bootstrap" && heartbeat.complete.index === 0;
+    const chosen = chooseTimeline(all, undefined);
+    const { path } = chosen.timeline;
+    if (!this.#isSilent(chosen)) return { kind: this.#writtenPath === path ? "written" : "watched", detail: path };
+
+    this.allowed = { from: "backup" };
     return { kind: all.every(isUnused) ? "empty" : "restorable" };
+  }
+
+  /** An operator has named this source, so it is not watched: it may be that of a running cluster. */
+  async #judgeNamed(source: EmptyStartSource & { kind: "named" }, archive: Archive): Promise<BackupState> {
+    const restored = await timelinesRestoredBy(source.digest, archive);
+    if (restored.length > 0 && source.isOwnBackup) return await this.#judgeBackup(archive.all, archive.addresses);
+
+    const revisionBump = revisionAbove(highestRevisionIn(archive.all));
+    const spent = await whyRestoreIsSpent(restored, { revisionBump });
+    if (spent !== undefined) return { kind: "undecided", detail: spent };
+
+    this.allowed = { from: "named", ...(restored.length > 0 && { revisionBump }) };
+    return { kind: "restorable" };
   }
 
   #isSilent(one: TimelineOverview): boolean {
     const nowMs = this.#clock.nowMs();
-    const end = `${one.timeline.path} ${one.heartbeat?.beat} ${one.end.index}`;
-    if (this.#last?.end !== end) {
-      this.#wasWritten ||= this.#last !== undefined;
-      this.#last = { end, sinceMs: nowMs };
+    const { path } = one.timeline;
+    const end = `${one.heartbeat?.beat} ${one.end.index}`;
+    if (this.#last?.path !== path || this.#last.end !== end) {
+      if (this.#last?.path === path) this.#writtenPath = path;
+      this.#last = { path, end, sinceMs: nowMs };
     }
 
     const overdueMs = !this.#hadOutage && seemsStopped(one, this.#clock.wallMs()) ? 0 : overdueMsOf(one.heartbeat);
-    return nowMs - this.#last.sinceMs >= Math.max(overdueMs, this.#wasWritten ? outageMsMax : watchMsMin);
+    return nowMs - this.#last.sinceMs >= Math.max(overdueMs, this.#writtenPath === path ? outageMsMax : watchMsMin);
   }
+}
+
+/** The timelines of the cluster's own backup, and the addresses of the empty members. */
+interface Archive {
+  readonly all: readonly TimelineOverview[];
+  readonly addresses: readonly string[];
+}
+
+/** A replica starts empty, and loads its primary's backup while it runs. */
+async function judgeReplica(source: EmptyStartSource & { kind: "primary" }, archive: Archive): Promise<BackupState> {
+  const { all: own, addresses } = archive;
+  if (own.every(isUnused)) return { kind: "empty" };
+
+  const store = await source.open();
+  const spent = await findTimelines(store)
+    .then((primary) => whyReplicaIsSpent({ own, primary, timeline: source.timeline, addresses }))
+    .finally(() => store.close());
+  return spent === undefined ? { kind: "empty" } : { kind: "undecided", detail: spent };
+}
+
+/** A cluster that was lost before its first entry was uploaded has not even its root user in the backup. */
+function isUnused({ end, heartbeat }: TimelineOverview): boolean {
+  return end.index === 0 && heartbeat?.header.reason === "bootstrap" && heartbeat.complete.index === 0;
 }

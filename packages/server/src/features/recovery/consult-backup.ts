@@ -1,14 +1,8 @@
 /** Finds the newest point in a stopped member's continuous backup. It reads no data, so it needs no encryption key. */
 import { within } from "../../lib/wait.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";
-import {
-  type ArchivePoint,
-  findTimelines,
-  highestRevisionIn,
-  historyBefore,
-  newestHeartbeat,
-  Timeline,
-} from "../backup/archive/index.ts";
+import { type ArchivePoint, findTimelines, historyBefore, newestHeartbeat, Timeline } from "../backup/archive/index.ts";
+import { highestRevisionIn } from "./recovery-record.ts";
 import type { Survivor } from "./survivor.ts";
 
 const timeoutMs = 10_000;

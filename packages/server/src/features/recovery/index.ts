@@ -1,4 +1,4 @@
-export { type BackupState, BackupWatch } from "./backup-watch.ts";
+export { type BackupState, BackupWatch, type EmptyStartSource } from "./backup-watch.ts";
 export { cancellationAction, noticeCancellation } from "./cancellation-notice.ts";
 export {
   type BackupEnd,

@@ -11,6 +11,7 @@ import { fieldsOf, listOf, text } from "../../lib/json-schema.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { bumpedRevisionMax } from "../../state/mvcc/index.ts";
 import { namespaces, type V2Store } from "../../state/v2/index.ts";
+import type { TimelineOverview } from "../backup/archive/index.ts";
 
 /** The number of revisions that a recovery or a restore skips. */
 export const revisionBump = 1_000_000_000;
@@ -35,6 +36,17 @@ interface Recovery {
 /** Returns the revision at which a recovery goes on, given those that the disk, the peers and the backup know. */
 export function revisionAbove(...known: readonly number[]): number {
   return Math.min(Math.max(...known) + revisionBump, bumpedRevisionMax);
+}
+
+/** Returns the highest revision that clients may have seen on any of these timelines, oldest first; 0 without any. */
+export function highestRevisionIn(all: readonly TimelineOverview[]): number {
+  let highest = 0;
+  for (const { end, heartbeat } of all) {
+    // A restored cluster serves before it has uploaded anything that shows its raised revision.
+    const isUnknown = end.index === 0 && heartbeat?.header.reason !== "bootstrap";
+    highest = isUnknown ? revisionAbove(highest) : Math.max(highest, end.revision);
+  }
+  return highest;
 }
 
 /** Raises the v2 index after the revision was raised, and writes the record. */

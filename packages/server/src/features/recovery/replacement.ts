@@ -6,9 +6,9 @@
 import type { RestoreRecovery } from "../../member/index.ts";
 import { addressHash, formatId, parseId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { V2Store } from "../../state/v2/index.ts";
-import { highestRevisionIn, type TimelineOverview } from "../backup/archive/index.ts";
+import type { TimelineOverview } from "../backup/archive/index.ts";
 import { readTimelineRecord, recordTimeline } from "../backup/index.ts";
-import { recordRecovery, replacedIdsOf, revisionAbove } from "./recovery-record.ts";
+import { highestRevisionIn, recordRecovery, replacedIdsOf, revisionAbove } from "./recovery-record.ts";
 import type { Survivor } from "./survivor.ts";
 
 interface Place {

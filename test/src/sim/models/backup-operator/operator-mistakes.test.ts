@@ -46,7 +46,7 @@ test("a restore defaults to production's timeline, not a restore drill's, even i
   const { world, production, write, act, standings } = await fixture();
   const drill = await act("drill");
   await write(drill);
-  assert.match(statusOf(drill).error!, /is a side branch/);
+  assert.match(statusOf(drill).error!, /another cluster was running/);
   assert.equal(statusOf(production).error, undefined);
   production.kill(production.hosts[0]!);
   assert.deepEqual(await standings(), ["default", "side branch"]);
@@ -78,7 +78,7 @@ test("a restored cluster's timeline becomes the default; if the old cluster retu
     assert.match(statusOf(site).error!, /more than one history.*set-default '\S+' --timeline [0-9a-f]+\/\d{8}T/);
   await act("set the default");
   assert.equal(statusOf(restored).error, undefined);
-  assert.match(statusOf(production).error!, /is superseded/);
+  assert.match(statusOf(production).error!, /has replaced it/);
   const obsolete = async (ageMs: number) =>
     obsoleteTimelines(await world.archive.timelines(), { nowMs: Number.POSITIVE_INFINITY, ageMs });
   assert.deepEqual(await obsolete(30_000), [], "a cluster that still runs is not pruned");

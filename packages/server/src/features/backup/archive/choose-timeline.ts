@@ -44,11 +44,6 @@ export async function findTimelines(store: ObjectStore): Promise<TimelineOvervie
   return await markRedundant(found);
 }
 
-/** Returns the highest revision on any of these timelines; 0 if there are none. */
-export function highestRevisionIn(all: readonly TimelineOverview[]): number {
-  return Math.max(0, ...all.map(({ end }) => end.revision));
-}
-
 /**
  * Returns a text that changes when a cluster or a timeline of this one's cluster is added or deleted. It costs two
  * listings.
@@ -113,6 +108,31 @@ export function chooseTimeline(all: readonly TimelineOverview[], wanted: string 
     (one) => `\n  ${one.timeline.path}, up to ${describePoint(one.end)}: ${describeStanding(one, all)}`,
   );
   throw new ArchiveError(`${problem}. Choose one with --timeline:${choices.join("")}`);
+}
+
+/**
+ * Returns where the newest restorable state of a timeline is. If its cluster was lost before its first snapshot, that
+ * is the point of an earlier timeline from which it began; undefined in any other case.
+ */
+export function earlierStateOf(
+  start: TimelineOverview,
+  all: readonly TimelineOverview[],
+): { readonly timeline: string; readonly toIndex: number } | undefined {
+  let one = start;
+  for (let depth = 0; depth < all.length && one.checkpoints.length === 0; depth++) {
+    const { parent, heartbeat } = one;
+    const ancestor = all.find(({ timeline }) => timeline.path === parent?.timeline);
+    if (parent === undefined || ancestor === undefined) break;
+
+    // A snapshot that the heartbeat lists has been deleted. After a fork or divergence, the parent is foreign.
+    const reason = heartbeat?.header.reason;
+    if (heartbeat?.checkpoints.trim() !== "" || reason === "fork" || reason === "divergence") break;
+
+    if (ancestor.checkpoints.length > 0)
+      return { timeline: parent.timeline, toIndex: Math.min(parent.index, ancestor.end.index) };
+    one = ancestor;
+  }
+  return undefined;
 }
 
 function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[]): string {

@@ -38,8 +38,21 @@ export interface TimelineHeader {
   readonly supersedes: readonly TimelineEnd[];
   /** The paths of the timelines that began while this timeline's cluster was still running. */
   readonly outlived: readonly string[];
-  /** An operator's choice of this timeline over others. A higher number is a later choice. */
-  readonly choice?: { readonly number: number; readonly over: readonly string[] } | undefined;
+  readonly choice?: TimelineDecision | undefined;
+  /**
+   * The chart's `restore.url` from which the cluster has started, for as long as that setting stays unchanged. It is
+   * inherited if an earlier timeline began with that restore. Undefined up to release 1.5.
+   */
+  readonly restoredBy?: { readonly digest: string; readonly isInherited: boolean } | undefined;
+}
+
+/** An operator's choice of one timeline over others. */
+export interface TimelineDecision {
+  /** A higher number is a later choice. */
+  readonly number: number;
+  readonly over: readonly string[];
+  /** The last entries of those timelines that the choice gives up. Undefined up to release 1.5, and then it is all. */
+  readonly ends?: readonly Pick<TimelineEnd, "timeline" | "index">[] | undefined;
 }
 
 /** The content of a heartbeat. */
@@ -84,6 +97,8 @@ export interface Heartbeat {
    * shutdown.
    */
   readonly activity: "running" | "writing" | "stopped";
+  /** The Unix time in milliseconds of a graceful shutdown that this reports. Undefined up to release 1.5. */
+  readonly stoppedAtMs?: number | undefined;
   /** A value that changes whenever a checkpoint is added to the timeline or pruned from it. */
   readonly checkpoints: string;
   /** The reason why a default restore would not produce this timeline's state; empty if it would. */

@@ -22,8 +22,8 @@ export {
 } from "./checkpoint.ts";
 export {
   chooseTimeline,
+  earlierStateOf,
   findTimelines,
-  highestRevisionIn,
   listTimelines,
   newTimelineId,
   summarizeFolders,
@@ -42,15 +42,18 @@ export {
   type TimelineReason,
 } from "./heartbeat.ts";
 export { type ArchivedHistory, historyOf, listHistories, makeDefault } from "./histories.ts";
+export { findLaterWrites, hasOwnWrites, productionLine } from "./later-writes.ts";
 export {
   advisesDefault,
   alertTimelines,
+  ancestryOf,
   announceTimeline,
   choiceOfRecovery,
   currentTimelines,
   headerOf,
   historyBefore,
   seemsStopped,
+  setDefaultCommand,
   setDefaultTimeline,
   standingOf,
   type TimelineOverview,
@@ -60,6 +63,7 @@ export {
 } from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
+export { describeLaterWrites, whyNotLatest, whyUndecided } from "./open-choice.ts";
 export { divergedCopy, type TimelineChoice, warningsAbout } from "./point-warnings.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";

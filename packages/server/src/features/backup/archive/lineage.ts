@@ -143,9 +143,9 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
       .join(", ") || "another timeline";
   const isFork = [one, ...others].some(({ heartbeat }) => heartbeat?.header.reason === "fork");
   const situation = {
-    superseded: `timeline ${path} is superseded by ${names}`,
+    superseded: `timeline ${path} is not the default, because ${names} has replaced it`,
     "side branch":
-      `timeline ${path} is a side branch, because another cluster was running when it began; ` +
+      `timeline ${path} is not the default, because another cluster was running when it began; ` +
       `the default is ${names}`,
     undecided: isFork
       ? `two copies of the cluster wrote to the archive, which has forked into ${path} and ${names}`
@@ -167,15 +167,24 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
     );
   }
 
-  const command = `etcdutl snapshot set-default ${singleQuoted(fullUrl)} --timeline ${path}`;
   return (
     `${situation}. ${others
       .slice(0, 3)
       .map((other) => describeOtherWrites(one, other))
       .join("")}` +
     "Stop the cluster that is not production, or give it another --backup-url. " +
-    `${setDefaultPhrase}, run "${command}"`
+    setDefaultAdvice(one)
   );
+}
+
+/** Returns the command that makes a timeline the default. */
+export function setDefaultCommand({ timeline: { store, path } }: TimelineOverview): string {
+  return `etcdutl snapshot set-default ${singleQuoted(store.fullUrl ?? store.url)} --timeline ${path}`;
+}
+
+/** Returns the sentence that ends a running cluster's problem with its timeline, and that `advisesDefault` detects. */
+export function setDefaultAdvice(own: TimelineOverview): string {
+  return `${setDefaultPhrase}, run "${setDefaultCommand(own)}"`;
 }
 
 /** Returns the sentences on what is given up with `other`, if `one` becomes the default. */
@@ -262,7 +271,7 @@ export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOve
 }
 
 /** Returns the paths of a timeline and of its ancestors, as far back as the archive still records them. */
-function ancestryOf(one: TimelineOverview, all: readonly TimelineOverview[]): string[] {
+export function ancestryOf(one: TimelineOverview, all: readonly TimelineOverview[]): string[] {
   const paths = new Set([one.timeline.path]);
   for (const path of paths) {
     const parent = all.find(({ timeline }) => timeline.path === path)?.parent;
@@ -318,7 +327,8 @@ export function seemsStopped({ heartbeat, completeAtMs }: TimelineOverview, wall
 
 function choiceOver(others: readonly TimelineOverview[], all: readonly TimelineOverview[]): TimelineHeader["choice"] {
   const number = 1 + Math.max(...all.map(({ heartbeat }) => heartbeat?.header.choice?.number ?? 0));
-  return { number, over: others.map((one) => one.timeline.path) };
+  const ends = others.map(({ timeline, end }) => ({ timeline: timeline.path, index: end.index }));
+  return { number, over: ends.map(({ timeline }) => timeline), ends };
 }
 
 /** Records an operator's choice of one timeline over all others that exist now. */

@@ -91,11 +91,11 @@ function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning):
 /**
  * Returns the timelines that may be deleted, in a safe order: superseded ones and side branches that ended at least
  * `ageMs` before both `nowMs` and the newest current timeline. A timeline is kept if deleting it would make another
- * timeline current.
+ * timeline current, or if it is among `keeps`.
  */
 export function obsoleteTimelines(
   all: readonly TimelineOverview[],
-  { nowMs, ageMs }: { readonly nowMs: number; readonly ageMs: number },
+  { nowMs, ageMs, keeps = [] }: { readonly nowMs: number; readonly ageMs: number; readonly keeps?: TimelineOverview[] },
 ): TimelineOverview[] {
   const current = currentTimelines(all);
   const limitMs = Math.min(nowMs, Math.max(...current.map(({ completeAtMs }) => completeAtMs))) - ageMs;
@@ -105,6 +105,7 @@ export function obsoleteTimelines(
     const next = kept.find(
       (one) =>
         !current.includes(one) &&
+        !keeps.includes(one) &&
         one.completeAtMs <= limitMs &&
         currentTimelines(without(one)).length === current.length,
     );

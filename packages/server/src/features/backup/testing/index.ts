@@ -1,1 +1,2 @@
 export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "./memory-object-store.ts";
+export { ScriptedArchive, scriptedMs } from "./scripted-archive.ts";
