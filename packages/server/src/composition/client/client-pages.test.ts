@@ -155,6 +155,13 @@ test("after a plain npm start, port 4001 keeps a value's case, sends the cluster
   assert.match((await lastResponse(port, ["PUT /v2/keys/d/a?value=3", watch])).body, /"action":"delete"/);
 });
 
+test("after a plain npm start, the in-order keys of the v2 libraries sort as text on port 4001 too", async () => {
+  for (const agent of ["Go-http-client/1.1", "python-urllib3/1.26.12"]) {
+    const { body } = await lastResponse(plainPort(), ["POST /v2/keys/d?value=1"], { headers: { "user-agent": agent } });
+    assert.match(JSON.parse(body).node.key, /^\/d\/\d{20}$/);
+  }
+});
+
 test("a listener of 0.4 has nothing of v2", async () => {
   assert.equal((await lastResponse(api("0.4"), ["GET /v2/members"])).status, 404);
   const { headers, body } = await lastResponse(api("0.4"), ["PUT /v2/keys/a?value=True&noValueOnSuccess=true"]);
