@@ -19,8 +19,13 @@ export function readJoin(settings: Settings, warn: (line: string) => void): Pars
   if (unusable !== undefined) return refuse(`--join takes peer URLs, and cannot connect to ${unusable.text}`);
   // A single URL with a DNS name is exempt from the next check, because the name may resolve to all members.
   const isOneName = urls.length === 1 && urls.every(({ host }) => /^[^:]*[a-z][^:]*$/i.test(host));
-  if (bootstrapExpect > urls.length + 1 && !isOneName)
-    return refuse(`--bootstrap-expect ${bootstrapExpect} needs the peer URLs of all initial members in --join`);
+  // So is a cluster that restores its backup: it may have shrunk since its bootstrap.
+  const mayHaveShrunk = urls.length > 1 && settings.switch("bootstrap-from-backup");
+  if (bootstrapExpect > urls.length + 1 && !isOneName && !mayHaveShrunk)
+    return refuse(
+      `--bootstrap-expect ${bootstrapExpect} needs the peer URLs of all initial members in --join; ` +
+        "if the cluster has shrunk, lower it to the number of members",
+    );
   for (const name of ["initial-cluster", "initial-cluster-state"] as const)
     if (settings.isSet(name)) warn(`--${name} has no effect with --join`);
   return { ok: true, value: { urls: urls.map(({ text }) => text), bootstrapExpect } };

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import fc from "fast-check";
 import { type PeerStatus, type StatusResponse, statusOf } from "../peers/protocol.ts";
 import { decide } from "./decide.ts";
-import type { StartView } from "./empty-rules.ts";
+import { initialIdsIn, type StartView } from "./empty-rules.ts";
 
 const participant = (id: string) => ({ id, name: id, peerUrls: [`http://${id}:2380`] });
 const emptyIds = ["a", "b", "c"];
@@ -72,4 +73,101 @@ test("a restore waits for a member that was added later to be empty, but not for
     return decide("empty", { ...alone, responses, backup: { kind: "restorable" } }).kind;
   };
   assert.deepEqual([kindBeside("empty"), kindBeside("waiting")], ["restore", "wait"]);
+});
+
+/** An empty member: its `--bootstrap-expect`, the names in its `--join`, and what it finds in its backup. */
+type Machine = readonly [expect: number, join: string, backup?: "empty" | "restorable" | undefined];
+
+/** Runs rounds in which each member reports what `FirstStart` does, and returns those that create a cluster. */
+function creatorsAmong(machines: Readonly<Record<string, Machine>>): string[] {
+  const statuses = new Map<string, StatusResponse>();
+  const creators = new Set<string>();
+
+  for (let round = 0; round < 4; round++)
+    for (const [name, [bootstrapExpect, join, kind = "restorable"]] of Object.entries(machines)) {
+      const responses = [...join.replace(name, "")].map(
+        (peer) => statuses.get(peer) ?? { url: `http://${peer}:2380`, error: "refused", hasResponded: false },
+      );
+      const view = { ...alone, self: participant(name), bootstrapExpect, responses, backup: { kind } };
+      const decision = decide("empty", view);
+      if (decision.kind === "restore" || decision.kind === "bootstrap") creators.add(`${name} ${decision.kind}`);
+
+      const follows = initialIdsIn(responses);
+      const reported = "emptyIds" in decision ? decision.emptyIds : statuses.get(name)?.status?.emptyIds;
+      const backup = { kind: kind === "empty" ? kind : "used", error: undefined };
+      const restores = bootstrapExpect > 0 || follows.length > 0;
+      statuses.set(name, response(name, { bootstrapExpect, follows, restores, backup, emptyIds: reported ?? [] }));
+    }
+  return [...creators];
+}
+
+/** Returns members with these values of `--bootstrap-expect`, which all list each other. */
+function listing(expects: Readonly<Record<string, number>>, backup?: Machine[2]): Record<string, Machine> {
+  const join = Object.keys(expects).join("");
+  return Object.fromEntries(Object.entries(expects).map(([name, expect]) => [name, [expect, join, backup]]));
+}
+
+const changedClusters = [
+  [{ a: 3, b: 3, d: 0 }, "a"],
+  [{ a: 0, b: 3, c: 3 }, "b"],
+  [{ c: 3, d: 0, e: 0 }, "c"],
+  [{ d: 0, e: 0, f: 0 }, "d"],
+  [{ a: 5, b: 5, c: 5 }, "a"],
+  [{ b: 0 }, "b"],
+] as const;
+
+test("one member restores the backup after members were replaced or removed", () => {
+  for (const [expects, first] of changedClusters)
+    assert.deepEqual(creatorsAmong(listing(expects)), [`${first} restore`]);
+});
+
+test("members that are fewer than expected, or only join, bootstrap no empty cluster", () => {
+  for (const [expects] of changedClusters) assert.deepEqual(creatorsAmong(listing(expects, "empty")), []);
+  assert.deepEqual(creatorsAmong(listing({ a: 2, b: 2, c: 0 }, "empty")), ["a bootstrap"]);
+});
+
+test("a restore goes ahead although some join lines lack an added member, or an added member lists a retired one", () => {
+  assert.deepEqual(creatorsAmong({ a: [3, "abd"], b: [3, "ab"], d: [0, "abd"] }), ["a restore"]);
+  assert.deepEqual(creatorsAmong({ a: [3, "abd"], b: [3, "abd"], d: [0, "abcd"] }), ["a restore"]);
+});
+
+test("whatever their flags, two members whose join lines share a member never both restore", () => {
+  const machine = fc.tuple(
+    fc.nat(3),
+    fc.subarray([..."abcd"]).map((names) => names.join("")),
+  );
+  const property = fc.property(fc.record({ a: machine, b: machine, c: machine, d: machine }), (machines) => {
+    const lists = creatorsAmong(machines).map(([name]) => new Set(name + machines[name as "a"][1]));
+    const listed = lists.flatMap((list) => [...list]);
+    assert.equal(new Set(listed).size, listed.length);
+  });
+  fc.assert(property, { numRuns: 3_000 });
+});
+
+test("fewer members than expected do not restore through a shared name, in a StatefulSet, or without any peer", () => {
+  const peer = response("b", { restores: true, follows: ["a"], emptyIds: ["a", "b"] });
+  const view = { ...alone, responses: [peer], backup: { kind: "restorable" } } as const;
+
+  assert.equal(decide("empty", view).kind, "restore");
+  assert.equal(decide("empty", { ...view, responses: [{ ...peer, url: "http://all:2380" }] }).kind, "wait");
+  assert.equal(decide("empty", { ...view, isPod: true }).kind, "wait");
+  assert.equal(decide("empty", { ...view, responses: [] }).kind, "wait");
+});
+
+test("a peer of release 1.5 that would never restore is named, with the remedy", () => {
+  const responses = [response("a", { restores: true, emptyIds: ["a", "b"] })];
+  const decision = decide("empty", { ...alone, self: participant("b"), responses, backup: { kind: "unread" } });
+  assert.match("reason" in decision ? decision.reason : "", /^a runs a release .*: upgrade it/);
+});
+
+test("an empty cluster needs every member that reports on its backup to have found it empty", () => {
+  const kindWith = (backup: PeerStatus["backup"]) =>
+    kindOf(response("c", { restores: true, backup }), { backup: { kind: "empty" } });
+
+  assert.equal(kindWith({ kind: "used", error: undefined }), "awaitBackup");
+  assert.equal(kindWith({ kind: "unknown", error: "access denied" }), "awaitBackup");
+  assert.equal(kindWith({ kind: "unknown", error: undefined }), "wait");
+  assert.equal(kindWith({ kind: "empty", error: undefined }), "bootstrap");
+  assert.equal(kindWith(undefined), "bootstrap");
+  assert.deepEqual(creatorsAmong({ a: [1, "ab", "empty"], b: [0, "ab"] }), []);
 });

@@ -5,6 +5,9 @@
  * after every listed peer has reported that it saw exactly the same member IDs, all without data. IDs are random and
  * never survive a lost disk, so a report from before a disk was wiped cannot count. docs/adr/0029-joining.md has the
  * full argument.
+ *
+ * Members that restore a backup may no longer be those that `--bootstrap-expect` has counted. Those with that flag, the
+ * *initial* members, decide, and the others follow them. If none is left, all listed members decide.
  */
 
 import { assert } from "../../../lib/assert.ts";
@@ -37,6 +40,8 @@ export interface StartView {
   readonly self: Participant;
   /** The value of `--bootstrap-expect`; 0 means that this member only joins. */
   readonly bootstrapExpect: number;
+  /** Whether a StatefulSet sets `bootstrapExpect`, which then is never outdated. */
+  readonly isPod?: boolean;
   /** Whether the data directory holds the data of a removed member. */
   readonly hasOldData: boolean;
   readonly responses: readonly StatusResponse[];
@@ -93,39 +98,55 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
     return status === undefined ? peerWaits.unreachable(url, error) : peerWaits.hasData(url);
   });
   if (obstacles.length > 0) return wait(obstacles.join("; "));
-  if (bootstrapExpect === 0) return wait(peerWaits.onlyJoins);
+  if (bootstrapExpect === 0 && !mayBeFewer(view)) return wait(peerWaits.onlyJoins);
   if (hasOldData) return wait(peerWaits.wasRemoved);
 
-  const { peers, members, names } = initialMembersIn(view);
+  const deciding = decidingMembersIn(view);
+  const { peers, members, names } = deciding;
+  const [lowest] = members.map(({ name }) => name).sort(compareText);
+  const first = peers.find((peer) => peer.self!.name === lowest);
+  if (!members.includes(self)) return awaitFirst(first!, []);
 
   // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap
   // with it. Callers that have since lost their own data are ignored.
   if (callers === undefined) return wait(peerWaits.listening);
-  const emptyUrls = peerUrlsOf(members);
+  const emptyUrls = peerUrlsOf([...members, ...deciding.followers.map((peer) => peer.self!)]);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));
   if (caller !== undefined) return { kind: "called", caller };
 
   if (names.length > 1) return wait(peerWaits.otherToken(names));
 
-  const [lowest] = members.map(({ name }) => name).sort(compareText);
-  const first = peers.find((peer) => peer.self!.name === lowest);
-  if (view.backup !== undefined && first?.restores === false) return wait(peerWaits.otherSource(lowest!));
+  const unwilling = peers.find((peer) => !hasSource(peer) && (peer === first || peer.bootstrapExpect === 0));
+  if (view.backup !== undefined && unwilling !== undefined) return wait(peerWaits.otherSource(unwilling.self!.name));
 
+  // A follower that waits for others may help them to restore too. No peer may count on this member meanwhile.
   const emptyIds = members.map(({ id }) => id);
-  const reason = disagreement({ members, peers, bootstrapExpect });
+  const stray = deciding.followers.find(({ follows }) => follows !== undefined && !isPartOf(follows, emptyIds));
+  if (stray !== undefined) return wait(peerWaits.otherMembers(stray.self!.name));
+
+  const reason = disagreement(view, deciding);
   if (reason !== undefined) return { kind: "wait", reason, emptyIds };
-  if (first?.waiting?.code === "backup") return { kind: "awaitBackup", reason: first.waiting.reason, emptyIds };
-  if (first?.progress) return { kind: "awaitRestore", reason: `waiting for ${lowest}: ${first.progress}`, emptyIds };
-  return lowest === self.name ? undefined : { kind: "wait", reason: peerWaits.notFirst(lowest!), emptyIds };
+  return first && awaitFirst(first, emptyIds);
 }
 
-/** Restores the backup that the configuration names. Only a backup that is known to be empty allows a bootstrap. */
+/** Waits for the member with the lowest name, and passes on what that one waits for. */
+function awaitFirst({ self, waiting, progress }: PeerStatus, emptyIds: readonly string[]): StartDecision {
+  const { name } = self!;
+  if (waiting?.code === "backup") return { kind: "awaitBackup", reason: waiting.reason, emptyIds };
+  if (progress) return { kind: "awaitRestore", reason: `waiting for ${name}: ${progress}`, emptyIds };
+  return { kind: "wait", reason: peerWaits.notFirst(name), emptyIds };
+}
+
+/** Restores the backup that the configuration names, unless this member finds it empty. */
 export function checkBackup(view: StartView): StartDecision | undefined {
   const { backup } = view;
   if (backup === undefined || backup.kind === "empty") return undefined;
 
-  const { members } = initialMembersIn(view);
-  if (backup.kind === "unread") return { kind: "readBackup", peerUrls: members.map(({ peerUrls }) => peerUrls) };
+  const { members } = decidingMembersIn(view);
+  if (backup.kind === "unread") {
+    const all = new Map([view.self, ...peersIn(view).map(({ self }) => self!)].map((one) => [one.id, one.peerUrls]));
+    return { kind: "readBackup", peerUrls: [...all.values()] };
+  }
   if (!("detail" in backup)) return { kind: "restore" };
 
   const emptyIds = members.map(({ id }) => id);
@@ -135,9 +156,34 @@ export function checkBackup(view: StartView): StartDecision | undefined {
   return { kind: "awaitBackup", reason: `${reason}. ${stopBeforeRecover}`, emptyIds };
 }
 
+/** Allows a cluster without data only with all expected members, and if each that reads a backup finds it empty. */
+export function checkEmptiness(view: StartView): StartDecision | undefined {
+  const { self, bootstrapExpect } = view;
+  const { members } = decidingMembersIn(view);
+  const emptyIds = members.map(({ id }) => id);
+
+  if (view.backup !== undefined) {
+    const seeing = peersIn(view).find(({ backup }) => backup?.kind === "used");
+    if (seeing !== undefined)
+      return { kind: "awaitBackup", reason: backupWaits.differs(self.name, seeing.self!.name), emptyIds };
+
+    const doubting = peersIn(view).find(({ backup }) => backup !== undefined && backup.kind !== "empty");
+    if (doubting !== undefined) {
+      const { name } = doubting.self!;
+      const error = doubting.backup!.error;
+      if (error === undefined) return { kind: "wait", reason: peerWaits.reading(name), emptyIds };
+      return { kind: "awaitBackup", reason: backupWaits.unreachableAt(name, error), emptyIds };
+    }
+  }
+
+  const reason = shortage(bootstrapExpect, members.length);
+  return reason === undefined ? undefined : { kind: "wait", reason, emptyIds };
+}
+
 /** Bootstraps a cluster of the members that have agreed. */
 export function bootstrap(view: StartView): StartDecision {
-  const { peers, members, names } = initialMembersIn(view);
+  const { peers, members, names } = decidingMembersIn(view);
+  assert(view.bootstrapExpect > 0, "a member that only joins bootstraps no cluster");
   assert(members.length >= view.bootstrapExpect, "a cluster is bootstrapped with all expected members");
   assert(
     peers.every(({ state }) => state === "empty"),
@@ -150,27 +196,71 @@ export function bootstrap(view: StartView): StartDecision {
   return { kind: "bootstrap", placement, reason: `all ${members.length} listed members are empty` };
 }
 
-/** Returns the members that must agree, and their cluster names. All listed peers must have responded. */
-function initialMembersIn({ self, responses, clusterName }: StartView) {
-  // A member that was added later only joins, and must not keep the initial ones from restoring its cluster.
-  const isLater = ({ restores, bootstrapExpect }: PeerStatus) => restores && bootstrapExpect === 0;
-  const peers = responses.map(({ status }) => status!).filter((peer) => peer.self!.id !== self.id && !isLater(peer));
-
-  const byId = new Map([self, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
-  const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
-  const names = new Set([clusterName, ...peers.map((peer) => peer.clusterName)].filter((name) => name !== ""));
-  return { peers, members, names: [...names] };
+/** Returns the IDs of the empty peers with `--bootstrap-expect` among the responses. */
+export function initialIdsIn(responses: readonly StatusResponse[]): string[] {
+  return responses.flatMap(({ status }) =>
+    status?.state === "empty" && status.bootstrapExpect > 0 ? (status.self?.id ?? []) : [],
+  );
 }
 
-interface EmptyMembers {
+/** The members that must agree on a new cluster, with or without data. */
+interface DecidingMembers {
   readonly members: readonly Participant[];
+  /** The statuses of `members`, except this member's. */
   readonly peers: readonly PeerStatus[];
-  readonly bootstrapExpect: number;
+  /** The other listed peers, which join afterwards. */
+  readonly followers: readonly PeerStatus[];
+  /** The cluster names of this member and `peers`. */
+  readonly names: readonly string[];
+}
+
+/** Returns the members that must agree. All listed peers must have responded. */
+function decidingMembersIn(view: StartView): DecidingMembers {
+  const { self, responses, bootstrapExpect, clusterName } = view;
+  const hasInitial = bootstrapExpect > 0 || initialIdsIn(responses).length > 0;
+  const isFollower = (peer: PeerStatus) => hasInitial && hasSource(peer) && peer.bootstrapExpect === 0;
+  const peers = peersIn(view).filter((peer) => !isFollower(peer));
+
+  const own = hasInitial && bootstrapExpect === 0 ? [] : [self];
+  const byId = new Map([...own, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
+  const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
+  const names = new Set([clusterName, ...peers.map((peer) => peer.clusterName)].filter((name) => name !== ""));
+  return { members, peers, followers: peersIn(view).filter(isFollower), names: [...names] };
+}
+
+function peersIn({ self, responses }: StartView): PeerStatus[] {
+  return responses.map(({ status }) => status!).filter((peer) => peer.self!.id !== self.id);
+}
+
+/** Returns whether a peer's cluster is to start from a backup. */
+function hasSource({ restores, follows }: PeerStatus): boolean {
+  return restores || follows !== undefined;
+}
+
+/**
+ * Returns whether `--join` can take the place of `--bootstrap-expect` for a restore. It must name each member by its
+ * own URL, because a load balancer or a shared name may show different members a different part of the cluster. A list
+ * without any peer does not overrule a flag that expects some.
+ */
+function mayBeFewer({ backup, isPod, bootstrapExpect, responses }: StartView): boolean {
+  if (backup === undefined || isPod === true || (responses.length === 0 && bootstrapExpect > 1)) return false;
+  return responses.every(({ url, status }) => status!.self!.peerUrls.includes(url));
+}
+
+/** Returns why this many members cannot bootstrap a cluster without data, or undefined if they can. */
+function shortage(bootstrapExpect: number, count: number): string | undefined {
+  if (bootstrapExpect === 0) return peerWaits.onlyJoins;
+  return count < bootstrapExpect ? peerWaits.tooFew(bootstrapExpect, count) : undefined;
 }
 
 /** Returns why these empty members cannot form a cluster yet, or undefined if they can. */
-function disagreement({ members, peers, bootstrapExpect }: EmptyMembers): string | undefined {
-  if (members.length < bootstrapExpect) return peerWaits.tooFew(bootstrapExpect, members.length);
+function disagreement(view: StartView, { members, peers }: DecidingMembers): string | undefined {
+  const { bootstrapExpect } = view;
+  const tooFew = shortage(bootstrapExpect, members.length);
+  if (tooFew !== undefined && !mayBeFewer(view)) return tooFew;
+  const older = tooFew && peers.find(({ restores, follows }) => restores && follows === undefined);
+  if (older) return peerWaits.olderRelease(older.self!.name);
+
   const name = repeated(members.map((member) => member.name));
   if (name !== undefined) return peerWaits.sameName(name);
   const url = repeated(peerUrlsOf(members));
@@ -180,6 +270,10 @@ function disagreement({ members, peers, bootstrapExpect }: EmptyMembers): string
   const ids = members.map(({ id }) => id);
   const behind = peers.find(({ emptyIds }) => !hasSameItems(emptyIds, ids));
   return behind && peerWaits.otherMembers(behind.self!.name);
+}
+
+function isPartOf(part: readonly string[], all: readonly string[]): boolean {
+  return part.length > 0 && part.every((id) => all.includes(id));
 }
 
 function repeated(items: readonly string[]): string | undefined {

@@ -140,7 +140,9 @@ export const peerWaits = {
   // A cluster may exist, so no new one is bootstrapped.
   unreachable: (url: string, error: string | undefined): string => `${url} cannot be asked: ${error}`,
   hasData: (url: string): string => `${url} has data`,
-  onlyJoins: "no listed peer is a member of a cluster, and --bootstrap-expect is not set",
+  onlyJoins:
+    "no listed peer is a member of a cluster, and --bootstrap-expect is not set: start the cluster's other members; " +
+    "for a new cluster, restart all members with --bootstrap-expect set to their number",
   wasRemoved: "no listed peer is a member of a cluster, and this member has the data of a removed one",
   listening: "listening for calls from an existing cluster",
 
@@ -148,15 +150,20 @@ export const peerWaits = {
   otherToken: (names: readonly string[]): string =>
     `the listed peers differ in --initial-cluster-token: ${names.join(", ")}`,
   tooFew: (expected: number, found: number): string =>
-    `--bootstrap-expect is ${expected}, but --join leads to only ${found}, counting this member`,
+    `--bootstrap-expect is ${expected}, but --join leads to only ${found}, counting this member: ` +
+    "restart all members with each one's peer URL in --join, and with --bootstrap-expect set to their number",
   sameName: (name: string): string => `two members are named ${name}: give each its own --name`,
   sameUrl: (url: string): string => `two members advertise ${url}: give each its own --initial-advertise-peer-urls`,
   otherCount: (own: number, other: number, name: string): string =>
-    `--bootstrap-expect is ${own} here, but ${other} on ${name}`,
+    `--bootstrap-expect is ${own} here, but ${other} on ${name}: restart the members with the same value`,
   otherMembers: (name: string): string =>
     `${name} has not found the same members yet; its --join must list the same peers`,
   otherSource: (name: string): string =>
-    `this member is to restore a backup, but ${name} has no --bootstrap-from-backup`,
+    `this member is to restore a backup, but ${name} has no --bootstrap-from-backup: restart it with that flag`,
+  olderRelease: (name: string): string =>
+    `${name} runs a release that restores only with all initial members: upgrade it, ` +
+    "or restart all members with --bootstrap-expect set to their number",
+  reading: (name: string): string => `${name} is still reading the backup`,
   notFirst: (name: string): string => `${name} will bootstrap the cluster`,
 } as const;
 
@@ -168,6 +175,12 @@ export const backupWaits = {
     `another cluster still writes timeline ${timeline} of the backup: give this one another --backup-url; ` +
     "to replace that cluster, stop it, and restart these members or wait 10 minutes",
   unreachable: (error: string): string => `the backup may have this cluster's data, but cannot be read: ${error}`,
+  unreachableAt: (name: string, error: string): string =>
+    `the backup may have this cluster's data, but ${name} cannot read it: ${error}. ` +
+    `Repair the access of ${name} to its --backup-url; the members then go on by themselves`,
+  differs: (blind: string, seeing: string): string =>
+    `the backup is empty for ${blind}, but has data for ${seeing}. Mount the backup's share on ${blind}, ` +
+    "or restart the members with the same --backup-url; they then go on by themselves",
   damaged: (error: string): string => `the backup cannot be restored: ${error}`,
 } as const;
 

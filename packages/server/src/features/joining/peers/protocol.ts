@@ -59,8 +59,21 @@ export const statusSchema = v.object({
    */
   waiting: maybe(waitingReportSchema),
   bootstrapExpect: v.fallback(v.number(), 0),
-  /** Whether an empty responder's cluster is to start from a backup. */
+  /**
+   * Whether an empty responder's cluster is to start from a backup. Release 1.5 takes this with a `bootstrapExpect` of
+   * 0 as a promise not to restore, so such a responder sets it only while it `follows` someone.
+   */
   restores: flag,
+  /**
+   * The IDs of the empty peers with `--bootstrap-expect` that the responder has found. Present if its cluster is to
+   * start from a backup, except up to release 1.5.
+   */
+  follows: maybe(v.array(v.string())),
+  /**
+   * The state of an empty responder's own backup: `empty`, `used`, or `unknown`, with the `error` if a read has
+   * failed. Absent if it needs no such proof, and up to release 1.5.
+   */
+  backup: maybe(v.object({ kind: v.string(), error: maybe(v.string()) })),
   /** The step that an empty responder has reached in an automatic restore. */
   progress: maybe(v.string()),
   /**

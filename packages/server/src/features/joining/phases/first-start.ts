@@ -9,7 +9,7 @@ import { waitMs } from "../../../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
 import { formatId } from "../../../state/membership/index.ts";
 import { decide } from "../decide/decide.ts";
-import type { StartDecision } from "../decide/empty-rules.ts";
+import { initialIdsIn, type StartDecision } from "../decide/empty-rules.ts";
 import { peerWaits, type WaitCode } from "../decide/wait-causes.ts";
 import { type JoinConfig, type JoinIntent, readIntent, writeIntent } from "../files/join-intent.ts";
 import { hasOldData } from "../files/old-data.ts";
@@ -26,6 +26,7 @@ import {
   type PeerStatus,
   type Placement,
   placementSchema,
+  type StatusResponse,
   statusOf,
 } from "../peers/protocol.ts";
 import { surveyPeers } from "../peers/survey.ts";
@@ -40,6 +41,9 @@ interface FirstStartParts {
   readonly waiting: Waiting;
 }
 
+/** The time in which members that start together normally bootstrap. */
+const quietMs = 5_000;
+
 /** Bootstraps or joins a cluster for a member that has no WAL. The caller holds the lock of the data directory. */
 export class FirstStart {
   /** The response to status requests while this member waits; undefined before and afterwards. */
@@ -53,10 +57,14 @@ export class FirstStart {
   readonly #callers: Callers;
   readonly #waiting: Waiting;
   readonly #restore: InitialRestore | undefined;
+  readonly #startedMs: number;
+  /** Whether a member of a cluster has responded in the last round. */
+  #hasCluster = false;
   #loggedReason = "";
 
   constructor(ports: MemberPorts, settings: FirstStartParts) {
     this.#ports = ports;
+    this.#startedMs = ports.clock.nowMs();
     this.#options = settings.options;
     this.#join = settings.join;
     this.#auth = settings.auth;
@@ -83,8 +91,8 @@ export class FirstStart {
       self,
       clusterName: clusterNameOf(this.#options),
       bootstrapExpect: this.#join.bootstrapExpect,
-      restores: this.#restore !== undefined,
     });
+    this.#reportSource([]);
     for (let round = 0; ; round++) {
       const outcome = await this.#round(self);
       if (typeof outcome === "object") {
@@ -119,15 +127,38 @@ export class FirstStart {
     const { bootstrapExpect } = this.#join;
     const responses = await surveyPeers(peerClient, this.#join.urls, { id: self.id, except: self.peerUrls });
     const callers = this.#callers.hasListened ? this.#callers.recent : undefined;
+    this.#hasCluster = responses.some(({ status }) => status?.state === "member");
+    if (!this.#hasCluster) this.#restore?.renewFinding();
+    this.#reportSource(responses);
+
     return decide("empty", {
       self,
       callers,
       clusterName: clusterNameOf(this.#options),
       bootstrapExpect,
+      isPod: this.#join.replicas !== undefined,
       hasOldData: this.status!.state === "removed",
       responses,
       backup: this.#restore?.takeState(),
     });
+  }
+
+  /** Adds to `status` what the peers must know before they restore a backup, or bootstrap without it. */
+  #reportSource(responses: readonly StatusResponse[]): void {
+    if (this.#restore === undefined) return;
+
+    const follows = initialIdsIn(responses);
+    const restores = this.#join.bootstrapExpect > 0 || follows.length > 0;
+    this.status = { ...this.status!, restores, follows, backup: this.#restore.finding };
+  }
+
+  /**
+   * Returns whether to serve probes and `etcdctl doctor` while the peers are missing or disagree. A script may take an
+   * open client port for a running cluster, so a bootstrap has some time first, and one without a backup opens none.
+   */
+  #showsWait(): boolean {
+    if (this.#restore === undefined || this.#hasCluster) return false;
+    return this.#restore.finding?.kind === "used" || this.#ports.clock.nowMs() >= this.#startedMs + quietMs;
   }
 
   async #round(self: Participant): Promise<Placement | "newId" | undefined> {
@@ -148,6 +179,7 @@ export class FirstStart {
       case "restore":
         return this.#restoreBackup();
       case "wait":
+        if (this.#showsWait()) await this.#waiting.setProgress(decision.reason);
         return this.#waits(decision.reason);
       case "called": {
         // Do not join the caller's cluster automatically: the incoming connection is not authenticated, so this member
@@ -182,7 +214,7 @@ export class FirstStart {
     throw new DirectoryRestored();
   }
 
-  /** Keeps the progress of a restore current. Any other start opens no listener early. */
+  /** Keeps the progress current, once it is shown. */
   async #updateProgress(step: string): Promise<void> {
     if (this.#waiting.progress !== undefined) await this.#waiting.setProgress(step);
   }

@@ -2,6 +2,7 @@
 import { AssertionError } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
 import type { BackupState } from "../../recovery/index.ts";
+import type { PeerStatus } from "../peers/protocol.ts";
 
 /** The data of a cluster whose members are all empty, as its configuration names it. */
 export interface InitialData {
@@ -29,10 +30,34 @@ export class InitialRestore {
   readonly #data: InitialData;
   #last: { readonly state: BackupState; readonly dueMs: number } | undefined;
   #retryMs = retryMsMin;
+  #finding: PeerStatus["backup"];
+  /** When the next read for `finding` may begin; never while one runs. */
+  #findingDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, data: InitialData) {
     this.#clock = clock;
     this.#data = data;
+    this.#finding = data.isBackupEmpty && { kind: "unknown", error: undefined };
+  }
+
+  /** The last known state of this member's own backup; undefined if it needs no proof that the backup is empty. */
+  get finding(): PeerStatus["backup"] {
+    return this.#finding;
+  }
+
+  /** Renews `finding` if that is due. The read runs in the background: a store that hangs must not delay a join. */
+  renewFinding(): void {
+    if (this.#data.isBackupEmpty === undefined || this.#clock.nowMs() < this.#findingDueMs) return;
+
+    this.#findingDueMs = Number.POSITIVE_INFINITY;
+    const found = (kind: string, error?: string) => {
+      this.#finding = { kind, error };
+      this.#findingDueMs = this.#clock.nowMs() + pollMs;
+    };
+    this.#data.isBackupEmpty().then(
+      (isEmpty) => found(isEmpty ? "empty" : "used"),
+      (error: Error) => found("unknown", error.message),
+    );
   }
 
   /** Returns the state of the backup, at least once after each read; `unread` if it is time to call `examine`. */
