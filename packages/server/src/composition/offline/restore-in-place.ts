@@ -159,10 +159,11 @@ function defaultTarget(
 ): Promise<Pick<ArchiveSource, "timeline" | "toIndex">> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
-    const chosen = chooseTimeline(all, undefined);
     const undecided = await whyUndecided(all, [formatId(addressHash(member.advertisePeerUrls))]);
-    if (undecided !== undefined) throw new ArchiveError(undecided);
+    if (undecided !== undefined)
+      throw new ArchiveError(`${undecided}. Then repeat this command, or add --timeline to it`);
 
+    const chosen = chooseTimeline(all, undefined);
     const hasPoint = (source.toTimeMs ?? source.toRevision ?? source.toIndex) !== undefined;
     const earlier = hasPoint ? undefined : earlierStateOf(chosen, all);
     if (earlier === undefined) return {};

@@ -99,21 +99,25 @@ test("a named source waits while the cluster's own backup is unreachable", async
   assert.deepEqual(await gateOf(archive, named).verdict(), { kind: "unreachable", detail: "no route" });
 });
 
-test("--replica-of is spent once the promoted cluster has written, until the primary continues from it", async () => {
+test("--replica-of is spent once the cluster has been promoted, until the primary continues from it", async () => {
   const { archive: primary, first } = await archiveWithWrite();
   const own = new ScriptedArchive();
   const { verdict } = gateOf(own, primaryOf(primary));
   assert.deepEqual(await verdict(), { kind: "empty" });
 
   const promoted = await own.begin({ at: 10, parent: first, reason: "promotion" }, primary);
-  assert.deepEqual(await verdict(), { kind: "empty" });
-
-  await own.write(promoted, 11);
   await primary.runUntil(first, { at: 20 });
   assert.match(detailOf(await verdict()), /remove --replica-of/);
 
   await primary.choose(await primary.begin({ at: 30, parent: promoted, reason: "promotion" }, own));
   assert.deepEqual(await verdict(), { kind: "empty" });
+});
+
+test("--replica-of stays spent when the timeline of the promotion has been pruned", async () => {
+  const { archive: primary } = await archiveWithWrite();
+  const own = new ScriptedArchive();
+  await own.begin({ at: 1.5, reason: "key change" });
+  detailOf(await gateOf(own, primaryOf(primary)).verdict());
 });
 
 test("in a shared backup, a promoted cluster does not become its own replica, but the old primary may", async () => {

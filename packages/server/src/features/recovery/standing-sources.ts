@@ -72,21 +72,21 @@ async function findUnfollowedWrites({ own, primary, timeline, addresses }: Repli
   const source = timeline === undefined ? currentTimelines(primary).at(-1) : chooseTimeline(primary, timeline);
   if (source === undefined) return ownCurrent.at(-1);
 
-  const isPromotionFromPrimary = ({ heartbeat, parent }: TimelineOverview) =>
+  // A replica uploads nothing, so a timeline from one of these addresses is that of a cluster that took writes.
+  if (timeline === undefined && addresses.includes(source.heartbeat?.address ?? "") && isIn(own, source.timeline.path))
+    return source;
+
+  // In a fail-back, the primary continues this cluster's timeline. A named one is chosen over the others beside it.
+  const isUnfollowed = ({ timeline: { path } }: TimelineOverview) =>
+    isIn(own, path) && !ancestryOf(source, all).includes(path) && (timeline === undefined || !isIn(primary, path));
+  const isPromotion = ({ heartbeat, parent }: TimelineOverview) =>
     heartbeat?.header.reason === "promotion" && isIn(primary, parent?.timeline);
-  for (const one of ownCurrent) {
-    const ancestry = ancestryOf(one, all);
-    const promotion = all.find((other) => ancestry.includes(other.timeline.path) && isPromotionFromPrimary(other));
-    if (promotion === undefined) continue;
+  const wasPromoted = (one: TimelineOverview) =>
+    all.some((other) => isPromotion(other) && ancestryOf(one, all).includes(other.timeline.path));
 
-    // In a shared backup, the promoted cluster would follow itself. In a fail-back, the primary continues its timeline.
-    const isSelf = one.timeline.path === source.timeline.path && addresses.includes(one.heartbeat?.address ?? "");
-    const isContinued = ancestryOf(source, all).includes(one.timeline.path);
-    const isWritten = async () => promotion.timeline.path !== one.timeline.path || (await hasOwnWrites(one));
-    if ((isSelf || !isContinued) && (await isWritten())) return one;
-  }
-
-  return (await findLaterWrites(source, all)).findLast((one) => isIn(own, one.timeline.path));
+  // The timeline of the promotion may have been pruned.
+  const spent = ownCurrent.filter((one) => wasPromoted(one) || one.checkpoints[0]!.timeMs > source.completeAtMs);
+  return [...(await findLaterWrites(source, all)), ...spent].findLast(isUnfollowed);
 }
 
 function describeWrites({ timeline, end }: TimelineOverview): string {

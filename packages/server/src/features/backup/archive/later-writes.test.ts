@@ -99,6 +99,17 @@ test("a replaced cluster that runs again and writes has later writes", async () 
   await expectLater(archive, [original]);
 });
 
+test("the writes of a replaced cluster stay later writes when its successor is restored in turn", async () => {
+  const archive = new ScriptedArchive();
+  const original = await archive.begin({ at: 0 });
+  const restored = await archive.begin({ at: 10, parent: original });
+  await archive.choose(restored);
+  await archive.runUntil(restored, { at: 11, stops: true });
+  await archive.write(original, 13);
+  await archive.begin({ at: 20, parent: restored });
+  await expectLater(archive, [original]);
+});
+
 test("later writes stay so after the old default has been restored and runs", async () => {
   const { archive, first, second } = await withSecondCluster();
   await archive.runUntil(first, { at: 20 });

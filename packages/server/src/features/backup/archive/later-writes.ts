@@ -30,8 +30,8 @@ const always: readonly Period[] = [{ fromMs: 0, toMs: Number.POSITIVE_INFINITY }
 const readsMax = 100;
 /** A cluster begins its first snapshot before it serves. One that is later than this may have clients' writes. */
 const firstSnapshotMs = 5_000;
-/** The timelines whose first snapshot is only a copy of older data. */
-const copying: readonly (TimelineReason | undefined)[] = ["bootstrap", "restore", "promotion"];
+/** The timelines whose first snapshot only copies older data. A promoted cluster takes writes before its first. */
+const copying: readonly (TimelineReason | undefined)[] = ["bootstrap", "restore"];
 
 /**
  * Returns the timelines with later writes than `source`. `addresses` are those of the members that ask, in the form of
@@ -51,7 +51,7 @@ export async function findLaterWrites(
   const found: TimelineOverview[] = [];
   for (const other of all.filter((one) => one !== source)) {
     // A cluster that has run at the same address since has taken the source's place, and was no drill.
-    const isSuccessor = addresses.includes(other.heartbeat?.address ?? "") && other.completeAtMs > lastRanMs(source);
+    const isSuccessor = addresses.includes(other.heartbeat?.address ?? "") && other.completeAtMs > source.completeAtMs;
     const search = { afterIndex: givenUpIndex(other, line), periods: isSuccessor ? always : outages };
     if (await hasWrites(other, search)) found.push(other);
   }
@@ -66,11 +66,12 @@ export function hasOwnWrites(one: TimelineOverview): Promise<boolean> {
 /** Returns `source` and the timelines that it has continued or replaced, as far as the archive still has them. */
 export function productionLine(source: TimelineOverview, all: readonly TimelineOverview[]): TimelineOverview[] {
   const line = new Set([source]);
-  for (const { parent, heartbeat } of line) {
-    const paths = [parent, ...(heartbeat?.header.supersedes ?? [])].map((link) => link?.timeline);
-    for (const one of all) if (paths.includes(one.timeline.path)) line.add(one);
-  }
+  for (const later of line) for (const one of all) if (follows(later, one)) line.add(one);
   return [...line];
+}
+
+function follows({ parent, heartbeat }: TimelineOverview, { timeline: { path } }: TimelineOverview): boolean {
+  return parent?.timeline === path || heartbeat?.header.supersedes.some(({ timeline }) => timeline === path) === true;
 }
 
 /** Returns the latest time at which a timeline's cluster may have run. */
@@ -80,12 +81,12 @@ function lastRanMs({ heartbeat, completeAtMs }: TimelineOverview): number {
 
 /** Returns the periods since the line began in which none of its clusters ran. The last one has no end. */
 function outagesOf(source: TimelineOverview, line: readonly TimelineOverview[]): Period[] {
-  const sourceStartMs = startOf(source.timeline);
-  const runs = line.map((one) => ({
-    fromMs: Math.min(startOf(one.timeline), sourceStartMs),
+  const runs = line.map((one) => {
     // A replaced cluster that runs again is no longer production.
-    toMs: one === source ? lastRanMs(one) : Math.min(lastRanMs(one), sourceStartMs),
-  }));
+    const successors = line.filter((later) => follows(later, one)).map(({ timeline }) => startOf(timeline));
+    const replacedMs = one === source ? Number.POSITIVE_INFINITY : Math.max(...successors);
+    return { fromMs: Math.min(startOf(one.timeline), replacedMs), toMs: Math.min(lastRanMs(one), replacedMs) };
+  });
   runs.sort((a, b) => a.fromMs - b.fromMs);
 
   const outages: Period[] = [];
