@@ -14,7 +14,10 @@ import type { OwnerCalls } from "../os/owner-calls.ts";
  */
 export interface FolderCalls extends OwnerCalls {
   stat(path: string): Promise<Pick<NodeFs.Stats, "size" | "dev" | "mtimeMs">>;
-  /** Returns the names of a folder's entries. The names of subfolders end in `/`. */
+  /**
+   * Returns the names of a folder's entries. The names of subfolders end in `/`. A folder behind a dangling link is
+   * not known to be missing, so that error has no `code`.
+   */
   list(path: string): Promise<string[]>;
   readFile(path: string): Promise<Uint8Array>;
   /** Writes and fsyncs a file, with the permissions `mode` regardless of the umask. */
@@ -48,6 +51,18 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: O
   const ownerOnly = 0o600;
   const setgidBit = 0o2000;
 
+  /** Rejects if the deepest part of an absolute path that exists is a link to nothing. */
+  async function refuseDanglingLink(path: string): Promise<void> {
+    for (const parts = path.split("/").filter(Boolean); parts.length > 0; parts.pop()) {
+      const prefix = `/${parts.join("/")}`;
+      const found = await fs.lstat(prefix).catch(() => undefined);
+      if (found === undefined) continue;
+      if (!found.isSymbolicLink() || (await fs.stat(prefix).catch(() => undefined)) !== undefined) return;
+
+      throw new Error(`${prefix} is a link to a folder that does not exist; check that the share is mounted`);
+    }
+  }
+
   return {
     ...ownerCalls,
     readFile: fs.readFile,
@@ -61,7 +76,10 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: O
     },
 
     async list(path) {
-      const entries = await fs.readdir(path, { withFileTypes: true });
+      const entries = await fs.readdir(path, { withFileTypes: true }).catch(async (error) => {
+        if (error.code === "ENOENT") await refuseDanglingLink(path);
+        throw error;
+      });
       return entries.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name));
     },
 

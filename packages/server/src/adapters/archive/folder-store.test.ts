@@ -83,3 +83,19 @@ test("after pinFolder(), deleting the last object keeps the folder, and put() fa
   await assert.rejects(store.put("a/b/c", Uint8Array.of(1)), /check that the share is mounted/);
   assert.deepEqual(readdirSync(mountPoint), []);
 });
+
+test("a folder that does not exist yet is empty, but a file or a dangling link in its path is an error", async (t) => {
+  const parent = mkdtempSync(join(tmpdir(), "etcd-folder-"));
+  t.after(() => rmSync(parent, { recursive: true, force: true }));
+  writeFileSync(join(parent, "file"), "");
+  symlinkSync(join(parent, "unmounted"), join(parent, "dangling"));
+  symlinkSync(parent, join(parent, "link"));
+  const storeAt = (path: string) => new FolderStore(parseArchiveUrl(`file://${parent}/${path}`) as FolderLocation);
+
+  for (const path of ["new", "new/deeper", "link/new"]) assert.deepEqual(await storeAt(path).folders(""), []);
+  for (const path of ["file", "file/backup", "dangling", "dangling/backup"]) {
+    const error = { message: path.startsWith("file") ? /ENOTDIR/ : /dangling is a link to a folder that does not/ };
+    await assert.rejects(storeAt(path).folders(""), error);
+    await assert.rejects(storeAt(path).list("", { limit: 1 }), error);
+  }
+});

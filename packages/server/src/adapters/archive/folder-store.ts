@@ -89,7 +89,7 @@ export class FolderStore implements ObjectStore {
       const names = (await unlessMissing(folderCallsUntil(signal).list(`${this.#root}/${folder}`))) ?? [];
       return names.flatMap((name) => (name.endsWith("/") ? [name.slice(0, -1)] : [])).sort();
     };
-    // This listing bypasses the operation queue, because it makes only a single file system call.
+    // This listing bypasses the operation queue, because it is only a single `FolderCalls` call.
     return this.#operations.run(`list ${folder || "the folder"}`, listFolders, { timeoutMs: foldersTimeoutMs });
   }
 

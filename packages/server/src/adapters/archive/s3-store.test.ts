@@ -172,3 +172,43 @@ test("NO_PROXY exempts domains, addresses, ports and CIDR blocks, and the error 
   assert.ok(!["xa.test", "b.test", "11.0.0.1"].some(isDirect));
   assert.throws(() => proxyOfEnvironment({ HTTPS_PROXY: "socks5://ann:hunter2@p" }), /address "socks5:\/\/p"/);
 });
+
+const listingOf = (content: string) => `<?xml version="1.0"?><ListBucketResult>${content}</ListBucketResult>`;
+const emptyListing = listingOf("<Name>bucket</Name><IsTruncated>false</IsTruncated><KeyCount>0</KeyCount>");
+
+/** Returns a store whose server gives every request the response that `current` returns at that time. */
+async function responding(t: TestContext, current: () => readonly [status: number, body: string]): Promise<S3Store> {
+  const server = createServer((_request, response) => response.writeHead(current()[0]).end(current()[1]));
+  return open(t, `endpoint=http://${(await listen(t, server)).address}`);
+}
+
+test("only a complete listing counts as empty", async (t) => {
+  const truncated = "<IsTruncated>true</IsTruncated>";
+  const failures: (readonly [number, string])[] = [
+    [200, ""],
+    [200, "<!DOCTYPE html><html><body><h1>Sign in</h1></body></html>"],
+    [200, "{}"],
+    [200, listingOf("")],
+    [200, listingOf(truncated)],
+    [200, listingOf(`${truncated}<NextContinuationToken>same</NextContinuationToken>`)],
+    [200, "<Error><Code>AccessDenied</Code></Error>"],
+    [404, "<Error><Code>NoSuchBucket</Code></Error>"],
+    [403, "<Error><Code>AccessDenied</Code></Error>"],
+  ];
+  let response: readonly [number, string] = [200, emptyListing];
+  const store = await responding(t, () => response);
+  assert.deepEqual([await store.folders(""), await store.list("", { limit: 1 })], [[], []]);
+
+  for (response of failures) {
+    await assert.rejects(store.folders(""), /cannot list the bucket/, response[1]);
+    await assert.rejects(store.list("", { limit: 1 }), /cannot list the bucket/, response[1]);
+  }
+});
+
+test("a listing that is cut off at any byte is an error", async (t) => {
+  let length = 0;
+  const store = await responding(t, () => [200, emptyListing.slice(0, length)]);
+
+  for (; length < emptyListing.length; length++)
+    await assert.rejects(store.folders(""), /cannot list the bucket/, emptyListing.slice(0, length));
+});

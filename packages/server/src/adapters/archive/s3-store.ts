@@ -169,17 +169,31 @@ export class S3Store implements ObjectStore {
     request: Partial<ListObjectsV2CommandInput>,
   ): AsyncGenerator<ListObjectsV2CommandOutput> {
     const { Bucket, Key: Prefix } = this.#object(folder);
-    let ContinuationToken: string | undefined;
-    do {
+    const listing = `list ${folder || "the bucket"}`;
+
+    for (let ContinuationToken: string | undefined; ; ) {
       const command = new ListObjectsV2Command({ ...request, Bucket, Prefix, ContinuationToken });
-      const listing = `list ${folder || "the bucket"}`;
-      const page = await this.#operations.run(listing, (abortSignal) =>
-        this.#connection.send((client) => client.send(command, { abortSignal })),
-      );
+      const page = await this.#operations.run(listing, async (abortSignal) => {
+        const response = await this.#connection.send((client) => client.send(command, { abortSignal }));
+        if (!isListing(response)) throw new Error("the response is not a listing: check the S3 endpoint");
+        return response;
+      });
       yield page;
-      ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
-    } while (ContinuationToken !== undefined);
+      if (page.IsTruncated !== true) return;
+
+      const next = page.NextContinuationToken;
+      if (!next || next === ContinuationToken) {
+        const reason = "the listing is truncated, and has no new continuation token";
+        throw new ObjectStoreError("unavailable", `cannot ${listing} at ${this.url}: ${reason}`);
+      }
+      ContinuationToken = next;
+    }
   }
+}
+
+/** Returns whether a response is a listing. The SDK reads any other document, and no body at all, as an empty one. */
+function isListing({ IsTruncated, Contents = [], CommonPrefixes = [] }: ListObjectsV2CommandOutput): boolean {
+  return typeof IsTruncated === "boolean" || Contents.length + CommonPrefixes.length > 0;
 }
 
 function byName(a: ObjectInfo, b: ObjectInfo): number {
