@@ -279,6 +279,10 @@ function memberOptions(config: ServerConfig): JoiningOptions {
     version,
     absoluteDataDir: absolutePath(config.dataDir),
     absoluteWalDir: absolutePath(config.walDir),
+    shownBackup: {
+      url: config.backup?.url ?? "",
+      keyFile: (config.backup?.keyFile ?? "").split(",").map(absolutePath).join(","),
+    },
     bootstrapsLegacy: isLegacy(compat),
     allowsNoVoter: compat === "2.3",
     unknownDeadlines: compat === "3.4",

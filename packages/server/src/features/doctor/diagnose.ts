@@ -127,14 +127,21 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
   if (results.some(({ memberId }) => memberId !== undefined))
     return bareDiagnosis("unknown", "The members cannot be listed. Give the endpoint of a voter.");
 
-  const reasons = results.map(({ endpoint, error, progress }) => `${endpoint}: ${progress ?? error}`).join("; ");
-  if (results.some(({ progress }) => progress !== undefined))
-    return bareDiagnosis(
-      "critical",
-      `No endpoint serves clients yet: an automatic restore is in progress (${reasons}).`,
-    );
+  // Members that wait for the same thing give the same reason.
+  const endpointsByReason = new Map<string | undefined, string[]>();
+  for (const { endpoint, error, progress } of results) {
+    const reason = progress ?? error;
+    endpointsByReason.set(reason, [...(endpointsByReason.get(reason) ?? []), endpoint]);
+  }
+  const reasons = [...endpointsByReason].map(([reason, all]) => `${all.join(", ")}: ${reason}`).join("; ");
+  if (results.some(({ progress }) => progress !== undefined)) {
+    const state = "the members have no data, and wait for each other or an automatic restore is in progress";
+    return bareDiagnosis("critical", `No endpoint serves clients yet: ${state} (${reasons}).`);
+  }
 
-  const advice = "Check that the members run, and check the firewall and the certificates.";
+  const advice =
+    "Check that the members run, and check the firewall and the certificates. A new member may open its client port " +
+    'only once all members in its --join run: its log line "waiting to join a cluster" names the missing one.';
   return bareDiagnosis("critical", `No endpoint responds (${reasons}). ${advice}`);
 }
 

@@ -31,6 +31,7 @@ import { readRequest, requestBump } from "../recovery/index.ts";
 import { overruleFence } from "../witness/index.ts";
 import type { DataCopy } from "./copies/data-copy.ts";
 import { copyOfSurvivor } from "./copies/describe-copy.ts";
+import { recoverCommand } from "./decide/choices.ts";
 import type { RestartDecision } from "./decide/data-rules.ts";
 import { decide } from "./decide/decide.ts";
 import { mismatchWait, peerWaits, revertedWait, type WaitRecord } from "./decide/wait-causes.ts";
@@ -76,6 +77,8 @@ export interface JoiningOptions extends MemberOptions {
   readonly absoluteDataDir?: string;
   /** The absolute path of `--wal-dir`, for the same purpose. Default: `walDir`. */
   readonly absoluteWalDir?: string;
+  /** `--backup-url`, and the absolute paths of `--backup-key-file`, for the same purpose. Empty if not set. */
+  readonly shownBackup?: { readonly url: string; readonly keyFile: string };
 }
 
 /** The step that a start has reached. */
@@ -138,6 +141,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   /** When the running member applied its last write, in Unix milliseconds; 0 if that is unknown. */
   get lastWriteMs(): number {
     return this.#guarded?.lastWriteMs ?? 0;
+  }
+
+  /** The directories, as printed commands name them. */
+  get #directories(): { readonly dataDir: string; readonly walDir: string } {
+    const { dataDir, walDir, absoluteDataDir = dataDir, absoluteWalDir = walDir } = this.#options;
+    return { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" };
   }
 
   get #guarded(): GuardedMember | undefined {
@@ -277,9 +286,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       const wasUnlisted = this.waiting.report !== undefined;
       const decision = decide("data", { ...(await gatherEvidence(inspection, gathering)), wasUnlisted });
 
-      if (decision.kind === "unlisted")
-        await this.waiting.set({ code: "unlisted-cluster", reason: decision.reason, command: "", loses: "" });
-      else if (decision.kind !== "peerRecovers") return this.waiting.clear().then(() => decision);
+      if (decision.kind === "unlisted") {
+        const reason = `${decision.reason}: ${recoverCommand(this.#directories.dataDir, "copy")}`;
+        await this.waiting.set({ code: "unlisted-cluster", reason, command: "", loses: "" });
+      } else if (decision.kind !== "peerRecovers") return this.waiting.clear().then(() => decision);
       else if (round === 0) ports.log.warn(peerWaits.peerRecovers);
     }
   }
@@ -288,7 +298,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     await writeWaitRecord(this.#ports.disk, this.#options.dataDir, waitRecord);
 
     // Fail the first start of a clone, so that the operator notices. When the supervisor restarts it, it waits instead.
-    if (waitRecord.code === "copy") throw new Error(waitRecord.reason);
+    if (waitRecord.code === "copy")
+      throw new Error(`${waitRecord.reason}. To list the choices, run: ${recoverCommand(this.#directories.dataDir)}`);
   }
 
   /**
@@ -298,13 +309,13 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   async #awaitDecision(): Promise<void> {
     const ports = this.#ports;
     const options = this.#options;
-    const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
+    const { dataDir, join } = options;
 
     this.#origin = { kind: "stored" };
     const wait = new WaitPhase({
       ports,
       options,
-      directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
+      directories: this.#directories,
       joinUrls: join?.urls,
       hasJoinToken: options.peerAuth.tokenFile !== undefined,
       client: this.#client,
@@ -353,7 +364,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (join === undefined) return undefined;
 
     return async () => {
-      const parts = { options, join, auth: this.#auth, callers: this.#callers, waiting: this.waiting };
+      const { url = "", keyFile = "" } = options.shownBackup ?? {};
+      const settings = { ...this.#directories, url, keyFile, isPod: join.replicas !== undefined };
+      const parts = { options, join, settings, auth: this.#auth, callers: this.#callers, waiting: this.waiting };
       const firstStart = new FirstStart(this.#ports, parts);
       this.#phase = { kind: "empty", firstStart };
       this.#origin = { kind: "new" };

@@ -54,7 +54,7 @@ test("empty members all wait while their backup is unreachable, and then restore
   for (const { host } of [leader, follower]) site.world.storage.cutOff.add(host);
   wipe(site);
   for (const machine of [leader, follower]) await site.waits(machine, "backup");
-  for (const { process } of [leader, follower]) assert.match(process!.waiting!.reason, /stop this member first$/);
+  for (const { process } of [leader, follower]) assert.match(process!.waiting!.reason, /: etcdutl snapshot list \S+/);
 
   site.world.storage.heal();
   await expectRestored(site);

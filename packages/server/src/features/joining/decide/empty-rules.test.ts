@@ -13,7 +13,8 @@ function response(id: string, fields: Partial<PeerStatus> = {}): StatusResponse 
   return { url: `http://${id}:2380`, status, hasResponded: true };
 }
 
-const alone = { self: participant("a"), bootstrapExpect: 3, hasOldData: false, clusterName: "", callers: [] };
+const settings = { dataDir: "/data", walDir: "", url: "file:///backup", keyFile: "", isPod: false };
+const alone = { settings, self: participant("a"), bootstrapExpect: 3, hasOldData: false, clusterName: "", callers: [] };
 
 function kindOf(last: StatusResponse, view: Partial<StartView> = {}): string {
   const responses = [response("b"), last];
@@ -150,7 +151,7 @@ test("fewer members than expected do not restore through a shared name, in a Sta
 
   assert.equal(decide("empty", view).kind, "restore");
   assert.equal(decide("empty", { ...view, responses: [{ ...peer, url: "http://all:2380" }] }).kind, "wait");
-  assert.equal(decide("empty", { ...view, isPod: true }).kind, "wait");
+  assert.equal(decide("empty", { ...view, settings: { ...settings, isPod: true } }).kind, "wait");
   assert.equal(decide("empty", { ...view, responses: [] }).kind, "wait");
 });
 
@@ -170,4 +171,35 @@ test("an empty cluster needs every member that reports on its backup to have fou
   assert.equal(kindWith({ kind: "empty", error: undefined }), "bootstrap");
   assert.equal(kindWith(undefined), "bootstrap");
   assert.deepEqual(creatorsAmong({ a: [1, "ab", "empty"], b: [0, "ab"] }), []);
+});
+
+function reasonOf(view: Partial<StartView>): string {
+  const decision = decide("empty", { ...alone, responses: [response("b"), response("c")], ...view });
+  return "reason" in decision ? decision.reason : "";
+}
+
+test("the advice for a damaged backup has every flag that an empty directory needs, or a pod's chart values", () => {
+  const detail = "a split. For the last point that is not in doubt, pass --timeline 1/2-3 --to-index 7. No later one";
+  const backup = { kind: "damaged", detail } as const;
+  const commandWith = (more: object) =>
+    reasonOf({ backup, settings: { ...settings, ...more } })
+      .split(": ")
+      .at(-1);
+
+  assert.equal(
+    commandWith({ walDir: "/my wal", keyFile: "/key" }),
+    "etcdutl recover --data-dir /data --keep backup --wal-dir '/my wal' --name a --initial-advertise-peer-urls " +
+      "http://a:2380 --backup-url file:///backup --backup-key-file /key --timeline 1/2-3 --to-index 7",
+  );
+  assert.equal(
+    commandWith({ isPod: true }),
+    "--reuse-values --set-string restore.url=file:///backup --set 'restore.extraArgs={--timeline=1/2-3,--to-index=7}'",
+  );
+});
+
+test("a wait for an absent member names it, and proposes a shorter --join only if a backup replaces its data", () => {
+  const responses = [response("b"), { url: "http://c:2380", error: "refused", hasResponded: false }];
+
+  assert.equal(reasonOf({ responses }), "http://c:2380 cannot be asked: refused. Start each missing member");
+  assert.match(reasonOf({ responses, backup: { kind: "unread" } }), /--join http:\/\/a:2380,http:\/\/b:2380$/);
 });

@@ -22,7 +22,8 @@ import {
   type StatusResponse,
 } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf } from "../peers/survey.ts";
-import { backupWaits, peerWaits, stopBeforeRecover } from "./wait-causes.ts";
+import { type BackupReader, backupWaits } from "./backup-waits.ts";
+import { peerWaits } from "./wait-causes.ts";
 
 /** The next step of a member without data. */
 export type StartDecision =
@@ -40,8 +41,8 @@ export interface StartView {
   readonly self: Participant;
   /** The value of `--bootstrap-expect`; 0 means that this member only joins. */
   readonly bootstrapExpect: number;
-  /** Whether a StatefulSet sets `bootstrapExpect`, which then is never outdated. */
-  readonly isPod?: boolean;
+  /** The settings that advice needs. A pod's `bootstrapExpect` follows its StatefulSet, and is never outdated. */
+  readonly settings: Omit<BackupReader, "name" | "peerUrls">;
   /** Whether the data directory holds the data of a removed member. */
   readonly hasOldData: boolean;
   readonly responses: readonly StatusResponse[];
@@ -81,7 +82,7 @@ export function checkCluster({ self, responses }: StartView): StartDecision | un
   const leader = responses.find(isLeader);
   if (leader !== undefined) return { kind: "join", leaderUrl: directUrlOf(leader) };
   const failures = responses.flatMap(({ url, error }) => (error === undefined ? [] : `${url}: ${error}`));
-  return wait([peerWaits.noLeader(first.clusterId), ...failures].join("; "));
+  return wait(peerWaits.noLeader(first.clusterId, failures));
 }
 
 /** Returns a URL of the responder itself: a load balancer or a shared name may lead to another member next time. */
@@ -92,12 +93,9 @@ function directUrlOf({ url, status }: StatusResponse): string {
 
 /** Waits until all listed peers are empty and agree. Only the member with the lowest name then goes on. */
 export function checkAgreement(view: StartView): StartDecision | undefined {
-  const { self, bootstrapExpect, hasOldData, responses, callers } = view;
-  const obstacles = responses.flatMap(({ url, status, error }) => {
-    if (status?.state === "empty" && status.self !== undefined) return [];
-    return status === undefined ? peerWaits.unreachable(url, error) : peerWaits.hasData(url);
-  });
-  if (obstacles.length > 0) return wait(obstacles.join("; "));
+  const { self, bootstrapExpect, hasOldData, callers } = view;
+  const obstacle = obstacleIn(view);
+  if (obstacle !== undefined) return wait(obstacle);
   if (bootstrapExpect === 0 && !mayBeFewer(view)) return wait(peerWaits.onlyJoins);
   if (hasOldData) return wait(peerWaits.wasRemoved);
 
@@ -129,6 +127,24 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
   return first && awaitFirst(first, emptyIds);
 }
 
+/** Returns which listed peers are not known to be empty, and what to do; undefined if all are. */
+function obstacleIn({ self, responses, backup, settings }: StartView): string | undefined {
+  const withData = responses.flatMap(({ url, status }) => {
+    const isEmpty = status?.state === "empty" && status.self !== undefined;
+    return status === undefined || isEmpty ? [] : peerWaits.hasData(url, status.waiting?.command);
+  });
+  const missing = responses.filter(({ status }) => status === undefined);
+  const obstacles = [...missing.map(({ url, error }) => peerWaits.unreachable(url, error)), ...withData];
+  if (obstacles.length === 0) return undefined;
+  if (withData.length > 0 || missing.some(({ hasResponded }) => hasResponded)) return obstacles.join("; ");
+
+  // Without a backup, a shorter list would replace the missing members' data with an empty cluster.
+  const others = responses.flatMap(({ status }) => status?.self?.peerUrls.slice(0, 1) ?? []);
+  const urls = [...new Set([...self.peerUrls.slice(0, 1), ...others])].sort(compareText);
+  const shorter = backup === undefined || settings.isPod || urls.length < 2 ? [] : [peerWaits.dropMissing(urls)];
+  return [obstacles.join("; "), peerWaits.startMissing, ...shorter].join(". ");
+}
+
 /** Waits for the member with the lowest name, and passes on what that one waits for. */
 function awaitFirst({ self, waiting, progress }: PeerStatus, emptyIds: readonly string[]): StartDecision {
   const { name } = self!;
@@ -151,28 +167,33 @@ export function checkBackup(view: StartView): StartDecision | undefined {
 
   const emptyIds = members.map(({ id }) => id);
   if (backup.kind === "undecided") return { kind: "awaitBackup", reason: backup.detail, emptyIds };
-  const reason = backupWaits[backup.kind](backup.detail);
-  if (backup.kind === "watched") return { kind: "awaitRestore", reason, emptyIds };
-  return { kind: "awaitBackup", reason: `${reason}. ${stopBeforeRecover}`, emptyIds };
+  const reason = backupWaits[backup.kind](backup.detail, { ...view.settings, ...view.self });
+  return { kind: backup.kind === "watched" ? "awaitRestore" : "awaitBackup", reason, emptyIds };
 }
 
 /** Allows a cluster without data only with all expected members, and if each that reads a backup finds it empty. */
 export function checkEmptiness(view: StartView): StartDecision | undefined {
-  const { self, bootstrapExpect } = view;
+  const { self, bootstrapExpect, settings } = view;
   const { members } = decidingMembersIn(view);
   const emptyIds = members.map(({ id }) => id);
 
   if (view.backup !== undefined) {
     const seeing = peersIn(view).find(({ backup }) => backup?.kind === "used");
-    if (seeing !== undefined)
-      return { kind: "awaitBackup", reason: backupWaits.differs(self.name, seeing.self!.name), emptyIds };
+    if (seeing !== undefined) {
+      const reason = backupWaits.differs(seeing.self!.name, { ...settings, ...self });
+      return { kind: "awaitBackup", reason, emptyIds };
+    }
 
     const doubting = peersIn(view).find(({ backup }) => backup !== undefined && backup.kind !== "empty");
     if (doubting !== undefined) {
       const { name } = doubting.self!;
       const error = doubting.backup!.error;
       if (error === undefined) return { kind: "wait", reason: peerWaits.reading(name), emptyIds };
-      return { kind: "awaitBackup", reason: backupWaits.unreachableAt(name, error), emptyIds };
+      return {
+        kind: "awaitBackup",
+        reason: backupWaits.unreachable(error, { ...settings, ...doubting.self! }),
+        emptyIds,
+      };
     }
   }
 
@@ -242,8 +263,8 @@ function hasSource({ restores, follows }: PeerStatus): boolean {
  * own URL, because a load balancer or a shared name may show different members a different part of the cluster. A list
  * without any peer does not overrule a flag that expects some.
  */
-function mayBeFewer({ backup, isPod, bootstrapExpect, responses }: StartView): boolean {
-  if (backup === undefined || isPod === true || (responses.length === 0 && bootstrapExpect > 1)) return false;
+function mayBeFewer({ backup, settings, bootstrapExpect, responses }: StartView): boolean {
+  if (backup === undefined || settings.isPod || (responses.length === 0 && bootstrapExpect > 1)) return false;
   return responses.every(({ url, status }) => status!.self!.peerUrls.includes(url));
 }
 

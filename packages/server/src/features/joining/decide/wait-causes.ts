@@ -1,8 +1,10 @@
 /**
  * The one table of the causes for which a server waits, and the `WaitRecord`s of those that this folder detects.
- * `decide.ts`, `doctor` and the table in docs/recovery-reference.md all follow it.
+ * `decide.ts`, `doctor` and the table in docs/recovery-reference.md all follow it. The reasons of the code `backup` are
+ * in `backup-waits.ts`.
  */
 import type { LogMismatchError } from "@etcd-ts/raft";
+import { shellWord } from "../../../lib/shell-word.ts";
 import type { RemovalCause } from "../../../state/membership/index.ts";
 
 /** How one cause of a wait is handled. */
@@ -111,7 +113,8 @@ export const waitCauses = {
   },
   backup: {
     summary:
-      "All members are empty and are to restore a backup, but that is unreachable, ambiguous, damaged or in use.",
+      "All members are empty and are to restore a backup, but that is unreachable, damaged or in use, " +
+      "looks empty to only some of them, or leaves a choice between timelines.",
     endsBy: "backup",
     mayHaveOwnWrites: false,
     keptBy: "never",
@@ -133,22 +136,30 @@ export const peerWaits = {
 
   // A listed peer is a member of a cluster. Its leader may also put the join off, with a reason of its own.
   severalClusters: (ids: readonly string[]): string =>
-    `the listed peers belong to different clusters: ${ids.join(", ")}`,
-  noLeader: (clusterId: string): string => `cluster ${clusterId} has no reachable leader`,
+    `the listed peers belong to different clusters: ${ids.join(", ")}; restart with only one's members in --join`,
+  noLeader: (clusterId: string, failures: readonly string[]): string =>
+    `${[`cluster ${clusterId} has no reachable leader`, ...failures].join("; ")}. Start its other members. ` +
+    "If they are gone for good, etcdctl doctor prints the commands of a recovery",
   joinFailed: (url: string, error: string): string => `the request to ${url} failed: ${error}`,
 
   // A cluster may exist, so no new one is bootstrapped.
   unreachable: (url: string, error: string | undefined): string => `${url} cannot be asked: ${error}`,
-  hasData: (url: string): string => `${url} has data`,
+  hasData: (url: string, command = ""): string =>
+    `${url} has data${command && ` and is a waiting member: on its host, run ${command}`}`,
+  startMissing: "Start each missing member",
+  dropMissing: (urls: readonly string[]): string =>
+    `If it is gone for good, restart the others with --join ${shellWord(urls.join(","))}`,
   onlyJoins:
     "no listed peer is a member of a cluster, and --bootstrap-expect is not set: start the cluster's other members; " +
     "for a new cluster, restart all members with --bootstrap-expect set to their number",
-  wasRemoved: "no listed peer is a member of a cluster, and this member has the data of a removed one",
+  wasRemoved:
+    "no listed peer is a member of a cluster, and this member has the data of a removed one: start the cluster's " +
+    "other members; for a new cluster, move the folders removed-* out of its data directory, and restart it",
   listening: "listening for calls from an existing cluster",
 
   // The empty members do not agree yet.
   otherToken: (names: readonly string[]): string =>
-    `the listed peers differ in --initial-cluster-token: ${names.join(", ")}`,
+    `the listed peers differ in --initial-cluster-token: ${names.join(", ")}; restart them with the same value`,
   tooFew: (expected: number, found: number): string =>
     `--bootstrap-expect is ${expected}, but --join leads to only ${found}, counting this member: ` +
     "restart all members with each one's peer URL in --join, and with --bootstrap-expect set to their number",
@@ -166,26 +177,6 @@ export const peerWaits = {
   reading: (name: string): string => `${name} is still reading the backup`,
   notFirst: (name: string): string => `${name} will bootstrap the cluster`,
 } as const;
-
-/** The reasons for which empty members neither restore their backup nor bootstrap, by the state of that backup. */
-export const backupWaits = {
-  watched: (timeline: string): string =>
-    `checking that no cluster still writes timeline ${timeline} of the backup, which normally takes 15 to 90 s`,
-  written: (timeline: string): string =>
-    `another cluster still writes timeline ${timeline} of the backup: give this one another --backup-url; ` +
-    "to replace that cluster, stop it, and restart these members or wait 10 minutes",
-  unreachable: (error: string): string => `the backup may have this cluster's data, but cannot be read: ${error}`,
-  unreachableAt: (name: string, error: string): string =>
-    `the backup may have this cluster's data, but ${name} cannot read it: ${error}. ` +
-    `Repair the access of ${name} to its --backup-url; the members then go on by themselves`,
-  differs: (blind: string, seeing: string): string =>
-    `the backup is empty for ${blind}, but has data for ${seeing}. Mount the backup's share on ${blind}, ` +
-    "or restart the members with the same --backup-url; they then go on by themselves",
-  damaged: (error: string): string => `the backup cannot be restored: ${error}`,
-} as const;
-
-/** Follows each of the `backupWaits` that needs an operator. An empty member keeps the lock of its data directory. */
-export const stopBeforeRecover = "To restore with etcdutl recover instead, stop this member first";
 
 /** The stable name of a cause of a wait. */
 export type WaitCode = keyof typeof waitCauses;

@@ -9,7 +9,7 @@ import { waitMs } from "../../../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
 import { formatId } from "../../../state/membership/index.ts";
 import { decide } from "../decide/decide.ts";
-import { initialIdsIn, type StartDecision } from "../decide/empty-rules.ts";
+import { initialIdsIn, type StartDecision, type StartView } from "../decide/empty-rules.ts";
 import { peerWaits, type WaitCode } from "../decide/wait-causes.ts";
 import { type JoinConfig, type JoinIntent, readIntent, writeIntent } from "../files/join-intent.ts";
 import { hasOldData } from "../files/old-data.ts";
@@ -36,6 +36,7 @@ import type { Waiting } from "./waiting.ts";
 interface FirstStartParts {
   readonly options: MemberOptions & { readonly initialData?: InitialData | undefined };
   readonly join: JoinConfig;
+  readonly settings: StartView["settings"];
   readonly auth: PeerAuth;
   readonly callers: Callers;
   readonly waiting: Waiting;
@@ -53,6 +54,7 @@ export class FirstStart {
   readonly #ports: MemberPorts;
   readonly #options: MemberOptions;
   readonly #join: JoinConfig;
+  readonly #settings: StartView["settings"];
   readonly #auth: PeerAuth;
   readonly #callers: Callers;
   readonly #waiting: Waiting;
@@ -62,15 +64,16 @@ export class FirstStart {
   #hasCluster = false;
   #loggedReason = "";
 
-  constructor(ports: MemberPorts, settings: FirstStartParts) {
+  constructor(ports: MemberPorts, parts: FirstStartParts) {
     this.#ports = ports;
     this.#startedMs = ports.clock.nowMs();
-    this.#options = settings.options;
-    this.#join = settings.join;
-    this.#auth = settings.auth;
-    this.#callers = settings.callers;
-    this.#waiting = settings.waiting;
-    this.#restore = settings.options.initialData && new InitialRestore(ports.clock, settings.options.initialData);
+    this.#options = parts.options;
+    this.#join = parts.join;
+    this.#settings = parts.settings;
+    this.#auth = parts.auth;
+    this.#callers = parts.callers;
+    this.#waiting = parts.waiting;
+    this.#restore = parts.options.initialData && new InitialRestore(ports.clock, parts.options.initialData);
   }
 
   /**
@@ -136,7 +139,7 @@ export class FirstStart {
       callers,
       clusterName: clusterNameOf(this.#options),
       bootstrapExpect,
-      isPod: this.#join.replicas !== undefined,
+      settings: this.#settings,
       hasOldData: this.status!.state === "removed",
       responses,
       backup: this.#restore?.takeState(),
