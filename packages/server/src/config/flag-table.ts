@@ -323,7 +323,7 @@ const clustering = {
       "switch",
       "false",
       "If all members in --join are empty, restore --backup-url. Bootstrap only if that is empty too, " +
-        "and wait while it is unreachable, ambiguous, damaged or in use.",
+        "and wait while it is unreachable, damaged, in use or needs a choice.",
     ),
     row(
       "join-token-file",
