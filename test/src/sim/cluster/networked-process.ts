@@ -13,7 +13,7 @@ import {
 import { dataDir } from "../host/config-of.ts";
 import { ProcessClock } from "../host/process-clock.ts";
 import type { ProcessMutation } from "../host/process-mutation.ts";
-import { type Launch, ServerProcess } from "../host/server-process.ts";
+import { type Connections, type Launch, ServerProcess } from "../host/server-process.ts";
 import type { Volume } from "../host/volume.ts";
 import type { Cluster } from "./cluster.ts";
 import { connectorOf, type LinkNetwork } from "./link-network.ts";
@@ -28,7 +28,9 @@ export interface Infrastructure extends Cluster {
 }
 
 /** The machine of a process, its configuration and its owner's callbacks. */
-export interface NetworkedLaunch extends Pick<Launch, "config" | "log" | "onError" | "onExit"> {
+export interface NetworkedLaunch
+  extends Pick<Launch, "config" | "log" | "onError" | "onExit">,
+    Pick<Connections, "runProgram"> {
   readonly host: string;
   readonly volume: Volume;
   readonly mutation: ProcessMutation | undefined;
@@ -39,8 +41,10 @@ const lockTimeoutMs = 5_000;
 /** Starts a process that obeys the file `recover-quorum`, as a pod does. Its address is released when it ends. */
 export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLaunch): ServerProcess {
   const { network, random, storage } = world;
-  const { config, host, volume, log, mutation } = launch;
+  const { config, host, volume, log, mutation, runProgram } = launch;
   const clock = new ProcessClock(world.clock, { onKilled: () => network.leave(host) });
+  const openArchive: NonNullable<Connections["openArchive"]> = async (access) =>
+    storage.openArchive({ host, clock }, access);
   const ports = {
     clock,
     random,
@@ -48,7 +52,7 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
     metrics: unreadMetrics,
     disk: volume.disk,
     openBackend: (path: string) => (clock.dead ? new MemoryBackend() : volume.openBackend(path)),
-    openArchive: async () => storage.openArchive({ host, clock }),
+    openArchive: (url: string, access?: { readonly keyFile?: string | undefined }) => openArchive({ ...access, url }),
     witness: { open: async () => storage.openWitness({ host, clock }) },
   };
 
@@ -65,7 +69,7 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
     connect: () => {
       const connector = connectorOf({ network, clock, from: host });
       const peers = new PeerServer({ ...ports, config }, connector, [listenerOf(network, { host, clock, log })]);
-      return { peers, openArchive: ports.openArchive };
+      return { peers, openArchive, ...(runProgram && { runProgram }) };
     },
     adaptPorts: (real) => {
       const simulated = {

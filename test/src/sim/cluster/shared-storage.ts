@@ -16,6 +16,12 @@ interface Client {
   readonly clock: Clock;
 }
 
+/** The URL of an archive, and the paths of a client's keys. A path also serves as the ID of its key. */
+interface ArchiveAccess {
+  readonly url: string;
+  readonly keyFile?: string | undefined;
+}
+
 /**
  * The objects of the witness and the backup archive, and the outages, delays and wrong mounts that affect access to
  * them.
@@ -28,6 +34,9 @@ export class SharedStorage {
   readonly unmounted = new Map<string, Map<string, Uint8Array>>();
   /** The duration of a request to the witness. */
   witnessLatencyMs = usualLatencyMs;
+  /** Whether the upload of a snapshot never ends, like that of a large store before the next failure. */
+  stallsSnapshots = false;
+  readonly #archives = new Map([[backupUrl, this.archive]]);
   readonly #network: LinkNetwork;
   readonly #witness = new Map<string, Uint8Array>();
   /** Maps a host to the copy of the witness's folder that it has mounted instead of the real folder. */
@@ -84,15 +93,24 @@ export class SharedStorage {
     return store;
   }
 
-  /** Returns a client of the archive. */
-  openArchive(client: Client): MemoryObjectStore {
-    const store = Object.assign(this.archive.connect(), {
-      url: backupUrl,
-      pinFolder: (name: string) => `/shared/backup/${name}`,
+  /** Returns the archive at a URL, which is empty at first. */
+  archiveAt(url: string): MemoryArchive {
+    if (!this.#archives.has(url)) this.#archives.set(url, new MemoryArchive());
+    return this.#archives.get(url)!;
+  }
+
+  /** Returns a client of an archive. */
+  openArchive(client: Client, { url, keyFile }: ArchiveAccess): MemoryObjectStore {
+    const archive = this.archiveAt(url);
+    const store = Object.assign(archive.connect(), {
+      url,
+      pinFolder: (name: string) => `${new URL(url).pathname}/${name}`,
+      readKeys: () => keyFile?.split(",") ?? [],
     });
-    store.intercept = async (_operation, act) => {
+    store.intercept = async ({ kind, name }, act) => {
+      if (this.stallsSnapshots && kind === "put" && name.includes("/checkpoints/")) await new Promise(() => {});
       await this.#travel(client, usualLatencyMs);
-      Object.assign(store, { objects: this.unmounted.get(client.host) ?? this.archive.objects });
+      Object.assign(store, { objects: this.unmounted.get(client.host) ?? archive.objects });
       return act();
     };
     return store;

@@ -26,8 +26,8 @@ import type { ProcessClock } from "./process-clock.ts";
 type ServerPlace = NonNullable<Parameters<typeof startServer>[0]["place"]>;
 type RunningServer = Extract<Awaited<ReturnType<typeof startServer>>, { member: unknown }>;
 
-/** The peers of a server, and the database or the archive that it may use. */
-export type Connections = Pick<ServerPlace, "peers" | "journal" | "openArchive">;
+/** The peers of a server, and the database or the archives and programs that it may use. */
+export type Connections = Pick<ServerPlace, "peers" | "journal" | "openArchive" | "runProgram">;
 
 /** The configuration and the ports of a process, and the callbacks of its owner. None is called after `end`. */
 export interface Launch extends Pick<MemberPorts, "random" | "openBackend" | "memory"> {

@@ -6,6 +6,7 @@ import { simulateBystanders } from "./bystander/bystander-simulation.ts";
 import { simulateJoining } from "./joining/simulate-joining.ts";
 import { runJournalOperator } from "./journal-operator/journal-operator.ts";
 import { runJournalService } from "./journal-operator/journal-service.ts";
+import { simulateLife } from "./lives/simulate-life.ts";
 import { simulateOperations } from "./operations/simulate-operations.ts";
 import { simulateQuotas } from "./quotas/quota-simulation.ts";
 import { createPlan } from "./schedule/create-plan.ts";
@@ -144,6 +145,13 @@ export const models: Readonly<Record<string, Model>> = {
     faults: "accumulating incidents and operator mistakes",
     checks: "no unreported loss; doctor is right, and its advice repairs the cluster",
     run: ({ seed }, print) => simulateOperations(seed, { print }),
+  },
+  "--lives": {
+    topology: "1 to 3 members with --bootstrap-from-backup, and their replicas, copies and successors",
+    load: "writes, and an operator who follows the manual",
+    faults: "five to ten procedures, one mistake at a time, and then the loss of every disk",
+    checks: "the last uploaded write returns at a new revision; a wait has a choice, and its advice works",
+    run: ({ seed }, print) => simulateLife(seed, { print }),
   },
 };
 

@@ -4,7 +4,7 @@
  */
 
 import type { Logger, Member } from "@etcd-ts/server";
-import type { LogFields } from "@etcd-ts/server/testing";
+import type { LogFields, ServerConfig } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError } from "../../checks/bugs.ts";
 import type { Excuse } from "../../checks/excuses.ts";
 import { type Infrastructure, startNetworkedProcess } from "../../cluster/networked-process.ts";
@@ -23,6 +23,15 @@ export interface MachineSpec {
   readonly host: string;
   /** Returns the flags other than the name, the URLs and the data directory. It is called at each start. */
   flags(): readonly string[];
+  /** Set for a pod of the chart. */
+  readonly pod?: Pod | undefined;
+}
+
+/** The additions of `etcd statefulset` to a server. */
+export interface Pod {
+  /** Returns the settings that have no flag. It is called at each start. */
+  adaptConfig(config: ServerConfig): ServerConfig;
+  runProgram(words: readonly string[]): Promise<void>;
 }
 
 const shutdownMsMax = 10_000;
@@ -42,17 +51,19 @@ export class Machine {
    */
   readonly expectedExits: Excuse[] = [];
   readonly #world: Surroundings;
+  readonly #pod: Pod | undefined;
   #isSupervised = false;
   #hasExited = false;
   #startFlags: readonly string[] = [];
   #restartMs = restartMsMin;
 
-  constructor(world: Surroundings, { name, host, flags }: MachineSpec) {
+  constructor(world: Surroundings, { name, host, flags, pod }: MachineSpec) {
     this.name = name;
     this.host = host;
     this.flags = flags;
     this.volume = new Volume(world.random);
     this.#world = world;
+    this.#pod = pod;
   }
 
   get member(): Member | undefined {
@@ -133,10 +144,14 @@ export class Machine {
       ...this.#startFlags,
     ];
 
+    const config = configOf(argv);
+    const pod = this.#pod;
+
     this.process = startNetworkedProcess(world, {
       host,
       volume,
-      config: configOf(argv),
+      config: pod?.adaptConfig(config) ?? config,
+      ...(pod && { runProgram: pod.runProgram }),
       log: this.#logger(),
       mutation: world.mutation,
       onError: (error) => {

@@ -39,6 +39,11 @@ export function keyOf(write: number): string {
   return `write/${write}/`;
 }
 
+/** Returns the encoded request of the write with this number. */
+export function requestOf(write: number): Uint8Array {
+  return PutRequest.encode(PutRequest.create({ key: text(keyOf(write)), value: Uint8Array.of(write >> 8, write) }));
+}
+
 /** Returns the numbers of the writes that a member's store contains, oldest first. */
 export function historyOf({ store }: Pick<Member, "store">): History {
   const result = store.range(RangeRequest.create({ key: text("write/"), rangeEnd: text("write0") }));
@@ -194,8 +199,7 @@ export class OperationsWorld extends Cluster implements Surroundings {
     if (!process?.isListening || !member?.serving || member.isLearner) return;
 
     const write = this.ledger.nextWrite();
-    const request = PutRequest.create({ key: text(keyOf(write)), value: Uint8Array.of(write >> 8, write) });
-    member.propose("put", PutRequest.encode(request), (error) => {
+    member.propose("put", requestOf(write), (error) => {
       if (error !== undefined || process.clock.dead) return;
       const index = member.appliedIndex + 1;
       this.note(`${name} acknowledges write ${write}`, { index });
@@ -215,11 +219,11 @@ export class OperationsWorld extends Cluster implements Surroundings {
   }
 
   /**
-   * Returns whether the production machines are exactly the voters of one cluster, are all connected, and all have
-   * working disks.
+   * Returns whether the machines, by default production's, are exactly the voters of one cluster, are all connected,
+   * and all have working disks.
    */
-  isWhole(): boolean {
-    const { machines, network } = this;
+  isWhole(machines: readonly Machine[] = this.machines): boolean {
+    const { network } = this;
     const sees = ({ member, host }: Machine, other: Machine) => {
       const entry = other.member && member?.membership.member(other.member.memberId);
       return entry?.isLearner === false && entry.peerUrls[0] === other.peerUrl && network.reaches(host, other.host);
@@ -228,7 +232,7 @@ export class OperationsWorld extends Cluster implements Surroundings {
       process?.isListening && member?.serving && member.membership.members.length === machines.length && !volume.isHung;
 
     return (
-      this.leaders.length === 1 &&
+      machines.filter(({ member }) => member?.isLeader).length === 1 &&
       machines.every((one) => isSettled(one) && machines.every((other) => sees(one, other)))
     );
   }

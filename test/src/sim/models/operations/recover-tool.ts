@@ -62,6 +62,6 @@ export function toolPortsOf(world: Infrastructure, machine: Pick<Machine, "host"
     log: silentLogger,
     openBackend: (path) => volume.openBackend(path),
     witness: { open: async () => storage.openWitness({ host, clock }) },
-    openArchive: async () => storage.openArchive({ host, clock }),
+    openArchive: async (url, access) => storage.openArchive({ host, clock }, { ...access, url }),
   };
 }

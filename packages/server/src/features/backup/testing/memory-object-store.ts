@@ -75,8 +75,12 @@ export class MemoryObjectStore implements ObjectStore {
 
   folders(folder: string): Promise<string[]> {
     return this.#run({ kind: "list", name: folder }, () => {
-      const paths = this.#namesIn(folder).map((name) => name.slice(folder.length).split("/"));
-      return [...new Set(paths.filter((path) => path.length > 1).map(([first]) => first!))].sort();
+      const found = new Set<string>();
+      for (const name of this.objects.keys()) {
+        const end = name.indexOf("/", folder.length);
+        if (end >= 0 && name.startsWith(folder)) found.add(name.slice(folder.length, end));
+      }
+      return [...found].sort();
     });
   }
 
