@@ -188,12 +188,16 @@ export function setDefaultAdvice(own: TimelineOverview): string {
 }
 
 /** Returns the sentences on what is given up with `other`, if `one` becomes the default. */
-function describeOtherWrites({ parent }: TimelineOverview, { timeline, end }: TimelineOverview): string {
-  const isAhead = parent?.timeline === timeline.path && end.revision > parent.revision;
+function describeOtherWrites({ parent, heartbeat }: TimelineOverview, { timeline, end }: TimelineOverview): string {
+  const isParent = parent?.timeline === timeline.path;
+  if (isParent && heartbeat?.header.reason === "restore" && end.index <= parent.index) return "";
+
+  const isAhead = isParent && end.revision > parent.revision;
   const writes = isAhead ? "has later writes, which this cluster lacks" : "may have later writes than this cluster";
   return (
     `Timeline ${timeline.path} ${writes}, up to ${describePoint(end)}. ` +
-    `To keep those instead, restore them with etcdutl recover --keep backup --timeline ${timeline.path}. `
+    "To keep those instead, stop this cluster, and restore them on one member with " +
+    `etcdutl recover --data-dir DIR --keep backup --timeline ${timeline.path}. `
   );
 }
 

@@ -48,7 +48,10 @@ export function describeLaterWrites(one: TimelineOverview): string {
 function listChoices(choices: readonly TimelineOverview[]): string {
   const latestFirst = choices.toSorted((a, b) => b.completeAtMs - a.completeAtMs).slice(0, listedMax);
   const lines = latestFirst.map((one) => `To keep the writes ${describeEnd(one)}, run "${setDefaultCommand(one)}"`);
-  return `Stop any other cluster that uses the backup, and choose production's timeline. ${lines.join(". ")}`;
+  return (
+    "Stop any other cluster that uses the backup, and choose production's timeline. " +
+    `The one that ran last comes first, whatever its revision. ${lines.join(". ")}`
+  );
 }
 
 function describeEnd({ end, heartbeat }: TimelineOverview): string {
