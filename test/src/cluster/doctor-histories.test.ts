@@ -81,8 +81,8 @@ test("pasting all of doctor's lines saves the history of each waiting member, an
 
 test("doctor's alternative keeps the history of the waiting members", async (t) => {
   const { directory, recovered, waiting, endpoint, report } = await waitingMajority(t);
-  assert.deepEqual(report.match(/^history [^:]*/gm), ["history on m1, m2", "history on m0"]);
-  assert.match(report, /# Or instead, which can lose every write that the members with this history lack:/);
+  assert.deepEqual(report.match(/^timeline [^:]*/gm), ["timeline on m1, m2", "timeline on m0"]);
+  assert.match(report, /# Or instead, which can lose every write that the members on this timeline lack:/);
 
   await recovered.stop();
   await paste(report.match(/(?<=^ {4}# )etcdutl .*/gm)!, directory);

@@ -116,7 +116,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   for (const node of [first, second])
     assert.match(
       await etcdutl.output("rejoin --data-dir", node.dataDir, "--keep-data"),
-      /needs a majority.* the same history/,
+      /needs a majority.* the same timeline/,
     );
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));

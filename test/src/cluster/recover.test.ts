@@ -106,7 +106,7 @@ test("doctor prints the one command that replaces a cluster which began empty wi
   const flags = await eventually("doctor advises it", async () => advice.exec((await ctl.run("doctor")).stdout)?.[1]);
   await member.process!.stop();
   const listing = await recover(member);
-  assert.match(listing, /in the backup: revision 1,.*in the backup: revision 2,.*HAS ANOTHER HISTORY/s);
+  assert.match(listing, /in the backup: revision 1,.*in the backup: revision 2,.*HAS ANOTHER TIMELINE/s);
   assert.ok(listing.includes(`${member.dataDir} ${flags}\n`), listing);
 
   await recover(member, ...flags.split(" "));

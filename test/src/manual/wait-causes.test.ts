@@ -6,7 +6,7 @@ import { readText } from "../tidy/index.ts";
 
 const endings = {
   comparison: "once it has compared its data with all voters",
-  otherHistoryGone: "once the other history's members are empty",
+  otherHistoryGone: "once the other timeline's members are empty",
   flags: "once you restart it with corrected flags",
   backup: "once the backup can be restored",
   nothing: "never",

@@ -22,9 +22,9 @@ const restoreFlags: readonly Flag[] = [
 export const recoverCommand: Command<UtlSession> = {
   use: "recover --data-dir {dir} | --config-file {file} [--keep this|cluster|backup | --as-copy]",
   short: "Shows which data a stopped or waiting member can go on with, and carries out your choice",
-  long: `Without a choice, it lists the histories and what each choice loses, and changes nothing. No choice deletes a file.
+  long: `Without a choice, it lists the timelines and what each choice loses, and changes nothing. No choice deletes a file.
 
-  --keep this     Go on with this member's data. Unless a majority has the same history, it becomes the only member.
+  --keep this     Go on with this member's data. Unless a majority is on the same timeline, it becomes the only member.
   --keep cluster  Set this member's data aside, and join as a new member. The others must have a leader.
   --keep backup   Set this member's data aside, and restore the continuous backup or --snapshot. It becomes the only member.
   --as-copy       Make a copy of a data directory a separate cluster, at other URLs, and leave the original alone.

@@ -24,7 +24,7 @@ export const rejoinCommand: Command<UtlSession> = {
     if (keepsData)
       return shell.out(
         "The member starts on this data. Start it if it is stopped, and keep every rival copy stopped.\n" +
-          "A cluster needs a majority: repeat the command for the members that wait with the same history, " +
+          "A cluster needs a majority: repeat the command for the members that wait on the same timeline, " +
           "and for no others.\n" +
           "If a witness was the cause, that majority then records the decision there, " +
           "which stops the cluster with the other history.\n" +

@@ -82,7 +82,7 @@ A majority of the members must be running.`,
   async run(session) {
     await forgetAtUpgradedMember(session, session.args[0]!);
     const text =
-      "Old witness forgotten. Keep all members with another history stopped: " +
+      "Old witness forgotten. Keep all members on another timeline stopped: " +
       "they could now serve beside this cluster.\n";
     session.show({ simple: () => [text], json: () => "{}" });
   },

@@ -18,7 +18,7 @@ export function diagnosisLines(diagnosis: Diagnosis): string[] {
 
   const lines = [
     `${status.toUpperCase()}: ${summary}`,
-    ...histories.map((one) => `history ${describeHistory(one)}`),
+    ...histories.map((one) => `timeline ${describeHistory(one)}`),
     ...findingLines(findings),
   ];
   if (remarks.length > 0) lines.push("", ...remarks);

@@ -370,7 +370,7 @@ test("if several endpoints all wait for an operator, the advice is to recover on
   const results = ["a:2379", "b:2379"].map((endpoint) => ({ endpoint, error: "connection refused", waiting }));
 
   const { summary, findings } = diagnoseEndpoints(results);
-  assert.match(summary, /recover --keep this on the member whose history you keep/);
+  assert.match(summary, /recover --keep this on the member whose timeline you keep/);
   assert.deepEqual(
     findings.map(({ commands }) => commands),
     [[], []],

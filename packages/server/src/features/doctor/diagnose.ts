@@ -113,7 +113,7 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
   if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
     const summary =
       "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +
-      "If there is none, run etcdutl recover --keep this on the member whose history you keep, and then doctor again.";
+      "If there is none, run etcdutl recover --keep this on the member whose timeline you keep, and then doctor again.";
     const findings = faults.map((fault) => {
       const steps = fault.steps.filter(({ action }) => action.kind === "exportData");
       return findingOf({ ...fault, steps, alternatives: [] }, destination);

@@ -15,7 +15,7 @@ import { historiesIn, rejoinSteps } from "./waiting-advice.ts";
 const critical = { check: "quorum", severity: "critical", stopsWrites: true } as const;
 const fencedRisk =
   "A quorum recovery has fenced the witness, so a recovered cluster may have writes that this one lacks. " +
-  "Choose between the two histories (docs/disaster-recovery.md)";
+  "Choose between the two timelines (docs/disaster-recovery.md)";
 const restoreLoss = "any write that the members have and the backup lacks";
 const pausedText = etcdError("writesPaused").text;
 

@@ -218,7 +218,7 @@ function defaultSteps(member: Reporting, error: string): Step[] {
   if (!advisesDefault(error) || !backup?.timeline) return [];
 
   const words = ["etcdutl", "snapshot", "set-default", backupUrl || backup.url, "--timeline", backup.timeline];
-  const loses = "the other histories in the backup, once it is pruned";
+  const loses = "the other timelines in the backup, once it is pruned";
   const action = { kind: "reported", line: words.map(shellWord).join(" "), loses } as const;
   return [{ action, host: nameOf(member), condition: "this cluster is production" }];
 }

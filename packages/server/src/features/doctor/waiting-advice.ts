@@ -39,7 +39,7 @@ export function waitingAdvice(
       return action === undefined ? [] : [{ action, host, ...(condition && { condition }) }];
     });
   const chosen = choices.find(({ isSuggested }) => isSuggested);
-  const condition = joined([chosen?.loses && "you keep the history of the other members", chosen?.condition]);
+  const condition = joined([chosen?.loses && "you keep the timeline of the other members", chosen?.condition]);
   return { steps: [...saving, condition === "" ? suggested : { ...suggested, condition }], alternatives };
 }
 

@@ -3,6 +3,7 @@ import { within } from "../../lib/wait.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";
 import { type ArchivePoint, findTimelines, historyBefore, newestHeartbeat, Timeline } from "../backup/archive/index.ts";
 import { highestRevisionIn } from "./recovery-record.ts";
+import { findSuccessor, type Predecessor, type Successor } from "./successor.ts";
 import type { Survivor } from "./survivor.ts";
 
 const timeoutMs = 10_000;
@@ -13,6 +14,7 @@ export interface BackupEnd extends ArchivePoint {
   readonly laterTimeline?: string | undefined;
   /** The end of the history that the backup already had when this member's cluster began empty, if there is one. */
   readonly otherHistory?: (ArchivePoint & { readonly timeline: string }) | undefined;
+  readonly successor?: Successor | undefined;
   /** The time of the newest point on the other timelines of the same cluster ID; 0 if there are none. */
   readonly othersEndMs: number;
   /** The highest revision on any timeline. Clients may have seen it. */
@@ -38,7 +40,7 @@ export async function consultBackup(
   if (store === undefined) return timeline === undefined ? undefined : new Error("--backup-url is not set");
   if (timeline === undefined) return new Error("this member's store names no timeline");
 
-  const end = findEnd(store, timeline).catch((error: Error) => error);
+  const end = findEnd(store, { ...survivor, timeline }).catch((error: Error) => error);
   return (
     (await within(clock, timeoutMs, end)) ?? new Error(`${store.url} did not respond within ${timeoutMs / 1_000} s`)
   );
@@ -51,7 +53,13 @@ export async function readLastUpload(store: ObjectStore, path: string): Promise<
   return end && { index: end.index, address: heartbeat?.address, uploader: heartbeat?.uploader };
 }
 
-async function findEnd(store: ObjectStore, path: string): Promise<BackupEnd> {
+/** Returns whether the backup has writes that a log with this last index lacks, on its own timeline or a successor. */
+export function isBackupAhead(backup: Pick<BackupEnd, "index" | "successor"> | undefined, index: number): boolean {
+  return backup !== undefined && (backup.index > index || backup.successor?.differs === true);
+}
+
+async function findEnd(store: ObjectStore, predecessor: Predecessor): Promise<BackupEnd> {
+  const path = predecessor.timeline;
   const point = await new Timeline(store, path).end();
   if (point === undefined) throw new Error(`${store.url} has nothing of timeline ${path}`);
 
@@ -70,6 +78,7 @@ async function findEnd(store: ObjectStore, path: string): Promise<BackupEnd> {
     ...point,
     laterTimeline: later?.timeline.path,
     otherHistory,
+    successor: await findSuccessor(predecessor, all),
     othersEndMs,
     highestRevision: highestRevisionIn(all),
   };

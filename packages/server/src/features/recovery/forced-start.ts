@@ -13,6 +13,8 @@ export interface ForcedStartPorts extends RecoveryPorts {
         readonly url?: string;
         readonly uploader?: string | undefined;
         readonly keyFile?: string | undefined;
+        /** Whether the member runs with `--bootstrap-from-backup`. */
+        readonly bootstraps?: boolean | undefined;
       }
     | undefined;
 }

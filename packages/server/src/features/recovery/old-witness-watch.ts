@@ -77,7 +77,7 @@ export class OldWitnessWatch {
     const forget = `etcdctl witness forget ${folderOf(id)}`;
     const advice =
       `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable and writable. ` +
-      "If it is lost for good, make sure that no member with another history can start, and";
+      "If it is lost for good, make sure that no member on another timeline can start, and";
     if (this.#mayBeForgotten)
       return { message: `${advice} forget it`, command: forget, loses: lossOfForgetting, isCritical: false };
 
@@ -154,7 +154,7 @@ export class OldWitnessWatch {
 
   /** The consequence of a failed check, for the operator. */
   get #risk(): string {
-    if (this.#hasClaim) return "cannot read the old witness, so it would not notice that another history was chosen";
+    if (this.#hasClaim) return "cannot read the old witness, so it would not notice that another timeline was chosen";
     if ("owner" in this.#state) return "cannot fence the old witness, so old members may be serving too";
     return "cannot overrule the fence in the old witness, so the recovered cluster may be serving too";
   }
@@ -244,7 +244,7 @@ export class OldWitnessWatch {
     if (this.#hasClaim && !member.lifetime.isOver)
       recordAction(member, {
         action,
-        reason: `${folderOf(witness.id)} would let a cluster with another history serve`,
+        reason: `${folderOf(witness.id)} would let a cluster on another timeline serve`,
       });
     return followUpMs;
   }

@@ -13,7 +13,7 @@ import type { OldWitnesses } from "./old-witnesses.ts";
 
 const retryMs = 1_000;
 const reason =
-  "a cluster with another history may be serving, " +
+  "a cluster on another timeline may be serving, " +
   `until the old witness has shown for ${signOfLifeMs / 1000} s that it was given up`;
 
 /** The sources from which a member learns of takeovers and their progress. */

@@ -1,7 +1,5 @@
-/** The events of a life in which production's members start without their data. */
-import { Volume } from "../../host/volume.ts";
-import { bringUp, requireWhole, waitsIn } from "./advice.ts";
-import { correctDefault, drain } from "./backup-checks.ts";
+/** The events of a life in which production loses every disk. */
+import { bringUp } from "./advice.ts";
 import { pruneKeeping } from "./backup-procedures.ts";
 import type { LifeWorld } from "./life-world.ts";
 
@@ -40,30 +38,4 @@ export async function loseTwice(world: LifeWorld): Promise<void> {
   );
   storage.stallsSnapshots = false;
   await loseAllDisks(world);
-}
-
-/** Boots all machines once on empty root disks. Before a client has used them, the operator mounts the volumes. */
-export async function bootWithoutVolume(world: LifeWorld): Promise<void> {
-  if (world.mistake !== undefined) await correctDefault(world);
-
-  const { production } = world;
-  const { machines } = production;
-  await drain(world);
-  const expected = world.expectation();
-  const volumes = machines.map(({ volume }) => volume);
-  await production.shutDown();
-
-  for (const machine of machines) machine.volume = new Volume(world.random);
-  production.start();
-  await world.require(
-    () => world.isWhole(machines) || waitsIn(production).length > 0,
-    () => "the empty members neither serve nor wait",
-  );
-  await world.pass(world.pick([1_000, 3_000]));
-  await production.shutDown();
-
-  for (const [at, machine] of machines.entries()) machine.replaceVolume(volumes[at]);
-  await requireWhole(world, production);
-  world.handOver(production, expected);
-  world.mistake = "a boot without the volume";
 }

@@ -10,7 +10,8 @@ import { awaitUpload, backupProblem, requireHealthyBackup } from "./backup-check
 import { changeKey, practise, prune, restoreToTime } from "./backup-procedures.ts";
 import { move, moveAndForget, promoteReplica, replaceMachine } from "./cluster-procedures.ts";
 import { type Beginning, LifeWorld } from "./life-world.ts";
-import { bootWithoutVolume, loseAllDisks, loseTwice } from "./losses.ts";
+import { loseAllDisks, loseTwice } from "./losses.ts";
+import { bootWithoutVolume, writeWithoutVolume } from "./missing-volumes.ts";
 
 const procedures = {
   replaceMachine,
@@ -22,6 +23,7 @@ const procedures = {
   changeKey,
   prune,
   bootWithoutVolume,
+  writeWithoutVolume,
   loseTwice,
 } satisfies Record<string, (world: LifeWorld) => Promise<void>>;
 

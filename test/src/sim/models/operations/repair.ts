@@ -62,7 +62,7 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
 
   for (const machine of machines) extendJoinList(world, machine);
 
-  if (findings.includes("the member whose history you keep")) {
+  if (findings.includes("the member whose timeline you keep")) {
     excuses.count("manual choice between two sides");
     return void (await takeFirstChoice(world, world.pick(machines)));
   }

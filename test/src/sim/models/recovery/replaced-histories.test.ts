@@ -80,7 +80,7 @@ test("an empty member waits beside two histories, until one is the default", asy
   await site.put(leader, "other");
   await site.pass(5_000);
   wipe(site);
-  await site.logged(/waiting for an operator.*more than one history/);
+  await site.logged(/waiting for an operator.*has no default timeline/);
 
   const all = await site.world.storage.archive.timelines();
   await setDefaultTimeline(all[0]!, all);

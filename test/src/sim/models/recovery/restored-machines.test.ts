@@ -161,8 +161,8 @@ test("restored machines wait if the backup has more, and doctor lists both histo
   await site.until(() => machines.every(({ process }) => process?.waiting?.reason.endsWith("backup has later writes")));
 
   const { output } = await new Terminal(site.world).etcdctlAt(machines, ["doctor"]);
-  const histories = output.match(/^history [^:]*/gm);
-  assert.deepEqual(histories, ["history on m0, m1, m2", "history in the backup"]);
+  const histories = output.match(/^timeline [^:]*/gm);
+  assert.deepEqual(histories, ["timeline on m0, m1, m2", "timeline in the backup"]);
   assert.match(output, /^ {4}# etcdutl recover --data-dir \/data --keep backup/m);
   assert.doesNotMatch(output, /^ {4}etcdutl .*--keep/m);
 

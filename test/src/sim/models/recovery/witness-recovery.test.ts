@@ -202,7 +202,7 @@ test("quorum recovery on a quarantined member reports a possible data loss, even
   leader.volume.disk.place("/data/member/quarantine.json", new TextEncoder().encode('{"code":"generation"}'));
   const { plan } = await site.recover(leader, { isDryRun: true });
   assert.equal(plan?.loss, "possible");
-  assert.match(plan.lines.join(" "), /may have gone on with another history/);
+  assert.match(plan.lines.join(" "), /may have gone on with another timeline/);
 });
 
 test("a quorum recovery request is canceled if the backup has gained writes since etcdutl reported the possible loss", async () => {

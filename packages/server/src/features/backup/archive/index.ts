@@ -42,7 +42,7 @@ export {
   type TimelineReason,
 } from "./heartbeat.ts";
 export { type ArchivedHistory, historyOf, listHistories, makeDefault } from "./histories.ts";
-export { findLaterWrites, hasOwnWrites, productionLine } from "./later-writes.ts";
+export { findLaterWrites, hasOwnWrites, hasTakenPlace, productionLine } from "./later-writes.ts";
 export {
   advisesDefault,
   alertTimelines,

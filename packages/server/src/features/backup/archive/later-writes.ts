@@ -50,12 +50,19 @@ export async function findLaterWrites(
 
   const found: TimelineOverview[] = [];
   for (const other of all.filter((one) => one !== source)) {
-    // A cluster that has run at the same address since has taken the source's place, and was no drill.
-    const isSuccessor = addresses.includes(other.heartbeat?.address ?? "") && other.completeAtMs > source.completeAtMs;
-    const search = { afterIndex: givenUpIndex(other, line), periods: isSuccessor ? always : outages };
-    if (await hasWrites(other, search)) found.push(other);
+    const periods = hasTakenPlace(other, source, addresses) ? always : outages;
+    if (await hasWrites(other, { afterIndex: givenUpIndex(other, line), periods })) found.push(other);
   }
   return found;
+}
+
+/** Returns whether the cluster of `other` has run at one of these addresses after that of `source`. It was no drill. */
+export function hasTakenPlace(
+  other: TimelineOverview,
+  source: TimelineOverview,
+  addresses: readonly string[],
+): boolean {
+  return addresses.includes(other.heartbeat?.address ?? "") && other.completeAtMs > source.completeAtMs;
 }
 
 /** Returns whether a timeline can restore a write that its own cluster has taken. */

@@ -10,7 +10,7 @@
  * A timeline that loses against no other is called current. If exactly one is current, it is the default; otherwise
  * there is no default.
  */
-import { singleQuoted } from "../../../lib/shell-word.ts";
+import { shellWord, singleQuoted } from "../../../lib/shell-word.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
 import {
@@ -192,12 +192,14 @@ function describeOtherWrites({ parent, heartbeat }: TimelineOverview, { timeline
   const isParent = parent?.timeline === timeline.path;
   if (isParent && heartbeat?.header.reason === "restore" && end.index <= parent.index) return "";
 
+  const dataDir = heartbeat?.uploader?.match(/:(\/.*)/)?.[1];
+  const place = dataDir === undefined ? "one member" : `the member at ${heartbeat?.uploader}`;
   const isAhead = isParent && end.revision > parent.revision;
   const writes = isAhead ? "has later writes, which this cluster lacks" : "may have later writes than this cluster";
   return (
     `Timeline ${timeline.path} ${writes}, up to ${describePoint(end)}. ` +
-    "To keep those instead, stop this cluster, and restore them on one member with " +
-    `etcdutl recover --data-dir DIR --keep backup --timeline ${timeline.path}. `
+    `To keep those instead, stop this cluster, and restore them on ${place} with ` +
+    `etcdutl recover --data-dir ${shellWord(dataDir ?? "DIR")} --keep backup --timeline ${timeline.path}. `
   );
 }
 

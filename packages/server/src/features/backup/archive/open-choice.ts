@@ -17,7 +17,7 @@ export async function whyUndecided(
   const current = currentTimelines(all);
   const [only] = current;
   if (only === undefined || current.length > 1)
-    return `the backup holds more than one history. ${listChoices(only === undefined ? all : current)}`;
+    return `the backup has no default timeline. ${listChoices(only === undefined ? all : current)}`;
 
   const later = await findLaterWrites(only, all, addresses);
   if (later.length === 0) return undefined;

@@ -28,7 +28,14 @@ function copy(memberId: string, index: number): DataCopy {
 /** Returns a backup to which member `id` has uploaded entry 20. */
 function backupBy(id: string, ...responses: StatusResponse[]): RestartEvidence["backup"] {
   const address = formatId(addressHash(member(id).peerUrls));
-  return { index: 20, address, uploader: "", ownUploader: "", own: copy("1", 10), responses };
+  const upload = { index: 20, address, uploader: "" };
+  return { upload, successor: undefined, ownUploader: "", own: copy("1", 10), responses };
+}
+
+/** Returns a backup that was restored at the members' addresses. */
+function restoredSince(...responses: StatusResponse[]): RestartEvidence["backup"] {
+  const successor = { timeline: "d/1", index: 3, revision: 900, timeMs: 2, differs: true };
+  return { upload: undefined, successor, ownUploader: "", own: copy("1", 10), responses };
 }
 
 const ordinary: RestartEvidence = {
@@ -83,6 +90,8 @@ const cases: [situation: string, evidence: Partial<RestartEvidence>, outcome: st
   ["only it is known to lack that entry", { backup: backupBy("2") }, "serve"],
   ["a peer has that entry", { backup: backupBy("2", behind, peer("3", { copy: copy("3", 20) })) }, "serve"],
   ["a clone has uploaded that entry", { backup: backupBy("9", behind) }, "serve"],
+  ["a majority returns after a start without the volumes", { backup: restoredSince(behind) }, "reverted"],
+  ["its cluster has gone on since that start", { backup: restoredSince(peer("2", { isLeader: true })) }, "serve"],
 ];
 
 for (const [situation, evidence, outcome] of cases) {

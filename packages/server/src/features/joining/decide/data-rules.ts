@@ -5,7 +5,7 @@
 
 import { judgeRemoval, type OwnHistory } from "../../../member/index.ts";
 import { addressHash, formatId } from "../../../state/membership/index.ts";
-import type { LastUpload } from "../../recovery/index.ts";
+import type { LastUpload, Successor } from "../../recovery/index.ts";
 import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import { reportedCause } from "../guards/after-removal.ts";
@@ -13,7 +13,15 @@ import { hasMoved, sharesAddress } from "../peers/addresses.ts";
 import { isCopyOf, type Participant, type StatusResponse } from "../peers/protocol.ts";
 import { otherClusterAt } from "../peers/rival-cluster.ts";
 import { isLeader, peerUrlsOf } from "../peers/survey.ts";
-import { copyWait, leftBehindWait, removalWait, revertedWait, rivalWait, type WaitRecord } from "./wait-causes.ts";
+import {
+  copyWait,
+  leftBehindWait,
+  removalWait,
+  returnedWait,
+  revertedWait,
+  rivalWait,
+  type WaitRecord,
+} from "./wait-causes.ts";
 
 /** The facts in a data directory that the decision needs. */
 export interface DirectoryFacts {
@@ -29,8 +37,12 @@ export interface DirectoryFacts {
   readonly isInterrupted: boolean;
 }
 
-/** The last upload to the member's timeline, which goes beyond its log, and the copies that it is compared with. */
-export interface LaterBackup extends LastUpload {
+/** The evidence that the backup has gone on without the member's data, and the copies that it is compared with. */
+export interface LaterBackup {
+  /** The last upload to the member's timeline, if that goes beyond its log. */
+  readonly upload: LastUpload | undefined;
+  /** Undefined without `--bootstrap-from-backup`, because only an operator can then have restored the backup. */
+  readonly successor: Successor | undefined;
   /** This server as a heartbeat would describe it. */
   readonly ownUploader: string | undefined;
   readonly own: DataCopy;
@@ -154,26 +166,27 @@ export function checkOtherHistory({ superseded }: RestartEvidence): RestartDecis
 }
 
 /**
- * Finds machines that were restored without any other sign. An uploaded entry is committed, so every majority has it.
- * The member that would complete a majority without it waits, which keeps the others from electing a leader.
+ * Finds machines that were restored without any other sign, and volumes that return after a start without them. The
+ * member that would complete a majority waits, which keeps the others from electing a leader.
  */
 export function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
   if (backup === undefined || hasMoved(recordedUrls({ self, members }), self.peerUrls)) return undefined;
-  const { own, responses, index, address, uploader, ownUploader } = backup;
-
-  // The uploads of a clone say nothing about this cluster's disks.
-  const isAt = ({ peerUrls }: Participant) => formatId(addressHash(peerUrls)) === address;
-  if (isAt(self) ? uploader !== ownUploader : !members.some(isAt)) return undefined;
+  const { own, responses, upload, successor, ownUploader } = backup;
   if (responses.some(isLeader)) return undefined;
 
   const others = responses.flatMap(({ status }) => status?.copy ?? []).filter((copy) => areCompatible(own, copy));
   const copies = [own, ...others];
   const voters = longestOf(own, others).members.filter(({ isVoter }) => isVoter);
   const present = voters.filter(({ id }) => copies.some(({ memberId }) => memberId === id));
-  if (2 * present.length <= voters.length || copies.some(({ log, isChosen }) => isChosen || log.end.index >= index))
-    return undefined;
+  if (2 * present.length <= voters.length || copies.some(({ isChosen }) => isChosen)) return undefined;
+  if (successor !== undefined) return wait(returnedWait(successor.timeline));
 
-  return wait(revertedWait(`this cluster has uploaded entry ${index}, which a majority of its voters lacks`));
+  // An uploaded entry is committed, so every majority has it. The uploads of a clone say nothing about these disks.
+  if (upload === undefined || copies.some(({ log }) => log.end.index >= upload.index)) return undefined;
+  const isAt = ({ peerUrls }: Participant) => formatId(addressHash(peerUrls)) === upload.address;
+  if (isAt(self) ? upload.uploader !== ownUploader : !members.some(isAt)) return undefined;
+
+  return wait(revertedWait(`this cluster has uploaded entry ${upload.index}, which a majority of its voters lacks`));
 }
 
 function wait(waitRecord: WaitRecord): RestartDecision {

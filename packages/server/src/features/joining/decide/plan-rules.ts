@@ -53,7 +53,7 @@ export function checkEarlierChoice({ survivor, witness, superseded }: PlanEviden
   if (witness.rivalId === undefined) return undefined;
 
   const cause = `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}`;
-  return { refusal: `${cause}: ${joinAdvice}; to give up its history, see docs/disaster-recovery.md` };
+  return { refusal: `${cause}: ${joinAdvice}; to give up its timeline, see docs/disaster-recovery.md` };
 }
 
 /** Refuses while the witness shows that other members may be serving. */

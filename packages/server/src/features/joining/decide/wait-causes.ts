@@ -30,7 +30,9 @@ export interface WaitCause {
 /** The causes by their codes, which appear in logs, in `/readyz` and in `quarantine.json`. */
 export const waitCauses = {
   reverted: {
-    summary: "Its data is from an earlier time: a restored machine, a disk snapshot, or files copied while it ran.",
+    summary:
+      "Its data is from an earlier time: a restored machine, a disk snapshot, files copied while it ran, " +
+      "or a volume that is back after a start without it.",
     endsBy: "comparison",
     mayHaveOwnWrites: false,
     keptBy: "majority",
@@ -93,7 +95,7 @@ export const waitCauses = {
     hasLostWitness: true,
   },
   abandoned: {
-    summary: "It belongs to a recovered cluster, but you then kept the old members' history.",
+    summary: "It belongs to a recovered cluster, but you then kept the old members' timeline.",
     endsBy: "nothing",
     mayHaveOwnWrites: true,
     keptBy: "majority",
@@ -221,6 +223,14 @@ export function copyWait(evidence: string): WaitRecord {
 /** Returns the `WaitRecord` for a data directory from an earlier time, which may have lost votes or entries. */
 export function revertedWait(evidence: string): WaitRecord {
   const reason = `${evidence}: this data directory was reverted to an older state, for example from a machine's backup`;
+  return { code: "reverted", reason, loses: "", mayKeepData: true };
+}
+
+/** Returns the `WaitRecord` for a data directory that returns after a restore at its cluster's addresses. */
+export function returnedWait(successor: string): WaitRecord {
+  const reason =
+    "the backup was restored at this cluster's addresses since this data directory was last used, for example by a " +
+    `start without its volume, and went on as timeline ${successor}`;
   return { code: "reverted", reason, loses: "", mayKeepData: true };
 }
 

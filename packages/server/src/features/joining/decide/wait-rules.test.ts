@@ -73,13 +73,35 @@ test("a member that goes on raises the revision above all copies, unless a leade
   }
 });
 
+/** Returns a backup that ends behind the members' logs, and has been restored at their addresses since. */
+function succeeded({ differs }: { readonly differs: boolean }): WaitEvidence["backup"] {
+  const successor = { timeline: "d/1", index: 3, revision: 900, timeMs: 2, differs };
+  return { index: 10, revision: 10, timeMs: 1, highestRevision: 900, successor };
+}
+
+test("a member takes the default back from a successor without other writes, and goes on above its revision", () => {
+  const decision = decisionOf({ backup: succeeded({ differs: false }) });
+
+  assert.ok(decision.kind === "serve");
+  assert.deepEqual([decision.takesDefault, decision.bump?.knownRevision], [true, 900]);
+});
+
+test("only an operator gives up the writes of a successor, which are the first choice", () => {
+  const backup = succeeded({ differs: true });
+  const { choices, histories } = waitOf({ backup });
+  assert.deepEqual([choices[0]?.keep, histories.at(-1)?.revision], ["backup", 900]);
+
+  const decision = decisionOf({ backup, waitRecord: { ...revertedWait("old"), decision: "keepData" } });
+  assert.equal(decision.kind === "serve" && decision.takesDefault, true);
+});
+
 const withMembers = (members: DataCopy["members"]) => peer({ ...third.status!.copy!, members });
 const doubts: [string, Partial<WaitEvidence>, RegExp][] = [
   ["a voter is silent", { responses: [leader] }, /compare its data with m2$/],
   ["a voter runs an earlier release", { responses: [peer(second.status!.copy!, { copy: undefined }), third] }, /m2$/],
   ["a voter that it does not know is silent", { responses: [second, withMembers([...three, listed("4")])] }, /m4$/],
-  ["it has committed what a later term replaced", { own: copy("1", "2:25,2:25,2:5") }, /different histories/],
-  ["the longest log lacks a committed entry", { own: copy("1", "4:11,2:10,2:5") }, /different histories/],
+  ["it has committed what a later term replaced", { own: copy("1", "2:25,2:25,2:5") }, /different timelines/],
+  ["the longest log lacks a committed entry", { own: copy("1", "4:11,2:10,2:5") }, /different timelines/],
   ["a peer was recovered", { responses: [second, peer(copy("3", "2:20,2:20", { generation: "g" }))] }, /different/],
   ["it was removed", { responses: [second, withMembers(three.slice(1))] }, /no longer lists/],
   [
@@ -90,6 +112,7 @@ const doubts: [string, Partial<WaitEvidence>, RegExp][] = [
   ["it would elect itself", { own: copy("1", "2:10,2:10,2:5", { members: [listed("1")] }) }, /has grown/],
   ["a learner is ahead", { responses: [second, withMembers([...three.slice(0, 2), listed("3", false)])] }, /learner/],
   ["the backup is ahead", { backup: { index: 31, revision: 31, timeMs: 1 } }, /backup has later/],
+  ["its successor has other writes", { backup: succeeded({ differs: true }) }, /backup has later/],
   ["its data is unreadable", { own: undefined }, /cannot be read/],
 ];
 

@@ -11,7 +11,7 @@
 import { assert } from "../../../lib/assert.ts";
 import type { Resumption } from "../../../member/index.ts";
 import { parseLineage } from "../../../state/membership/index.ts";
-import type { BackupEnd, BumpRequest } from "../../recovery/index.ts";
+import { type BackupEnd, type BumpRequest, isBackupAhead } from "../../recovery/index.ts";
 import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
 import { findConflict, isBehind } from "../copies/log-summary.ts";
 import { hasMoved } from "../peers/addresses.ts";
@@ -53,17 +53,24 @@ export type WaitDecision =
       readonly reason: string;
       readonly resumption?: Resumption | undefined;
       readonly bump: BumpRequest | undefined;
+      /** Whether the member's timeline takes the default back from its successor. */
+      readonly takesDefault?: boolean;
     }
   | { readonly kind: "join"; readonly reason: string; readonly urls: readonly string[] }
   | Wait;
 
 /** Serves if an operator has chosen this data. */
 export function checkKeepData(evidence: WaitEvidence): WaitDecision | undefined {
-  const { waitRecord, own } = evidence;
+  const { waitRecord, own, backup } = evidence;
   if (waitRecord.decision !== "keepData") return undefined;
 
-  const resumption = own && mayHaveForgotten(waitRecord) ? resumptionOf(own, evidence) : undefined;
-  return { kind: "serve", reason: "an operator has chosen this data", resumption, bump: bumpOf(evidence) };
+  return {
+    kind: "serve",
+    reason: "an operator has chosen this data",
+    resumption: own && mayHaveForgotten(waitRecord) ? resumptionOf(own, evidence) : undefined,
+    bump: bumpOf(evidence),
+    takesDefault: backup?.successor !== undefined,
+  };
 }
 
 /** Joins if an operator has chosen the cluster's data, as soon as that can succeed. */
@@ -94,9 +101,10 @@ export function checkComparison(evidence: WaitEvidence): WaitDecision | undefine
   if (doubt !== undefined) return wait(evidence, doubt);
   return {
     kind: "serve",
-    reason: "the voters have one history",
+    reason: "the voters are on one timeline",
     resumption: resumptionOf(own, evidence),
     bump: bumpOf(evidence),
+    takesDefault: evidence.backup?.successor?.differs === false,
   };
 }
 
@@ -110,7 +118,7 @@ export function awaitChoice(evidence: WaitEvidence): WaitDecision {
 
   // The cluster of a plain `snapshot restore` keeps its revision, as in etcd.
   const bump = waitRecord.code === "second-cluster" ? undefined : bumpOf(evidence);
-  return { kind: "serve", reason: "no member has the other history any more", bump };
+  return { kind: "serve", reason: "no member has the other timeline any more", bump };
 }
 
 /** Returns whether the decision on a wait record depends on more than the wait record itself. */
@@ -143,7 +151,7 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
 
   const lacksCommit = ({ log }: DataCopy) => findConflict(log, longest.log.end) !== undefined;
   if (copies.some((one) => lacksCommit(one) || copies.some((other) => !areCompatible(one, other))))
-    return "the members have different histories";
+    return "the members are on different timelines";
 
   // The longest copy has the current member list.
   const recorded = recordedUrls(own, longest);
@@ -163,7 +171,7 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
   const isVoter = ({ memberId }: DataCopy) => votersOf(longest).some(({ id }) => id === memberId);
   if (!copies.some((one) => isVoter(one) && !isBehind(one.log.end, longest.log.end)))
     return "only a learner has the last writes";
-  return backup !== undefined && backup.index > longest.log.end.index ? "the backup has later writes" : undefined;
+  return isBackupAhead(backup, longest.log.end.index) ? "the backup has later writes" : undefined;
 }
 
 /** Returns the term and the log that make up for the votes and entries that a member may have lost. */
@@ -248,7 +256,7 @@ function choicesOf(evidence: WaitEvidence): Choice[] {
 
   const choices: Choice[] = [keepingThis(own, evidence), cluster];
   const hasLeader = responses.some(isLeader);
-  if (!hasLeader && backup !== undefined && backup.index > longestOwn(own, responses).log.end.index) {
+  if (!hasLeader && isBackupAhead(backup, longestOwn(own, responses).log.end.index)) {
     const loses = "any write that the members have and the backup lacks";
     choices.unshift({ keep: "backup", loses, condition: "", isAlone: true });
   }
@@ -275,7 +283,7 @@ function keepingThis(own: DataCopy, { waitRecord, responses }: WaitEvidence): Ch
 
   const hasMajority = 2 * present.length > voters.length;
   const restarts = waitRecord.mayKeepData === true && (keptBy === "restart" || (keptBy === "majority" && hasMajority));
-  const loses = restarts ? "every write that the members with this history lack" : "every write that this member lacks";
+  const loses = restarts ? "every write that the members on this timeline lack" : "every write that this member lacks";
 
   return { keep: "this", loses, condition: obstacleToKeeping(own, { responses, restarts }), isAlone: !restarts };
 }
@@ -337,8 +345,9 @@ function historiesOf({ self, own, responses, backup }: WaitEvidence): History[] 
     return { hosts: [name], revision, isServing: isLeader, lastWriteMs };
   };
   const histories = groups.map((group) => group.map(historyOf).reduce(mergeHistories));
-  if (backup === undefined || histories.some(({ revision }) => revision >= backup.revision)) return histories;
-  return [...histories, { hosts: [], revision: backup.revision, isServing: false, lastWriteMs: backup.timeMs }];
+  const end = backup?.successor?.differs === true ? backup.successor : backup;
+  if (end === undefined || histories.some(({ revision }) => revision >= end.revision)) return histories;
+  return [...histories, { hosts: [], revision: end.revision, isServing: false, lastWriteMs: end.timeMs }];
 }
 
 /** Returns whether the server runs at another address than the member whose data it has. */

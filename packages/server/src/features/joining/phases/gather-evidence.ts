@@ -6,7 +6,13 @@
 import { within } from "../../../lib/wait.ts";
 import type { MemberPorts } from "../../../member/index.ts";
 import type { PeerClient } from "../../../ports/index.ts";
-import { type ForcedStartPorts, findSupersessions, firstInForce, readLastUpload } from "../../recovery/index.ts";
+import {
+  type ForcedStartPorts,
+  findSupersessions,
+  firstInForce,
+  readLastUpload,
+  readSuccessor,
+} from "../../recovery/index.ts";
 import { copyOfSurvivor } from "../copies/describe-copy.ts";
 import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "../decide/data-rules.ts";
 import type { WaitRecord } from "../decide/wait-causes.ts";
@@ -92,7 +98,11 @@ async function findLaterBackup(
 ): Promise<LaterBackup | undefined> {
   if (backup === undefined || survivor?.timeline === undefined) return undefined;
 
-  const reading = readLastUpload(backup.store, survivor.timeline).then((upload) => ({ upload }));
+  const { timeline } = survivor;
+  const reading = Promise.all([
+    readLastUpload(backup.store, timeline),
+    backup.bootstraps === true ? readSuccessor(backup.store, { ...survivor, timeline }) : undefined,
+  ]);
   const result = await within(clock, backupCheckMs, reading).catch((error: Error) => error);
   if (result === undefined || result instanceof Error) {
     const error = result?.message ?? `no response within ${backupCheckMs} ms`;
@@ -100,7 +110,10 @@ async function findLaterBackup(
     return undefined;
   }
 
-  const { upload } = result;
-  if (upload === undefined || upload.index <= survivor.index) return undefined;
-  return { ...upload, ownUploader: backup.uploader, own: copyOfSurvivor(survivor, notes), responses: await ask() };
+  const [last, successor] = result;
+  const upload = last !== undefined && last.index > survivor.index ? last : undefined;
+  if (upload === undefined && successor === undefined) return undefined;
+
+  const own = copyOfSurvivor(survivor, notes);
+  return { upload, successor, ownUploader: backup.uploader, own, responses: await ask() };
 }

@@ -5,10 +5,11 @@
  * The server holds the lock of the directory only for moments, so `etcdutl` can export or recover it meanwhile.
  */
 
-import { AssertionError } from "../../../lib/assert.ts";
+import { AssertionError, assert } from "../../../lib/assert.ts";
 import { waitMs, within } from "../../../lib/wait.ts";
 import { type MemberOptions, type MemberPorts, whenFree } from "../../../member/index.ts";
 import { DiskError, type PeerClient } from "../../../ports/index.ts";
+import { makeDefault } from "../../backup/archive/index.ts";
 import {
   type BackupEnd,
   consultBackup,
@@ -25,7 +26,7 @@ import type { WaitRecord } from "../decide/wait-causes.ts";
 import { needsEvidence, rivalUrlsIn, type Wait, type WaitDecision, type WaitEvidence } from "../decide/wait-rules.ts";
 import { initialUrlsOf } from "../files/join-intent.ts";
 import { readWaitRecord, type StoredWaitRecord, updateWaitRecord } from "../files/wait-record.ts";
-import { comparisonTiming, surveyMs } from "../joining-timing.ts";
+import { backupCheckMs, comparisonTiming, surveyMs } from "../joining-timing.ts";
 import { hasSameItems, type StatusResponse } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import type { Waiting } from "./waiting.ts";
@@ -79,6 +80,7 @@ export class WaitPhase {
 
       const evidence = await this.#gather(waitRecord);
       const decision = decide("waiting", evidence);
+      if (decision.kind === "serve" && decision.takesDefault === true) await this.#takeDefault();
       if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, waitRecord }));
 
       await this.#store(waitRecord, { decision, evidence });
@@ -160,7 +162,22 @@ export class WaitPhase {
       const end = found instanceof Error ? this.#backup?.end : found;
       this.#backup = { end, dueMs: clock.nowMs() + backupPollMs };
     }
-    return this.#backup.end;
+
+    const { end } = this.#backup;
+    return backup?.bootstraps === true ? end : end && { ...end, successor: undefined };
+  }
+
+  /** Makes the member's timeline the default. If that fails, the status of the running backup asks for it. */
+  async #takeDefault(): Promise<void> {
+    const { clock, backup, log } = this.#parts.ports;
+    const timeline = this.#survivor?.timeline;
+    assert(backup !== undefined && timeline !== undefined, "only a timeline in a backup has a successor");
+
+    const result = await within(clock, backupCheckMs, makeDefault(backup.store, timeline)).catch((e: Error) => e);
+    if (Array.isArray(result)) return log.warn("made this data's timeline the default again", { timeline });
+
+    const error = result?.message ?? `no response within ${backupCheckMs} ms`;
+    log.warn("failed to make this data's timeline the default", { timeline, error });
   }
 
   /** Stores the comparison and the rival's URLs. It skips that while a tool has the lock, or if the disk is full. */

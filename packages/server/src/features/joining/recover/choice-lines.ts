@@ -1,6 +1,7 @@
 /** The text that `etcdutl recover` prints without a choice: the histories, and what each choice loses. */
 
 import { shellWord } from "../../../lib/shell-word.ts";
+import { isBackupAhead } from "../../recovery/index.ts";
 import { type Choice, describeHistory, type History, recoverCommand } from "../decide/choices.ts";
 import { decide } from "../decide/decide.ts";
 import { readLastWrite } from "../files/last-write.ts";
@@ -45,15 +46,15 @@ export async function stoppedLines(ports: ChoicePorts, { dataDir, walDir, backup
     histories.push({ hosts, revision: survivor.revision, isServing: false, lastWriteMs });
   }
   const end = backup instanceof Error ? undefined : backup;
-  for (const point of [end, end?.otherHistory])
+  for (const point of [end, end?.otherHistory, end?.successor])
     if (point !== undefined)
       histories.push({ hosts: [], revision: point.revision, isServing: false, lastWriteMs: point.timeMs });
 
   const own = { ...choiceIn(undefined, "this"), ...(plan?.loss === "none" && { loses: "" }) };
   const backups = backup === undefined ? [] : [restoring];
-  const isBackupAhead = (end?.index ?? 0) > (survivor?.index ?? 0) || end?.otherHistory !== undefined;
+  const isAhead = isBackupAhead(end, survivor?.index ?? 0) || end?.otherHistory !== undefined;
   const isAllowed = plan?.refusal === undefined;
-  const advised = decide("advice", { plan: isAllowed ? "allowed" : "refused", isBackupAhead });
+  const advised = decide("advice", { plan: isAllowed ? "allowed" : "refused", isBackupAhead: isAhead });
   const choices: Choice[] = [...(isAllowed ? [own] : []), joining, ...backups, copying];
   choices.sort((left, right) => Number(right.keep === advised) - Number(left.keep === advised));
 
@@ -64,7 +65,7 @@ export async function stoppedLines(ports: ChoicePorts, { dataDir, walDir, backup
 
 function historyLines(histories: readonly History[]): string[] {
   const lines = histories.map((one, at) => `  ${describeHistory(one)}${at === 0 ? " (this one)" : ""}`);
-  return lines.length === 0 ? [] : ["Histories:", ...lines];
+  return lines.length === 0 ? [] : ["Timelines:", ...lines];
 }
 
 /** `timeline` is the one that `--keep backup` must name, if the backup has no default. */

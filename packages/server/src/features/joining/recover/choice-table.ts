@@ -4,7 +4,7 @@
  */
 import { memberPaths } from "../../../member/index.ts";
 import type { Disk } from "../../../ports/index.ts";
-import { bumpNotice } from "../../recovery/index.ts";
+import { bumpNotice, isBackupAhead } from "../../recovery/index.ts";
 import { type Choice, type Keep, recoverCommand } from "../decide/choices.ts";
 import { causeOf } from "../decide/wait-causes.ts";
 import { requestJoin } from "../files/join-intent.ts";
@@ -75,7 +75,7 @@ export const choiceTable: Readonly<Record<Keep, ChoiceRow>> = {
       await writeDecision(ports.disk, options.dataDir, "keepData");
       return [
         `The member goes on with this data. ${startStep(waiting)}`,
-        "Repeat the command for each member that still waits with the same history, and for no others.",
+        "Repeat the command for each member that still waits on the same timeline, and for no others.",
         `If writes may be lost: ${bumpNotice}`,
         ...(waiting.fence
           ? ["Writes are paused until the witness has shown this choice to the other side for 15 s."]
@@ -120,7 +120,7 @@ export const choiceTable: Readonly<Record<Keep, ChoiceRow>> = {
         return [
           ...(await restore()),
           `${startStep(waiting)} It is the only member of a new cluster.`,
-          "Run etcdutl recover --keep cluster for every other member, and start those too.",
+          "If there are other members, run etcdutl recover --keep cluster for each, and start those too.",
         ];
       }),
   },
@@ -202,7 +202,7 @@ async function recoverAlone(ports: ChoicePorts, { options, waiting }: Choosing):
   if (outcome === "refused") throw new Error(`refused the recovery: ${plan?.refusal}`);
   if (outcome !== "scheduled") throw new Error(`${dataDir} holds no member's data`);
 
-  const isBehind = backup !== undefined && !(backup instanceof Error) && backup.index > (plan?.index ?? 0);
+  const isBehind = !(backup instanceof Error) && isBackupAhead(backup, plan?.index ?? 0);
   if (isBehind && keep === "this" && !request.isImmediate)
     onReport([`Until you start the member, this keeps the later writes instead: ${recoverCommand(dataDir, "backup")}`]);
 }

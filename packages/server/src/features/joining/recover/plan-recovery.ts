@@ -5,7 +5,7 @@
  * Invariant: the loss is `none` only with proof that the survivor was part of every commit quorum.
  */
 
-import { type BackupFinding, type lossLevels, type Survivor, stateOf } from "../../recovery/index.ts";
+import { type BackupFinding, isBackupAhead, type lossLevels, type Survivor, stateOf } from "../../recovery/index.ts";
 import { decide } from "../decide/decide.ts";
 import { describeRunning, type Findings, nameOf, overruledText, rivalOf } from "../decide/plan-rules.ts";
 
@@ -59,7 +59,7 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
     lines.push("With --accept-data-loss, other members also discard the writes that they accept from now on.");
   if (survivor.isWaiting)
     lines.push(
-      "This member waits for an operator, so its cluster may have gone on with another history. " +
+      "This member waits for an operator, so its cluster may have gone on with another timeline. " +
         "If a witness was the cause, writes are paused until the recovered cluster can use that witness, " +
         "and --accept-data-loss then STOPS the other cluster.",
     );
@@ -74,7 +74,7 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
 }
 
 function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Findings): RecoveryPlan["loss"] {
-  if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
+  if (!(backup instanceof Error) && isBackupAhead(backup, survivor.index)) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
   if (isDrill || superseded.length > 0) return "possible";
@@ -98,7 +98,7 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
     return (
       `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, ` +
       "and lose its writes since then. If a majority waits as fenced, " +
-      "etcdutl recover --keep this on each member keeps its history without a recovery."
+      "etcdutl recover --keep this on each member keeps its timeline without a recovery."
     );
 
   const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
@@ -121,10 +121,15 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   if (backup.otherHistory !== undefined) {
     const { timeline, revision } = backup.otherHistory;
     return (
-      `HAS ANOTHER HISTORY, up to revision ${revision}, beside which this cluster began empty. ` +
+      `HAS ANOTHER TIMELINE, up to revision ${revision}, beside which this cluster began empty. ` +
       `To keep that, use etcdutl recover --keep backup --timeline ${timeline} instead.`
     );
   }
+  if (backup.successor?.differs === true)
+    return (
+      `HAS OTHER WRITES on timeline ${backup.successor.timeline}, which was restored at this cluster's addresses ` +
+      "after this member had stopped. To keep those, use etcdutl recover --keep backup instead."
+    );
   if (backup.index > index)
     return `HAS MORE, up to ${end}. To keep those writes, use etcdutl recover --keep backup instead.`;
   if (backup.laterTimeline !== undefined)
