@@ -350,6 +350,11 @@ export class Uploader {
     const own = all.find(({ timeline }) => timeline.path === progress.timeline.path);
     if (own?.heartbeat === undefined) return await this.#beat({});
 
+    // An operator's heartbeat may have overwritten this member's last one, whose successor would drop the choice.
+    const listed = own.heartbeat.header.choice;
+    if (listed !== undefined && listed.number > (this.#newestHeartbeat.header.choice?.number ?? 0))
+      return await this.#beat({}, { choice: listed });
+
     // The comparison stays due, so the next round sees the effect of the choice.
     const recovery = { replaces: this.#target.record.replaces ?? [], wallMs: ports.clock.wallMs() };
     const choice = ports.clock.nowMs() >= this.#choiceDueMs ? choiceOfRecovery(own, all, recovery) : undefined;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuthRoleAddRequest, Request } from "@etcd-ts/proto";
 import { put } from "../../member/testing/index.ts";
-import { standingOf } from "../backup/archive/index.ts";
+import { setDefaultTimeline, standingOf } from "../backup/archive/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
 import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
@@ -113,6 +113,27 @@ for (const kind of ["key", "v2 key", "role"] as const) {
     assert.match(second.error()!, /more than one history/);
   });
 }
+
+test("a choice that has overwritten the running cluster's last heartbeat lasts, if the backup reports it as made", async () => {
+  const archive = new MemoryArchive();
+  await (await bootstrap(archive)).write.key();
+  const { write, settle, error } = await bootstrap(archive, 60_000);
+  await write.key();
+
+  // The names of heartbeats count down.
+  const all = await archive.timelines();
+  const heartbeats = () => archive.names(".heartbeat").filter((name) => name.startsWith(all[1]!.timeline.path));
+  const [last] = heartbeats().sort();
+  await setDefaultTimeline(all[1]!, all);
+  for (const name of heartbeats().filter((one) => one < last!)) {
+    archive.objects.set(last!, archive.objects.get(name)!);
+    archive.objects.delete(name);
+  }
+
+  for (let round = 0; round < 15 && error() !== undefined; round++) await settle();
+  await settle();
+  assert.deepEqual([error(), await standingsIn(archive)], [undefined, ["superseded", "default"]]);
+});
 
 test("a timeline whose writes cannot be read still counts as a history", async () => {
   const archive = new MemoryArchive();

@@ -168,11 +168,12 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   }
 
   return (
-    `${situation}. ${others
+    `${situation}. ` +
+    "Stop the cluster that is not production, such as a practice copy, or give it another --backup-url. " +
+    others
       .slice(0, 3)
       .map((other) => describeOtherWrites(one, other))
-      .join("")}` +
-    "Stop the cluster that is not production, or give it another --backup-url. " +
+      .join("") +
     setDefaultAdvice(one)
   );
 }
@@ -356,7 +357,16 @@ export async function setDefaultTimeline(chosen: TimelineOverview, all: readonly
     checkpoints: "",
     problem: "",
   };
-  const header = { ...newest.header, choice };
-  await writeHeartbeat(timeline, { ...newest, header, number: newest.number + 1, notice: timeline.path });
+  const record = (last: Heartbeat) =>
+    writeHeartbeat(timeline, {
+      ...last,
+      header: { ...last.header, choice },
+      number: last.number + 1,
+      notice: timeline.path,
+    });
+
+  // If a running cluster uses the same number at that moment, it misses the first heartbeat, and reads the second.
+  await record(newest);
+  await record((await newestHeartbeat(timeline)) ?? newest);
   await alertTimelines(currentTimelines(all).filter((one) => one !== chosen));
 }
