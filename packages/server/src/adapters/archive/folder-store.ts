@@ -46,6 +46,12 @@ export class FolderStore implements ObjectStore {
     this.#operations = new TimedOperations({ url, timeoutMs });
   }
 
+  /** Resolves when the process for file system calls responds, or has failed to. It does not touch the folder. */
+  async prepare(): Promise<void> {
+    const ping = (signal: AbortSignal) => folderCallsUntil(signal).stat("/");
+    await this.#operations.run("start", ping, { timeoutMs: foldersTimeoutMs }).catch(() => {});
+  }
+
   put(name: string, bytes: Uint8Array): Promise<void> {
     return this.#run(`write ${name}`, async () => {
       const path = `${this.#root}/${name}`;

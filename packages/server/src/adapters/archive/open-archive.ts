@@ -26,7 +26,13 @@ export async function openArchive({ url, keyFile, dataDir }: ArchiveAccess): Pro
   const location = parseArchiveUrl(url);
   const keys = keyFile === undefined ? { keys: [] } : await readKeyFiles(keyFile);
   const { SealedStore } = await import("./sealed-store.ts");
-  if (location.kind === "folder") return new SealedStore(new FolderStore(location, dataDir), keys, url);
+  if (location.kind === "folder") {
+    // A busy machine takes seconds to start the process, which must not count as time in which the folder is silent.
+    const store = new FolderStore(location, dataDir);
+    await store.prepare();
+    return new SealedStore(store, keys, url);
+  }
+
   const { S3Store } = await import("./s3-store.ts");
   return new SealedStore(await S3Store.open(location), keys, url);
 }

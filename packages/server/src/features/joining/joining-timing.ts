@@ -7,9 +7,12 @@ import { assert } from "../../lib/assert.ts";
 export const surveyMs = 2_000;
 
 /**
- * How long a start waits for the end of the backup. The first request to a store also connects, or starts a process.
+ * How long a start waits for the end of the backup. It is short, because a restart must not depend on the backup.
  */
 export const backupCheckMs = 5_000;
+
+/** How long it then waits for the other timelines, if the backup has responded and one of them is new. */
+export const timelinesCheckMs = 60_000;
 
 /**
  * How often a waiting server compares, and stores even an unchanged comparison. `etcdutl recover` allows `settleMs` for

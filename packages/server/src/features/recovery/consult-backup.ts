@@ -29,6 +29,8 @@ export interface LastUpload {
   readonly index: number;
   readonly address: string | undefined;
   readonly uploader: string | undefined;
+  /** Whether another timeline has begun, or an operator has chosen one, since that uploader last wrote. */
+  readonly hasNotice: boolean;
 }
 
 /** Returns the end of the survivor's timeline in `store`; undefined if the cluster has no backup. Never rejects. */
@@ -50,7 +52,8 @@ export async function consultBackup(
 export async function readLastUpload(store: ObjectStore, path: string): Promise<LastUpload | undefined> {
   const timeline = new Timeline(store, path);
   const [end, heartbeat] = await Promise.all([timeline.end(), newestHeartbeat(timeline)]);
-  return end && { index: end.index, address: heartbeat?.address, uploader: heartbeat?.uploader };
+  const { address, uploader, notice } = heartbeat ?? {};
+  return end && { index: end.index, address, uploader, hasNotice: notice !== undefined };
 }
 
 /** Returns whether the backup has writes that a log with this last index lacks, on its own timeline or a successor. */

@@ -52,7 +52,7 @@ export {
   revisionExtension,
 } from "./revision-bump.ts";
 export { type Rivals, rivalsOfRequest, rivalsOfStart } from "./rivals.ts";
-export { readSuccessor, type Successor } from "./successor.ts";
+export { findSuccessor, type Successor } from "./successor.ts";
 export { findSupersessions, firstInForce, oldWitnessesOf, type Superseded } from "./supersession.ts";
 export { currentTimelineIn, readSurvivor, type Survivor, stateOf, survivorIn } from "./survivor.ts";
 export { WritePause } from "./write-pause.ts";

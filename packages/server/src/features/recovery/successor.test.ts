@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseId } from "../../state/membership/index.ts";
-import { announceTimeline, type Timeline } from "../backup/archive/index.ts";
+import type { Timeline } from "../backup/archive/index.ts";
 import { ScriptedArchive } from "../backup/testing/index.ts";
-import { readSuccessor } from "./successor.ts";
+import { findSuccessor } from "./successor.ts";
 
 const peerUrl = "http://own";
 
@@ -14,14 +14,11 @@ async function stoppedCluster() {
   await archive.write(own, 2);
   await archive.runUntil(own, { at: 3, stops: true });
 
-  const restore = async (beginning: { readonly peerUrl: string; readonly beside?: Timeline }) => {
-    const restored = await archive.begin({ at: 10, parent: own, ...beginning });
-    await announceTimeline(restored.path, [await archive.overviewOf(own)]);
-    return restored;
-  };
-  const successor = (clusterId = own.clusterId) => {
+  const restore = (beginning: { readonly peerUrl: string; readonly beside?: Timeline }) =>
+    archive.begin({ at: 10, parent: own, ...beginning });
+  const successor = async (clusterId = own.clusterId) => {
     const membership = { members: [{ peerUrls: [peerUrl] }] };
-    return readSuccessor(archive.store, { timeline: own.path, clusterId: parseId(clusterId)!, membership });
+    return findSuccessor({ timeline: own.path, clusterId: parseId(clusterId)!, membership }, await archive.timelines());
   };
   return { archive, own, restore, successor };
 }

@@ -2,17 +2,13 @@
  * Finds the cluster that has taken a member's place while its data was away. That happens if members with
  * `--bootstrap-from-backup` start once without their volumes: they restore the backup, and serve it at their addresses.
  */
-import type { ObjectStore } from "../../ports/index.ts";
 import { addressHash, formatId } from "../../state/membership/index.ts";
 import {
   type ArchivePoint,
   ancestryOf,
   currentTimelines,
   findLaterWrites,
-  findTimelines,
   hasTakenPlace,
-  newestHeartbeat,
-  Timeline,
   type TimelineOverview,
 } from "../backup/archive/index.ts";
 
@@ -51,10 +47,4 @@ export async function findSuccessor(
   );
   const differs = !continuesEnd || (await findLaterWrites(own, all, addresses)).length > 0;
   return { ...successor.end, timeline: successor.timeline.path, differs };
-}
-
-/** Like `findSuccessor`, but reads only one heartbeat unless a new timeline has been announced to the member's. */
-export async function readSuccessor(store: ObjectStore, predecessor: Predecessor): Promise<Successor | undefined> {
-  const heartbeat = await newestHeartbeat(new Timeline(store, predecessor.timeline));
-  return heartbeat?.notice === undefined ? undefined : await findSuccessor(predecessor, await findTimelines(store));
 }

@@ -69,7 +69,8 @@ async function awaitChoice(world: LifeWorld) {
   );
 
   await world.pass(3_000);
-  if (world.leaders.length > 0) world.fail("the volumes serve old data, although the backup has later writes");
+  if (machines.some(({ member }) => member !== undefined))
+    world.fail("the volumes serve old data, although the backup has later writes");
   world.count("waits for a choice between the volumes and the backup");
   return waiting();
 }

@@ -28,7 +28,7 @@ function copy(memberId: string, index: number): DataCopy {
 /** Returns a backup to which member `id` has uploaded entry 20. */
 function backupBy(id: string, ...responses: StatusResponse[]): RestartEvidence["backup"] {
   const address = formatId(addressHash(member(id).peerUrls));
-  const upload = { index: 20, address, uploader: "" };
+  const upload = { index: 20, address, uploader: "", hasNotice: false };
   return { upload, successor: undefined, ownUploader: "", own: copy("1", 10), responses };
 }
 
@@ -90,7 +90,7 @@ const cases: [situation: string, evidence: Partial<RestartEvidence>, outcome: st
   ["only it is known to lack that entry", { backup: backupBy("2") }, "serve"],
   ["a peer has that entry", { backup: backupBy("2", behind, peer("3", { copy: copy("3", 20) })) }, "serve"],
   ["a clone has uploaded that entry", { backup: backupBy("9", behind) }, "serve"],
-  ["a majority returns after a start without the volumes", { backup: restoredSince(behind) }, "reverted"],
+  ["it is the first to return after a start without the volumes", { backup: restoredSince() }, "reverted"],
   ["its cluster has gone on since that start", { backup: restoredSince(peer("2", { isLeader: true })) }, "serve"],
 ];
 

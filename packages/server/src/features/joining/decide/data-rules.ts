@@ -166,20 +166,20 @@ export function checkOtherHistory({ superseded }: RestartEvidence): RestartDecis
 }
 
 /**
- * Finds machines that were restored without any other sign, and volumes that return after a start without them. The
- * member that would complete a majority waits, which keeps the others from electing a leader.
+ * Finds volumes that return after a start without them, and machines that were restored without any other sign. Of the
+ * latter, only the member that would complete a majority can know. Its wait keeps the others from electing a leader.
  */
 export function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
   if (backup === undefined || hasMoved(recordedUrls({ self, members }), self.peerUrls)) return undefined;
   const { own, responses, upload, successor, ownUploader } = backup;
   if (responses.some(isLeader)) return undefined;
+  if (successor !== undefined) return wait(returnedWait(successor));
 
   const others = responses.flatMap(({ status }) => status?.copy ?? []).filter((copy) => areCompatible(own, copy));
   const copies = [own, ...others];
   const voters = longestOf(own, others).members.filter(({ isVoter }) => isVoter);
   const present = voters.filter(({ id }) => copies.some(({ memberId }) => memberId === id));
   if (2 * present.length <= voters.length || copies.some(({ isChosen }) => isChosen)) return undefined;
-  if (successor !== undefined) return wait(returnedWait(successor.timeline));
 
   // An uploaded entry is committed, so every majority has it. The uploads of a clone say nothing about these disks.
   if (upload === undefined || copies.some(({ log }) => log.end.index >= upload.index)) return undefined;

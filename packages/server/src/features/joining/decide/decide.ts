@@ -59,7 +59,7 @@ const tables: { readonly [Name in keyof Situations]: readonly Rule<Name>[] } = {
     data.checkAddress, // It has moved, and `--join` leads to none of its peers: wait as `unlisted-cluster`.
     data.checkFormerPeers, // It was restored, and a former peer serves other data: wait as `second-cluster`.
     data.checkOtherHistory, // Other data was chosen: wait as `fenced`, `abandoned`, `restored` or `second-cluster`.
-    data.checkBackup, // The backup has gone on without the data of a majority: wait as `reverted`.
+    data.checkBackup, // The backup has gone on without this data: wait as `reverted`.
     () => ({ kind: "serve" }),
   ],
   // Only the tools consult this one.

@@ -170,7 +170,7 @@ export const peerWaits = {
   otherCount: (own: number, other: number, name: string): string =>
     `--bootstrap-expect is ${own} here, but ${other} on ${name}: restart the members with the same value`,
   otherMembers: (name: string): string =>
-    `${name} has not found the same members yet; its --join must list the same peers`,
+    `${name} has not found the same members yet; if that lasts, its --join must list the same peers`,
   otherSource: (name: string): string =>
     `this member is to restore a backup, but ${name} has no --bootstrap-from-backup: restart it with that flag`,
   olderRelease: (name: string): string =>
@@ -209,6 +209,8 @@ export interface WaitRecord {
   readonly fence?: string | undefined;
   /** The hexadecimal ID of the witness that has that fence. */
   readonly witnessId?: string | undefined;
+  /** The last revision of the cluster that was restored in this one's place, if that caused the wait record. */
+  readonly successorRevision?: number | undefined;
   readonly decision?: "rejoin" | "keepData" | undefined;
 }
 
@@ -227,11 +229,11 @@ export function revertedWait(evidence: string): WaitRecord {
 }
 
 /** Returns the `WaitRecord` for a data directory that returns after a restore at its cluster's addresses. */
-export function returnedWait(successor: string): WaitRecord {
+export function returnedWait(successor: { readonly timeline: string; readonly revision: number }): WaitRecord {
   const reason =
     "the backup was restored at this cluster's addresses since this data directory was last used, for example by a " +
-    `start without its volume, and went on as timeline ${successor}`;
-  return { code: "reverted", reason, loses: "", mayKeepData: true };
+    `start without its volume, and went on as timeline ${successor.timeline}`;
+  return { code: "reverted", reason, loses: "", mayKeepData: true, successorRevision: successor.revision };
 }
 
 /** Returns the `WaitRecord` for a data directory whose log contradicts the leader's. */

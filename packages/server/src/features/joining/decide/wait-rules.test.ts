@@ -5,7 +5,7 @@ import { type DataCopy, dataCopySchema, encodeCopy } from "../copies/data-copy.t
 import { parseLogSummary } from "../copies/log-summary.ts";
 import { type PeerStatus, type StatusResponse, statusOf } from "../peers/protocol.ts";
 import { decide } from "./decide.ts";
-import { revertedWait, type WaitCode, type WaitRecord, waitCauses } from "./wait-causes.ts";
+import { returnedWait, revertedWait, type WaitCode, type WaitRecord, waitCauses } from "./wait-causes.ts";
 import type { WaitEvidence } from "./wait-rules.ts";
 
 const urlOf = (id: string) => `http://m${id}:2380`;
@@ -93,6 +93,14 @@ test("only an operator gives up the writes of a successor, which are the first c
 
   const decision = decisionOf({ backup, waitRecord: { ...revertedWait("old"), decision: "keepData" } });
   assert.equal(decision.kind === "serve" && decision.takesDefault, true);
+});
+
+test("a member that has found a successor needs the backup to go on, and raises the revision of a leader below it", () => {
+  const waitRecord = returnedWait({ timeline: "d/1", revision: 900 });
+  assert.match(waitOf({ waitRecord }).reason, /once it can read the backup/);
+
+  const decision = decisionOf({ waitRecord, responses: [second, leader] });
+  assert.equal(decision.kind === "serve" && decision.bump?.knownRevision, 900);
 });
 
 const withMembers = (members: DataCopy["members"]) => peer({ ...third.status!.copy!, members });

@@ -142,7 +142,7 @@ function mayHaveForgotten({ code }: WaitRecord): boolean {
  * Returns why a reverted member may not go on by itself; undefined if every write that still exists is within reach.
  */
 function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | undefined {
-  const { self, backup } = evidence;
+  const { waitRecord, self, backup } = evidence;
   const isAlone = isSeparate(own, evidence);
   const responses = isAlone ? [] : evidence.responses.filter((one) => clusterIdIn(one) === own.clusterId);
   const others = copiesIn(responses);
@@ -171,6 +171,8 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
   const isVoter = ({ memberId }: DataCopy) => votersOf(longest).some(({ id }) => id === memberId);
   if (!copies.some((one) => isVoter(one) && !isBehind(one.log.end, longest.log.end)))
     return "only a learner has the last writes";
+  if (backup === undefined && waitRecord.successorRevision !== undefined)
+    return "it goes on by itself once it can read the backup, unless that has later writes";
   return isBackupAhead(backup, longest.log.end.index) ? "the backup has later writes" : undefined;
 }
 
@@ -184,14 +186,19 @@ function resumptionOf(own: DataCopy, { responses, witnessTerm }: WaitEvidence): 
   return { term, end: longest === own ? { index: 0, term: 0 } : longest.log.end };
 }
 
-/** Returns the request to raise the revision, unless a leader shows that the cluster has gone on with this history. */
+/**
+ * Returns the request to raise the revision, unless a leader shows that the cluster has gone on with this history. A
+ * leader that could not read the backup at its start may still be below the revision of a successor.
+ */
 function bumpOf({ waitRecord, own, responses, backup }: WaitEvidence): BumpRequest | undefined {
-  if (waitRecord.code === "replaced" || responses.some((one) => isLeader(one) && sharesHistory(one, own)))
-    return undefined;
+  const { code, successorRevision = 0 } = waitRecord;
+  const hasGoneOn = (one: StatusResponse) =>
+    isLeader(one) && sharesHistory(one, own) && (one.status?.copy?.revision ?? 0) >= successorRevision;
+  if (code === "replaced" || responses.some(hasGoneOn)) return undefined;
 
   const revisions = [...copiesIn(responses), backup].map((copy) => copy?.revision ?? 0);
   return {
-    knownRevision: Math.max(...revisions, backup?.highestRevision ?? 0),
+    knownRevision: Math.max(...revisions, successorRevision, backup?.highestRevision ?? 0),
     hasRival: !mayHaveForgotten(waitRecord),
   };
 }
@@ -275,7 +282,7 @@ function lossOfJoining({ waitRecord, own, responses }: WaitEvidence): string {
 }
 
 /** Returns the choice of this member's own history. */
-function keepingThis(own: DataCopy, { waitRecord, responses }: WaitEvidence): Choice {
+function keepingThis(own: DataCopy, { waitRecord, responses, backup }: WaitEvidence): Choice {
   const { keptBy } = causeOf(waitRecord.code);
   const holders = [own, ...copiesIn(responses).filter((copy) => areCompatible(own, copy))];
   const voters = votersOf(longestOwn(own, responses));
@@ -283,7 +290,9 @@ function keepingThis(own: DataCopy, { waitRecord, responses }: WaitEvidence): Ch
 
   const hasMajority = 2 * present.length > voters.length;
   const restarts = waitRecord.mayKeepData === true && (keptBy === "restart" || (keptBy === "majority" && hasMajority));
-  const loses = restarts ? "every write that the members on this timeline lack" : "every write that this member lacks";
+  const lacking = restarts ? "the members on this timeline lack" : "this member lacks";
+  const known = backup?.successor?.differs ? `, such as the backup's up to revision ${backup.successor.revision}` : "";
+  const loses = `every write that ${lacking}${known}`;
 
   return { keep: "this", loses, condition: obstacleToKeeping(own, { responses, restarts }), isAlone: !restarts };
 }

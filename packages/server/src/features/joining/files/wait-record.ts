@@ -23,6 +23,7 @@ const waitRecordSchema = v.object({
   rivalUrls: listOf(v.string()),
   fence: maybe(v.string()),
   witnessId: maybe(v.string()),
+  successorRevision: maybe(v.number()),
   comparison: maybe(comparisonSchema),
   comparedMs: maybe(v.number()),
 });

@@ -6,18 +6,19 @@
 import { within } from "../../../lib/wait.ts";
 import type { MemberPorts } from "../../../member/index.ts";
 import type { PeerClient } from "../../../ports/index.ts";
+import { findTimelines } from "../../backup/archive/index.ts";
 import {
   type ForcedStartPorts,
+  findSuccessor,
   findSupersessions,
   firstInForce,
   readLastUpload,
-  readSuccessor,
 } from "../../recovery/index.ts";
 import { copyOfSurvivor } from "../copies/describe-copy.ts";
 import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "../decide/data-rules.ts";
 import type { WaitRecord } from "../decide/wait-causes.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
-import { backupCheckMs } from "../joining-timing.ts";
+import { backupCheckMs, timelinesCheckMs } from "../joining-timing.ts";
 import type { Callers } from "../peers/callers.ts";
 import type { Requester, StatusResponse } from "../peers/protocol.ts";
 import { findRival, missedRestore } from "../peers/rival-cluster.ts";
@@ -98,19 +99,21 @@ async function findLaterBackup(
 ): Promise<LaterBackup | undefined> {
   if (backup === undefined || survivor?.timeline === undefined) return undefined;
 
-  const { timeline } = survivor;
-  const reading = Promise.all([
-    readLastUpload(backup.store, timeline),
-    backup.bootstraps === true ? readSuccessor(backup.store, { ...survivor, timeline }) : undefined,
-  ]);
-  const result = await within(clock, backupCheckMs, reading).catch((error: Error) => error);
-  if (result === undefined || result instanceof Error) {
-    const error = result?.message ?? `no response within ${backupCheckMs} ms`;
+  const read = async <Value>(timeoutMs: number, reading: Promise<Value>): Promise<Value | undefined> => {
+    const boxed = reading.then((value) => ({ value }));
+    const result = await within(clock, timeoutMs, boxed).catch((error: Error) => error);
+    if (result !== undefined && !(result instanceof Error)) return result.value;
+
+    const error = result?.message ?? `no response within ${timeoutMs} ms`;
     log.warn("starting without comparing this data with the backup", { error });
     return undefined;
-  }
+  };
 
-  const [last, successor] = result;
+  const { timeline } = survivor;
+  const last = await read(backupCheckMs, readLastUpload(backup.store, timeline));
+  const readSuccessor = async () => findSuccessor({ ...survivor, timeline }, await findTimelines(backup.store));
+  const successor = backup.bootstraps && last?.hasNotice ? await read(timelinesCheckMs, readSuccessor()) : undefined;
+
   const upload = last !== undefined && last.index > survivor.index ? last : undefined;
   if (upload === undefined && successor === undefined) return undefined;
 

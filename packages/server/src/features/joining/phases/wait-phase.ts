@@ -26,7 +26,7 @@ import type { WaitRecord } from "../decide/wait-causes.ts";
 import { needsEvidence, rivalUrlsIn, type Wait, type WaitDecision, type WaitEvidence } from "../decide/wait-rules.ts";
 import { initialUrlsOf } from "../files/join-intent.ts";
 import { readWaitRecord, type StoredWaitRecord, updateWaitRecord } from "../files/wait-record.ts";
-import { backupCheckMs, comparisonTiming, surveyMs } from "../joining-timing.ts";
+import { comparisonTiming, surveyMs, timelinesCheckMs } from "../joining-timing.ts";
 import { hasSameItems, type StatusResponse } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import type { Waiting } from "./waiting.ts";
@@ -173,10 +173,10 @@ export class WaitPhase {
     const timeline = this.#survivor?.timeline;
     assert(backup !== undefined && timeline !== undefined, "only a timeline in a backup has a successor");
 
-    const result = await within(clock, backupCheckMs, makeDefault(backup.store, timeline)).catch((e: Error) => e);
+    const result = await within(clock, timelinesCheckMs, makeDefault(backup.store, timeline)).catch((e: Error) => e);
     if (Array.isArray(result)) return log.warn("made this data's timeline the default again", { timeline });
 
-    const error = result?.message ?? `no response within ${backupCheckMs} ms`;
+    const error = result?.message ?? `no response within ${timelinesCheckMs} ms`;
     log.warn("failed to make this data's timeline the default", { timeline, error });
   }
 

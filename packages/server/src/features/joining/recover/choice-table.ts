@@ -75,8 +75,8 @@ export const choiceTable: Readonly<Record<Keep, ChoiceRow>> = {
       await writeDecision(ports.disk, options.dataDir, "keepData");
       return [
         `The member goes on with this data. ${startStep(waiting)}`,
-        "Repeat the command for each member that still waits on the same timeline, and for no others.",
-        `If writes may be lost: ${bumpNotice}`,
+        "If members on the same timeline still wait after a minute, repeat the command for those, and for no others.",
+        `${bumpNotice} That is left out if a leader already serves this timeline.`,
         ...(waiting.fence
           ? ["Writes are paused until the witness has shown this choice to the other side for 15 s."]
           : []),
