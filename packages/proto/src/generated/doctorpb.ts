@@ -1026,6 +1026,7 @@ export interface Space {
   historyBytes: number;
   compactsEarly: boolean;
   retentionLimitedBy: string;
+  cause: string;
 }
 
 export function createSpace(init: Partial<Space> = {}): Space {
@@ -1037,6 +1038,7 @@ export function createSpace(init: Partial<Space> = {}): Space {
     historyBytes: init.historyBytes ?? 0,
     compactsEarly: init.compactsEarly ?? false,
     retentionLimitedBy: init.retentionLimitedBy ?? "",
+    cause: init.cause ?? "",
   };
 }
 
@@ -1049,11 +1051,13 @@ export function sizeSpace(message: Space): number {
   { const v = message.historyBytes; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.compactsEarly; if (v) { size += 1 + 1; } }
   { const v = message.retentionLimitedBy; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.cause; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeSpace(message: Space, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.cause; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
   { const v = message.retentionLimitedBy; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
   { const v = message.compactsEarly; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 48; } }
   { const v = message.historyBytes; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 40; } }
@@ -1072,6 +1076,7 @@ export function readSpace(r: Reader, end: number, base?: Space): Space {
   let historyBytes: number = base === undefined ? 0 : base.historyBytes;
   let compactsEarly: boolean = base === undefined ? false : base.compactsEarly;
   let retentionLimitedBy: string = base === undefined ? "" : base.retentionLimitedBy;
+  let cause: string = base === undefined ? "" : base.cause;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -1082,10 +1087,11 @@ export function readSpace(r: Reader, end: number, base?: Space): Space {
       case 40: historyBytes = readInt64(r, end); break;
       case 48: compactsEarly = readBool(r, end); break;
       case 58: retentionLimitedBy = readString(r, end); break;
+      case 66: cause = readString(r, end); break;
       default: skipField(r, tag, { end, type: Space });
     }
   }
-  return { usedBytes, quotaBytes, fileBytes, freeDiskBytes, historyBytes, compactsEarly, retentionLimitedBy, };
+  return { usedBytes, quotaBytes, fileBytes, freeDiskBytes, historyBytes, compactsEarly, retentionLimitedBy, cause, };
 }
 
 /** Codec of doctorpb.Space. */
@@ -1097,6 +1103,7 @@ export const Space: Codec<Space> = defineMessage<Space>("doctorpb.Space", [
   { number: 5, protoName: "history_bytes", localName: "historyBytes", goName: "HistoryBytes", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 6, protoName: "compacts_early", localName: "compactsEarly", goName: "CompactsEarly", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 7, protoName: "retention_limited_by", localName: "retentionLimitedBy", goName: "RetentionLimitedBy", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 8, protoName: "cause", localName: "cause", goName: "Cause", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createSpace, size: sizeSpace, write: writeSpace, read: readSpace });
 
 /** Message doctorpb.Problem. */

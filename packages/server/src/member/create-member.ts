@@ -39,12 +39,12 @@ export function createMember(start: MemberStart, createReplication: CreateReplic
   const applyMonitor = new ApplyMonitor(ports.log, 3 * electionTicks(options));
   const hiddenLag = new HiddenLag(requests.reads, electionTicks(options));
   const compactor = createAutoCompactor(core);
-  const space = new SpaceManager(core, compactor);
   const report = new PeerReport(local);
-  report.provide(spaceSection, () => space.report);
 
   const replication = log.connect(core);
   const { cluster } = replication;
+  const space = new SpaceManager(core, { compactor, spareLog: replication.spareLog });
+  report.provide(spaceSection, () => space.report);
   const commitMonitor = new CommitMonitor(core, cluster);
   cluster.serve((request) => services.servePeer(request));
   log.replicatedLog.attach(createConsumer(requests, replication));

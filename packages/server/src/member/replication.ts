@@ -86,6 +86,8 @@ export interface Replication {
   readonly cluster: ClusterOperations;
   readonly peerHashes: PeerHashes;
   readonly installSnapshot: LogConsumer["installSnapshot"];
+  /** Absent if the log is not on this member's disk, or must be kept whole. */
+  readonly spareLog?: SpareLog | undefined;
   /** Returns the leader, the term and the log indexes, in the form of the Status RPC. */
   status(): BasicStatus;
   /** Starts delivering entries and looking for a leader. */
@@ -98,6 +100,12 @@ export interface Replication {
   stop(): Promise<void>;
   /** Closes the log's files, after the last backend commit. */
   close(): Promise<void>;
+}
+
+/** The part of a log on the member's disk that a restart does not need. Both methods reject if the disk fails. */
+export interface SpareLog {
+  bytes(): Promise<number>;
+  remove(): Promise<void>;
 }
 
 /** Opens a member's log. `connect` is called once the request path exists, and creates the rest of the replication. */

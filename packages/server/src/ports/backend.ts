@@ -212,6 +212,8 @@ export interface Backend {
   readonly spareBytes?: number;
   /** Bytes of the file that hold live pages, as etcd's `dbSizeInUse`. */
   readonly sizeInUseBytes: number;
+  /** An estimate of the part of `sizeInUseBytes` that is holes between the records of bucket "key". Absent means 0. */
+  readonly sparseBytes?: number;
   /**
    * Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile. Rejects if the
    * backend is closed before it finishes.

@@ -2,7 +2,7 @@
  * The package's `/testing` entry, for simulations and tests outside this package. Nothing in this package imports it.
  */
 export { SeededRandom } from "@etcd-ts/raft/testing";
-export { openSha256, PostgresJournal, unreadMetrics } from "../adapters/index.ts";
+export { LmdbBackend, NodeDisk, openSha256, PostgresJournal, unreadMetrics } from "../adapters/index.ts";
 export { MemoryNetwork } from "../adapters/memory/index.ts";
 export { DatagramReceiver } from "../adapters/testing/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";

@@ -10,12 +10,14 @@ import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Database, DatabaseOptions, RootDatabase, Transaction } from "lmdb";
-import { type Bucket, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
+import { type Bucket, buckets, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
 import { loadAddon } from "../os/load-addon.ts";
 import { withRealImmediate } from "../os/real-timers.ts";
+import { metaPages } from "./file/index.ts";
+import type { KeyLeaves } from "./leaf-packing.ts";
 import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
-import { allBuckets } from "./record-format.ts";
+import { allBuckets, bodyDatabases, pageBytes } from "./record-format.ts";
 
 /**
  * One LMDB database. The type is redeclared because lmdb's own types leave out the options of `getBinaryFast` and
@@ -39,6 +41,8 @@ export interface Environment {
   readonly lending: ReadonlyMap<string, Database<Uint8Array, Uint8Array>>;
   /** Path of the data file, for error messages. */
   readonly file: string;
+  /** The leaves that bucket "key" would have in a defragmented file. Every write updates it. */
+  readonly packedLeaves: KeyLeaves;
 }
 
 interface TreeStats {
@@ -101,8 +105,31 @@ export function lastKeyOf({ databases }: Environment, bucket: Bucket): Uint8Arra
   return lastKey && Uint8Array.from(lastKey);
 }
 
-/** Opens an environment whose data file exists; writes nothing to that file. */
-export function openEnvironment(directory: string): Environment {
+/** Returns the size of the pages that are not free. */
+export function bytesInUseOf({ root, databases }: Environment): number {
+  const stats = statsOf(root);
+  let pages = metaPages + pagesOf(stats) + pagesOf(stats.free);
+  for (const database of databases.values()) pages += pagesOf(statsOf(database));
+  return pages * pageBytes;
+}
+
+/** Returns the size of the leaves of bucket "key" that a defragmentation would save, as of the latest commit. */
+export function sparseBytesOf({ databases, packedLeaves }: Environment): number {
+  const { heads, bodies } = keyLeavesOf(databases);
+  const saved = (pages: number, packed: number) => Math.max(0, pages - Math.max(0, packed));
+  return Math.floor(saved(heads, packedLeaves.heads) + saved(bodies, packedLeaves.bodies)) * pageBytes;
+}
+
+function keyLeavesOf(databases: Environment["databases"]): KeyLeaves {
+  const leavesOf = (name: string) => statsOf(databases.get(name)!).treeLeafPageCount;
+  return { heads: leavesOf(buckets.key), bodies: leavesOf(bodyDatabases[buckets.key]) };
+}
+
+/**
+ * Opens an environment whose data file exists; writes nothing to that file. Without `packedLeaves`, the file is taken
+ * to have no holes.
+ */
+export function openEnvironment(directory: string, packedLeaves?: KeyLeaves): Environment {
   const file = dataFileOf(directory);
   assertOpenable(directory);
   lmdb ??= loadAddon("lmdb", () =>
@@ -119,12 +146,13 @@ export function openEnvironment(directory: string): Environment {
   const root = lmdb.open<Uint8Array, Uint8Array>(directory, options) as Root;
   const open = (name: string): [string, Bytes] => [name, root.openDB({ ...encodings, name }) as unknown as Bytes];
   // Open all handles now, because opening one later would block the event loop until the commit in flight is synced.
-  return root.transactionSync(() => ({
+  const opened = root.transactionSync(() => ({
     root,
     file,
     databases: new Map(databaseNames.map(open)),
     lending: new Map(allBuckets.map((bucket) => [bucket, openLending(root, bucket)])),
   }));
+  return { ...opened, packedLeaves: packedLeaves ?? keyLeavesOf(opened.databases) };
 }
 
 /**

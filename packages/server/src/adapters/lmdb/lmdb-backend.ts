@@ -28,14 +28,15 @@ import type { CommitTimes } from "./commit.ts";
 import { compressionFromBytes } from "./compression.ts";
 import {
   assertSpace,
+  bytesInUseOf,
   dataFileOf,
   type Environment,
   manifestOf,
   openEnvironment,
-  pagesOf,
+  sparseBytesOf,
   statsOf,
 } from "./environment.ts";
-import { metaPages, type OverflowCheck } from "./file/index.ts";
+import type { OverflowCheck } from "./file/index.ts";
 import { OnlineCopy } from "./online-copy.ts";
 import { ReceivedStores } from "./received-stores.ts";
 import { allBuckets, pageBytes } from "./record-format.ts";
@@ -71,6 +72,7 @@ export class LmdbBackend implements Backend {
    */
   readonly spareBytes = 64 * 1024;
   readonly replacements: Replacements;
+  sparseBytes: number;
   readonly sharing = {
     staged: (bucket: Bucket, key: Uint8Array) => this.#overlay.get(bucket, key) ?? undefined,
     // While the view is open, LMDB reuses no page of the current commit or of any later one.
@@ -133,9 +135,10 @@ export class LmdbBackend implements Backend {
     this.#path = path;
     this.#times = times;
     this.#thresholds = thresholds;
-    const { generation, pendingCheck } = prepareStore(path, thresholds);
+    const { generation, pendingCheck, packedLeaves } = prepareStore(path, thresholds);
     this.#generation = generation;
-    this.#environment = openEnvironment(generationPath(path, this.#generation));
+    this.#environment = openEnvironment(generationPath(path, this.#generation), packedLeaves);
+    this.sparseBytes = sparseBytesOf(this.#environment);
     this.#reader = new RecordReader(this.#environment, { corrupt: (reason) => this.reportCorruption(reason) });
     const received = new ReceivedStores(path, {
       compressionFromBytes: Math.min(thresholds.compressionFromBytes, receivedCompressionFromBytes),
@@ -169,17 +172,10 @@ export class LmdbBackend implements Backend {
   }
 
   get sizeInUseBytes(): number {
-    this.#sizeInUseBytes ??= this.#countBytesInUse();
-    return this.#sizeInUseBytes;
-  }
-
-  #countBytesInUse(): number {
-    const stats = statsOf(this.#environment.root);
-    let pages = metaPages + pagesOf(stats) + pagesOf(stats.free);
-    for (const database of this.#environment.databases.values()) pages += pagesOf(statsOf(database));
     // Cap the result at the file size, because the page counts may already include the commit in flight, whereas the
     // cached size does not.
-    return Math.min(this.sizeBytes, pages * pageBytes);
+    this.#sizeInUseBytes ??= Math.min(this.sizeBytes, bytesInUseOf(this.#environment));
+    return this.#sizeInUseBytes;
   }
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
@@ -287,7 +283,7 @@ export class LmdbBackend implements Backend {
     const { signal } = this.#interruption;
     return this.#exchange(async () => {
       signal.throwIfAborted();
-      await assertSpace(this.#path, { bytes: this.sizeInUseBytes, operation: "defragment" });
+      await assertSpace(this.#path, { bytes: this.sizeInUseBytes - this.sparseBytes, operation: "defragment" });
       const copy = new OnlineCopy({ reader: this.#reader, compresses: this.#compresses, signal });
       this.#copy = copy;
       const swap = async (environment: Environment, directory: string) => {
@@ -423,7 +419,7 @@ export class LmdbBackend implements Backend {
     this.#generation++;
     this.#environment = { ...next, file: dataFileOf(path) };
     this.#reader = new RecordReader(this.#environment, { corrupt: (reason) => this.reportCorruption(reason) });
-    this.#sizeBytes = this.#sizeInUseBytes = undefined;
+    this.#measureAgain();
     onSwapped?.();
   }
 
@@ -477,8 +473,14 @@ export class LmdbBackend implements Backend {
       },
     );
     this.#copy?.committed(layer);
-    this.#sizeBytes = this.#sizeInUseBytes = undefined;
+    this.#measureAgain();
     this.#overlay.release();
+  }
+
+  /** Call it between commits: the count of packed leaves already includes the one in flight. */
+  #measureAgain(): void {
+    this.#sizeBytes = this.#sizeInUseBytes = undefined;
+    this.sparseBytes = sparseBytesOf(this.#environment);
   }
 
   #assertOpen(): void {

@@ -17,6 +17,7 @@ import { dirname, join } from "node:path";
 import { StoreCorruptionError } from "../../ports/index.ts";
 import { dataFileOf } from "./environment.ts";
 import { DataFileBuilder, DataFileReader, type OverflowCheck } from "./file/index.ts";
+import type { KeyLeaves } from "./leaf-packing.ts";
 import { databaseNames } from "./manifest.ts";
 import { allBuckets, pageBytes } from "./record-format.ts";
 import { type VerifyOptions, verifyStore } from "./verify-store.ts";
@@ -31,7 +32,9 @@ const generationName = /^(?:format(\d+)|live|partial|incoming)\.(\d+)$/;
 export interface PreparedStore {
   readonly generation: number;
   /** For a large store, the deferred check of its overflow pages. The caller must run it. */
-  readonly pendingCheck: OverflowCheck | undefined;
+  readonly pendingCheck?: OverflowCheck | undefined;
+  /** The leaves that bucket "key" needs. Absent for a file that has just been written, and so has no holes. */
+  readonly packedLeaves?: KeyLeaves;
 }
 
 /** Returns the directory of a finished generation. */
@@ -62,7 +65,7 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
   const newer = names.find((name) => Number(generationName.exec(name)?.[1]) > format);
   if (newer !== undefined) throw new Error(`${join(path, newer)} was written by a newer release and cannot be read`);
   let generation = highest(names, `format${format}`);
-  let pendingCheck: OverflowCheck | undefined;
+  let found: Omit<PreparedStore, "generation"> = {};
   if (generation === 0) {
     const old = highest(names, "live");
     generation = 1;
@@ -73,7 +76,7 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
   } else {
     const current = dataFileOf(generationPath(path, generation));
     const verified = verifyStore(current, options);
-    if (verified.isWritable) pendingCheck = verified.pendingCheck;
+    if (verified.isWritable) found = verified;
     else writeGeneration(path, ++generation, (file) => copyRecords(current, file));
     // A killed process may have renamed the current generation without syncing the directory. Sync it before the older
     // generation is removed.
@@ -83,7 +86,7 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
     const isOutdated = generationName.test(name) && name !== guardName && name !== `format${format}.${generation}`;
     if (isOutdated) rmSync(join(path, name), { recursive: true, force: true });
   }
-  return { generation, pendingCheck };
+  return { ...found, generation };
 }
 
 /** Returns the highest N among the directory names of the form `prefix.N`, or 0 if there is none. */

@@ -5,6 +5,7 @@
 import { statSync } from "node:fs";
 import { buckets } from "../../ports/index.ts";
 import { DataFileReader, type OverflowCheck } from "./file/index.ts";
+import { type KeyLeaves, LeafCounter } from "./leaf-packing.ts";
 import { decodeManifest, type Manifest, manifestDatabase } from "./manifest.ts";
 import { allBuckets, bodyDatabases, headerBytes, storedChecksum } from "./record-format.ts";
 
@@ -25,6 +26,8 @@ export interface Verified {
    */
   readonly isWritable: boolean;
   readonly pendingCheck: OverflowCheck | undefined;
+  /** The leaves that bucket "key" would have in a defragmented file. */
+  readonly packedLeaves: KeyLeaves;
 }
 
 /** Verifies a file. Throws `StoreCorruptionError` when records are damaged or lost. */
@@ -34,19 +37,26 @@ export function verifyStore(file: string, { largeFromBytes }: VerifyOptions): Ve
     // Uncommitted records are deleted as soon as the store opens, so the check of their pages cannot be deferred.
     const defers = statSync(file).size >= largeFromBytes && manifest.uncommittedFrom === undefined;
     const pendingCheck = defers ? reader.overflowCheck() : undefined;
+
+    const heads = new LeafCounter();
+    const bodies = new LeafCounter();
     for (const bucket of allBuckets) {
+      const isKey = bucket === buckets.key;
       let sum = 0;
-      const add = (_: Uint8Array, head: Uint8Array) => {
+      const add = (key: Uint8Array, head: Uint8Array, isOverflow: boolean) => {
         sum = (sum + storedChecksum(head)) >>> 0;
+        if (isKey) heads.add(key, head, isOverflow);
       };
       reader.walk(bucket, add, { valueBytesMax: headerBytes });
       if (sum !== manifest.sums[bucket]) {
         throw reader.corrupt(`the checksums of bucket "${bucket}" do not match the manifest`);
       }
-      const deferred = bucket === buckets.key ? pendingCheck : undefined;
-      reader.walk(bodyDatabases[bucket], () => {}, { valueBytesMax: 0, deferred });
+      const deferred = isKey ? pendingCheck : undefined;
+      reader.walk(bodyDatabases[bucket], isKey ? bodies.add : () => {}, { valueBytesMax: 0, deferred });
     }
-    return { isWritable: reader.isWritable(), pendingCheck };
+
+    const packedLeaves = { heads: heads.pages, bodies: bodies.pages };
+    return { isWritable: reader.isWritable(), pendingCheck, packedLeaves };
   });
 }
 

@@ -12,6 +12,7 @@ import type { Layer, Staged } from "../../storage/backend/index.ts";
 import { nextTurn } from "../os/real-timers.ts";
 import { type Commit, type CommitTimes, committed } from "./commit.ts";
 import { type Environment, lastKeyOf, manifestOf, pagesOf, statsOf } from "./environment.ts";
+import { countRecord } from "./leaf-packing.ts";
 import { type ChecksumSums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { RecordEncoder } from "./record-encoder.ts";
 import { bodyDatabases, hasBody, pageBytes, storedChecksum } from "./record-format.ts";
@@ -168,7 +169,8 @@ class Transaction {
   }
 
   write(bucket: Bucket, writes: Writes, range: KeyRange): void {
-    const { databases } = this.#environment;
+    const { databases, packedLeaves } = this.#environment;
+    const isCounted = bucket === buckets.key;
     const heads = databases.get(bucket)!;
     const bodies = databases.get(bodyDatabases[bucket])!;
     const lastKey = lastKeyOf(this.#environment, bucket);
@@ -179,7 +181,10 @@ class Transaction {
       const old = isAppended ? undefined : heads.getBinaryFast(key);
       const hadBody = old !== undefined && hasBody(old);
       if (old !== undefined) sum = (sum - storedChecksum(old)) >>> 0;
+      if (old !== undefined && isCounted) countRecord(packedLeaves, { key, head: old }, -1);
+
       const record = value === null ? undefined : encoder.encode(bucket, key, value);
+      if (record !== undefined && isCounted) countRecord(packedLeaves, { key, head: record.head }, 1);
       if (record === undefined) this.#track(heads.remove(key));
       else {
         sum = (sum + storedChecksum(record.head)) >>> 0;

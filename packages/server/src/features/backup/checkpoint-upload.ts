@@ -4,7 +4,7 @@
  * quota.
  */
 
-import { encodeContent, type Member } from "../../member/index.ts";
+import { type EndableView, encodeContent, endable, type Member } from "../../member/index.ts";
 import { type BackendView, buckets, type Timer } from "../../ports/index.ts";
 import { encodeRevisionKey, readAppliedIndex, readCompactRevision } from "../../state/mvcc/index.ts";
 import {
@@ -31,9 +31,7 @@ export class CheckpointUpload {
   readonly #index: number;
   readonly #member: Member;
   readonly #timeline: Timeline;
-  readonly #view: BackendView;
-  #isViewOpen = true;
-  #abortReason: Error | undefined;
+  readonly #view: EndableView;
   #timer: Timer | undefined;
 
   /** Commits the store and opens a view of it. Call `run` afterwards. */
@@ -49,7 +47,7 @@ export class CheckpointUpload {
     const { clock } = member.ports;
     this.#member = member;
     this.#timeline = timeline;
-    this.#view = backend.view();
+    this.#view = endable(backend.view(), () => this.#timer?.cancel());
     const index = readAppliedIndex(this.#view);
     this.#index = index;
 
@@ -67,36 +65,15 @@ export class CheckpointUpload {
     const settings = applySettingsOf(this.#member);
     try {
       const details = { parent, settings, fingerprint: await writer.fingerprintAt(this.#index) };
-      await writeCheckpoint(this.#timeline.store, { ...details, name: this.name, content: this.#content() });
+      await writeCheckpoint(this.#timeline.store, { ...details, name: this.name, content: encodeContent(this.#view) });
     } finally {
-      this.#closeView();
+      this.#view.close();
     }
   }
 
   /** Closes the store view now. Unless the view has been read completely, `run` rejects with `reason`. */
   abort(reason: Error): void {
-    if (this.#isViewOpen) this.#abortReason = reason;
-    this.#closeView();
-  }
-
-  async *#content(): AsyncGenerator<Uint8Array> {
-    const open = () => {
-      if (this.#abortReason !== undefined) throw this.#abortReason;
-      return this.#view;
-    };
-    yield* encodeContent({
-      get: (bucket, key) => open().get(bucket, key),
-      slice: (bucket, range) => open().slice(bucket, range),
-      scan: (bucket, range, visit) => open().scan(bucket, range, visit),
-      close: () => this.#closeView(),
-    });
-  }
-
-  #closeView(): void {
-    if (!this.#isViewOpen) return;
-    this.#isViewOpen = false;
-    this.#timer?.cancel();
-    this.#view.close();
+    this.#view.end(reason);
   }
 
   #watchGrowth(start: { readonly unusedBytes: number; readonly growthBytesMax: number }): void {

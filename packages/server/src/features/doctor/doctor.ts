@@ -168,6 +168,7 @@ export class Doctor {
     const parts = [...checked, ...this.#facts.map((read) => read())];
     const facts: Facts = Object.assign({}, ...parts);
     const generation = member.membership.generations.at(-1);
+    const { usedBytes, historyBytes, cause } = member.space.state;
     this.#runId ??= member.ports.random.uint64();
 
     return doctorpb.MemberReport.create({
@@ -199,11 +200,12 @@ export class Doctor {
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({ memberId, name: alarmName(alarm) })),
       fsyncMs: Math.round(member.cluster.fsyncMs?.() ?? 0),
       space: {
-        usedBytes: member.space.state.usedBytes,
+        usedBytes,
         quotaBytes: member.local.backendQuota.quotaBytes ?? 0,
         fileBytes: member.sizes.sizeBytes,
         freeDiskBytes: Math.min(freeDiskBytes, Number.MAX_SAFE_INTEGER),
-        historyBytes: member.store.sizes.historyBytesOf(member.local.backendQuota.usage.inUseBytes),
+        historyBytes,
+        cause,
         compactsEarly: member.options.earlyCompaction === true,
         retentionLimitedBy: member.space.retentionLimitedBy ?? "",
       },

@@ -2,6 +2,7 @@
 
 import { type doctorpb, formatGoDuration } from "@etcd-ts/proto";
 import { shellWord } from "../../lib/shell-word.ts";
+import { largestPart, type SpaceCause } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { advisesDefault, timelineToRestore } from "../backup/archive/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
@@ -223,21 +224,33 @@ function defaultSteps(member: Reporting, error: string): Step[] {
   return [{ action, host: nameOf(member), condition: "this cluster is production" }];
 }
 
-/** Returns what to do about a full store. It names the history if that is a third of the store or more. */
-function spaceRemedy(space: doctorpb.Space | undefined): string {
-  if (isFullOfKeys(space))
-    return "The cause is the current keys. Raise --quota-backend-bytes, or delete keys before you compact.";
-  if (!space?.historyBytes || space.historyBytes < space.usedBytes / 3)
-    return "Raise --quota-backend-bytes, delete keys, or compact and defragment.";
-
-  const prevention = space.compactsEarly ? "raise --quota-backend-bytes" : "set --early-compaction on all members";
-  return `The cause is about ${sizeOf(space.historyBytes)} of key history: compact it now, and ${prevention}.`;
+/** Returns the cause that a member reports. Release 1.5 reports only its history, and earlier ones nothing. */
+function causeIn(space: doctorpb.Space | undefined): string {
+  if (space === undefined) return "mixed";
+  if (space.cause) return space.cause;
+  return space.historyBytes > 0 || space.compactsEarly ? largestPart({ ...space, sparseBytes: 0 }) : "mixed";
 }
 
-/** Returns whether a compaction alone is known to free little. Earlier releases and Go etcd report no history. */
-function isFullOfKeys(space: doctorpb.Space | undefined): boolean {
-  const isReported = space !== undefined && (space.historyBytes > 0 || space.compactsEarly);
-  return isReported && space.historyBytes < space.usedBytes / 10;
+/** Returns the cause of a full store, and what to do. */
+function spaceRemedy(space: doctorpb.Space | undefined): string {
+  const prevention = space?.compactsEarly ? "raise --quota-backend-bytes" : "set --early-compaction on all members";
+  const historySize = sizeOf(space?.historyBytes ?? 0);
+  const hasRoom = "The store has room again.";
+  const remedies: Record<SpaceCause, string> = {
+    keys: "The cause is the current keys. Raise --quota-backend-bytes, or delete keys before you compact.",
+    history: `The cause is about ${historySize} of key history: compact it now, and ${prevention}.`,
+    sparse: "The cause is the holes that compactions have left in the store's pages: defragment it.",
+    reader:
+      "The cause is a slow snapshot or backup, which keeps the store from reusing its pages on a short disk. " +
+      "Writes resume when it ends.",
+    disk: "The cause is a nearly full disk, on which the store's free pages count: defragment it, or free disk space.",
+    mixed: "Raise --quota-backend-bytes, delete keys, or compact and defragment.",
+    free: hasRoom,
+    none: hasRoom,
+  };
+
+  const cause = causeIn(space);
+  return remedies[Object.hasOwn(remedies, cause) ? (cause as SpaceCause) : "mixed"];
 }
 
 function reclaimSteps(view: ClusterView): Step[] {
@@ -253,7 +266,12 @@ function reclaimSteps(view: ClusterView): Step[] {
     endpoints: voters.flatMap((voter) => endpointsOf(view, voter)),
   };
 
-  const search = reports.some(({ space }) => isFullOfKeys(space)) ? [inspect("usage")] : [];
+  // Discard no history if that would not help any member.
+  const causes = members.map(({ report }) => causeIn(report?.space));
+  if (causes.every((cause) => ["none", "free", "reader"].includes(cause))) return [];
+  if (causes.every((cause) => ["none", "free", "reader", "sparse", "disk"].includes(cause))) return [defragment];
+
+  const search = causes.includes("keys") ? [inspect("usage")] : [];
 
   // Compacting a revision twice is an error.
   if (reports.some(({ compactRevision }) => compactRevision >= revision)) return [...search, defragment];

@@ -86,6 +86,7 @@ export function raftReplication(resources: RaftResources): CreateReplication {
       followers: () => lagging.connected.values(),
       freeBytes: () => local.ports.disk.freeBytes(memberPaths(local.options).wal),
       storeBytes: () => local.state.backend.sizeInUseBytes,
+      snapshotIndex: resources.storage.raftLog.firstIndex() - 1,
     });
     const snapshotter = createSnapshotter(local, resources, retention);
     const trimmer = new LogTrimmer({ raftLog: resources.storage.raftLog, isSnapshotting: () => snapshotter.isRunning });
@@ -139,6 +140,7 @@ function connect(
     cluster,
     peerHashes: new PeerHashes({ memberId, membership, network, log: ports.log }),
     installSnapshot: (snapshot, hardState) => snapshots.install(snapshot, hardState),
+    spareLog: options.maxWals > 0 ? parts.retention.spare : undefined,
     status: () => raft.basicStatus(),
     start: () => {
       followWitness(core.local, raft);

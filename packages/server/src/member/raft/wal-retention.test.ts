@@ -12,6 +12,7 @@ async function releasedFor(needed: readonly (number | undefined)[], { freeMb = 1
   await new WalRetention({
     wal: { release, releasableBytes: async (index) => index * 1e6 },
     log: silentLogger,
+    snapshotIndex: 0,
     followers: () => needed.map((neededIndex) => ({ neededIndex, report() {} })),
     freeBytes: async () => freeMb * 1e6,
     storeBytes: () => storeMb * 1e6,

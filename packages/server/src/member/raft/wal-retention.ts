@@ -1,9 +1,11 @@
 /**
  * The one rule for what the WAL keeps beyond `--max-wals` and the last Raft snapshot (ADR 0041): the entries of a
- * connected follower whose catch-up makes progress, as long as the disk has room for them.
+ * connected follower whose catch-up makes progress, as long as the disk has room for them. If a defragmentation needs
+ * the room, everything before the last Raft snapshot can go.
  */
 import type { Logger } from "../../ports/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
+import type { SpareLog } from "../replication.ts";
 import type { LaggingFollower } from "./lagging-follower.ts";
 import { worthwhileLogBytes } from "./log-or-snapshot.ts";
 
@@ -23,20 +25,29 @@ export interface WalRetentionParts {
   /** Returns the free space on the WAL's file system. */
   freeBytes(): Promise<number>;
   storeBytes(): number;
+  /** The index of the snapshot from which the member has started. */
+  readonly snapshotIndex: number;
 }
 
 /** Removes the WAL segments that neither a restart nor a follower needs. */
 export class WalRetention {
+  readonly spare: SpareLog = {
+    bytes: () => this.#parts.wal.releasableBytes(this.#snapshotIndex, 1),
+    remove: () => this.#parts.wal.release(this.#snapshotIndex, 1),
+  };
   readonly #parts: WalRetentionParts;
+  #snapshotIndex: number;
   /** The index of the last snapshot, while segments before it may be held back. */
   #postponedIndex: number | undefined;
 
   constructor(parts: WalRetentionParts) {
     this.#parts = parts;
+    this.#snapshotIndex = parts.snapshotIndex;
   }
 
   /** Releases the segments before a durable snapshot, except those that are held back. Rejects as `Wal.release`. */
   async release(snapshotIndex: number): Promise<void> {
+    this.#snapshotIndex = snapshotIndex;
     let index = snapshotIndex;
     for (const follower of this.#parts.followers()) {
       const { neededIndex = snapshotIndex } = follower;

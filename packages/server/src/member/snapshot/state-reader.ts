@@ -14,6 +14,7 @@ import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
 import { snapshotHistoryBytesMax, storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../state/v2/index.ts";
 import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
+import { endable } from "./endable-view.ts";
 
 /** Dependencies of `StateReader`: the backend, its commit scheduler and a clock. */
 export interface StateReaderParts {
@@ -52,6 +53,8 @@ const downloadLimits = { runningMax: 8, waitingMax: 256, tooMany: () => etcdErro
 export class StateReader {
   readonly #parts: StateReaderParts;
   readonly #downloads = new Semaphore(downloadLimits);
+  /** For each open view that a client downloads, oldest first, the function that ends it. */
+  readonly #endings = new Set<(reason: Error) => void>();
 
   constructor(parts: StateReaderParts) {
     this.#parts = parts;
@@ -91,9 +94,9 @@ export class StateReader {
    * Commits the backend and opens a view of all its content, to be sent as a snapshot. The caller must close it once.
    */
   async view(): Promise<BackendView> {
-    const { backend, commitScheduler, clock, snapshotSeconds } = this.#parts;
+    const { commitScheduler, clock, snapshotSeconds } = this.#parts;
     await commitScheduler.commit();
-    const view = backend.view();
+    const view = this.#openDownload();
     const openedMs = clock.nowMs();
 
     const close = () => {
@@ -113,10 +116,23 @@ export class StateReader {
     }
   }
 
+  /** Closes the view of the oldest download, whose next read throws `reason`. Returns false if there is none. */
+  endOldestDownload(reason: Error): boolean {
+    const [end] = this.#endings;
+    end?.(reason);
+    return end !== undefined;
+  }
+
+  #openDownload(): BackendView {
+    const view = endable(this.#parts.backend.view(), () => this.#endings.delete(view.end));
+    this.#endings.add(view.end);
+    return view;
+  }
+
   async *#keys(): AsyncGenerator<Uint8Array> {
-    const { backend, commitScheduler, v2, clock } = this.#parts;
+    const { commitScheduler, v2, clock } = this.#parts;
     await commitScheduler.commit();
-    const view = backend.view();
+    const view = this.#openDownload();
     try {
       yield* throttled(storedKeysPieces(view, v2.stats), { clock, afterPause() {}, onWorked() {} });
     } finally {

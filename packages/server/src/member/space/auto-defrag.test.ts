@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { AutoDefrag } from "./auto-defrag.ts";
+import type { Urgency } from "./space-policy.ts";
 import type { PeerSpace } from "./space-report.ts";
 
 const mebibyte = 1024 * 1024;
@@ -12,7 +13,7 @@ const mebibyte = 1024 * 1024;
  * seconds. `others` are the reports of additional peers.
  */
 function fixture(count: number, others: PeerSpace["report"][] = []) {
-  const world = { nowMs: 0, freeDiskBytes: 1024 * mebibyte, isRead: false, fails: false, mostRunning: 0, runs: 0 };
+  const world = { nowMs: 0, fails: false, mostRunning: 0, runs: 0 };
   const running: { endMs: number; end(): void }[] = [];
   const sizes = Array.from({ length: count }, () => ({ sizeBytes: 100 * mebibyte, sizeInUseBytes: 10 * mebibyte }));
   const reportsFor = (rank: number) =>
@@ -23,12 +24,8 @@ function fixture(count: number, others: PeerSpace["report"][] = []) {
         clock: { nowMs: () => world.nowMs },
         log: silentLogger,
         metrics: new RecordedMetrics(),
-        quotaBytes: undefined,
         sizes: () => ({ ...size }),
-        reservedBytes: () => 0,
         isCompacting: () => false,
-        isRead: () => world.isRead,
-        freeDiskBytes: async () => world.freeDiskBytes,
         requestPeers: async () => [...reportsFor(rank), ...others].map((report) => ({ id: "1", report })),
         rank: () => rank,
         isStopped: () => false,
@@ -40,9 +37,13 @@ function fixture(count: number, others: PeerSpace["report"][] = []) {
         },
       }),
   );
-  const pass = async (seconds: number) => {
+  const pass = async (seconds: number, urgency: Urgency = "routine") => {
     for (let i = 0; i < seconds; i++, world.nowMs += 1000) {
-      for (const member of members) void member.check();
+      for (const [at, member] of members.entries()) {
+        const { sizeBytes, sizeInUseBytes } = sizes[at]!;
+        const due = { urgency, obstacle: undefined, cause: "free", neededDiskBytes: 0 } as const;
+        void member.check(sizeBytes >= 1.5 * sizeInUseBytes ? due : undefined);
+      }
       for (let hop = 0; hop < 20; hop++) await undefined;
       world.mostRunning = Math.max(world.mostRunning, running.length);
       if (running[0] !== undefined && running[0].endMs <= world.nowMs) running.shift()!.end();
@@ -65,17 +66,15 @@ test("a backend file that is fragmented only briefly, and then mostly in use, is
   assert.equal(world.runs, 0);
 });
 
-test("defragmentation is postponed while a snapshot is in progress or the disk is nearly full", async () => {
-  const { world, members, pass } = fixture(1);
-  Object.assign(world, { isRead: true, freeDiskBytes: 20 * mebibyte });
-  await pass(20);
-  assert.equal(members[0]!.obstacle, "snapshot");
-  world.isRead = false;
-  await pass(20);
-  assert.deepEqual([members[0]!.obstacle, world.runs], ["disk", 0]);
-  world.freeDiskBytes = 100 * mebibyte;
-  await pass(2);
-  assert.equal(world.runs, 1);
+test("members near their quota still take turns, unless their writes are about to be refused", async () => {
+  for (const [urgency, mostRunning] of [
+    ["soon", 1],
+    ["now", 3],
+  ] as const) {
+    const { world, pass } = fixture(3);
+    await pass(20, urgency);
+    assert.deepEqual([world.runs, world.mostRunning], [3, mostRunning]);
+  }
 });
 
 test("an unreachable member postpones defragmentation for ten minutes, and an unreachable majority postpones it indefinitely", async () => {

@@ -2,6 +2,8 @@
  * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). Runs on the leader. A
  * member that cannot be queried, because it is down or does not report its size, keeps the alarm active: it might be
  * the one that is full.
+ *
+ * Even without the flag, a member clears its own alarm if a reader of its store was the cause, and has gone.
  */
 
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
@@ -21,6 +23,8 @@ export class AutoDisarm {
   readonly #requestPeers: () => Promise<readonly PeerSpace[]>;
   readonly #disarmed: Counter;
   #isChecking = false;
+  /** Whether an alarm of this member is due to a reader, because it had none when the reader became the cause. */
+  #isForReader = false;
   #loggedReason: string | undefined;
 
   constructor(core: MemberCore, requestPeers: () => Promise<readonly PeerSpace[]>) {
@@ -53,7 +57,28 @@ export class AutoDisarm {
     this.#isChecking = false;
   }
 
-  #disarm(memberId: bigint): Promise<void> {
+  /** Notes that a reader's pages count against the quota. Call it before a write is refused for that. */
+  noteReader(): void {
+    this.#isForReader ||= !this.hasOwnAlarm;
+  }
+
+  /** Disarms this member's alarm if it was raised for a reader. Call it about once a second while there is none. */
+  async checkAfterReader({ hasRoom }: SpaceReport): Promise<void> {
+    this.#isForReader &&= this.hasOwnAlarm;
+    if (!this.#isForReader || !hasRoom || this.#isChecking) return;
+
+    this.#isChecking = true;
+    await this.#disarm(this.#core.local.memberId, "the reader that filled the store has gone");
+    this.#isChecking = false;
+  }
+
+  /** Whether this member's own NOSPACE alarm is active. */
+  get hasOwnAlarm(): boolean {
+    const { state, local } = this.#core;
+    return state.alarms.get(AlarmType.NOSPACE).some(({ memberId }) => memberId === local.memberId);
+  }
+
+  #disarm(memberId: bigint, reason = "every member is below its quota"): Promise<void> {
     const { log } = this.#core.local.ports;
     const request = AlarmRequest.create({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE });
     return new Promise((resolve) => {
@@ -61,7 +86,7 @@ export class AutoDisarm {
         resolve();
         if (error !== undefined) return;
         this.#disarmed.inc();
-        log.info("disarmed the NOSPACE alarm: every member is below its quota", { "member-id": formatId(memberId) });
+        log.info(`disarmed the NOSPACE alarm: ${reason}`, { "member-id": formatId(memberId) });
       });
     });
   }

@@ -1,8 +1,8 @@
-// Tests the thresholds, pauses and reports of automatic defragmentation.
+// Tests the pauses and reports of automatic defragmentation.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
-import { AutoDefrag, type AutoDefragParts } from "./auto-defrag.ts";
+import { AutoDefrag, type AutoDefragParts, type DueDefrag } from "./auto-defrag.ts";
 import type { PeerSpace } from "./space-report.ts";
 
 const mebibyte = 2 ** 20;
@@ -15,21 +15,24 @@ const peers = (...reports: PeerSpace["report"][]) => ({
  * Returns the defragmentation of the second member. Its file has 10 MiB in use and 5 MiB free, and does not shrink by
  * default.
  */
-function fixture(parts: Partial<AutoDefragParts> = {}) {
+function fixture(parts: Partial<AutoDefragParts> = {}, given: Partial<DueDefrag> = {}) {
   const clock = new FakeClock();
   const log = new RecordedLog();
   const metrics = new RecordedMetrics();
   const sizes = { sizeBytes: 15 * mebibyte, sizeInUseBytes: 10 * mebibyte };
+  const due = {
+    urgency: "routine" as const,
+    obstacle: undefined,
+    cause: "free" as const,
+    neededDiskBytes: 7,
+    ...given,
+  };
   const defrag = new AutoDefrag({
     clock,
     log,
     metrics,
-    quotaBytes: undefined,
     sizes: () => ({ ...sizes }),
-    reservedBytes: () => 0,
     isCompacting: () => false,
-    isRead: () => false,
-    freeDiskBytes: async () => Infinity,
     requestPeers: async () => [],
     rank: () => 1,
     isStopped: () => false,
@@ -42,28 +45,17 @@ function fixture(parts: Partial<AutoDefragParts> = {}) {
     const runs: unknown[] = [];
     for (const ms of pausesMs) {
       clock.advance(ms);
-      await defrag.check();
+      await defrag.check(due);
       runs.push(metrics.value("etcd_server_auto_defrag_total", { result: "success" }));
     }
     return runs;
   };
-  return { defrag, clock, log, metrics, sizes, runsAfter };
+  return { defrag, due, clock, log, metrics, sizes, runsAfter };
 }
 
-test("the free pages must be half of those in use, and a 64th of the quota, but from 256 KiB to 4 MiB", async () => {
-  for (const [inUse, quotaBytes, freeMin] of [
-    [10 * mebibyte, undefined, 5 * mebibyte],
-    [0, undefined, 4 * mebibyte],
-    [0, 64 * mebibyte, mebibyte],
-    [0, mebibyte, mebibyte / 4],
-  ] as const) {
-    const { sizes, runsAfter } = fixture({ quotaBytes });
-    Object.assign(sizes, { sizeInUseBytes: inUse, sizeBytes: inUse + freeMin - 1 });
-    assert.deepEqual(await runsAfter(0, 5000), [0, 0]);
-
-    sizes.sizeBytes++;
-    assert.deepEqual(await runsAfter(0, 4999, 1), [0, 0, 1]);
-  }
+test("a routine run waits for five seconds, and one near the quota neither for those nor for a pause", async () => {
+  assert.deepEqual(await fixture().runsAfter(0, 4999, 1), [0, 0, 1]);
+  assert.deepEqual(await fixture({}, { urgency: "soon" }).runsAfter(0, 0), [1, 2]);
 });
 
 test("the pause after a run is fifty times its duration, but from ten seconds to an hour", async () => {
@@ -88,43 +80,35 @@ test("a run is logged with the sizes before and after, and the reclaimed bytes a
   assert.deepEqual(log.take(), [
     [
       "info: starting automatic defragmentation",
-      { "current-db-size-bytes": 15 * mebibyte, "current-db-size-in-use-bytes": 10 * mebibyte },
+      { cause: "free", "current-db-size-bytes": 15 * mebibyte, "current-db-size-in-use-bytes": 10 * mebibyte },
     ],
     ["info: finished automatic defragmentation", { "current-db-size-bytes": 11 * mebibyte, took: "250ms" }],
   ]);
   assert.equal(metrics.value("etcd_server_auto_defrag_reclaimed_bytes_total"), 4 * mebibyte);
 });
 
-test("a run waits for room for a copy and a reserve, warns once, and retries after a pause that grows with the rank", async () => {
-  const neededBytes = Math.ceil(1.1 * 10 * mebibyte) + 42 * mebibyte;
-  let freeBytes = neededBytes - 1;
-  const { defrag, log, metrics, runsAfter } = fixture({ freeDiskBytes: async () => freeBytes });
+test("a run waits for room on the disk, and warns once", async () => {
+  const { defrag, due, log, metrics, runsAfter } = fixture({}, { obstacle: "disk" });
   const postponed = () => [defrag.obstacle, metrics.value("etcd_server_auto_defrag_postponed")];
 
   await runsAfter(0, 5000, 2000);
   assert.deepEqual(postponed(), ["disk", 1]);
   assert.deepEqual(
     log.take(/the disk has no room/).map(([, fields]) => fields),
-    [{ "needed-bytes": neededBytes }],
+    [{ "needed-bytes": 7 }],
   );
 
-  freeBytes++;
-  assert.deepEqual(
-    [await runsAfter(1999, 1), postponed()],
-    [
-      [0, 1],
-      [undefined, 0],
-    ],
-  );
+  due.obstacle = undefined;
+  assert.deepEqual([await runsAfter(0), postponed()], [[1], [undefined, 0]]);
 });
 
 test("a run waits for a snapshot and for peers, and logs which", async () => {
   for (const [parts, reason] of [
-    [{ isRead: () => true }, "snapshot"],
+    [{}, "snapshot"],
     [peers(idle, { ...idle, isDefragmenting: true }), "peer-defragmenting"],
     [peers("unsupported", "unreachable"), "peer-unreachable"],
   ] as const) {
-    const { log, runsAfter } = fixture(parts);
+    const { log, runsAfter } = fixture(parts, reason === "snapshot" ? { obstacle: reason } : {});
     await runsAfter(0, 5000);
     assert.deepEqual(log.take(), [["info: postponed automatic defragmentation", { reason }]]);
   }
@@ -141,7 +125,7 @@ test("a failed run is counted and retried after a minute, unless the member has 
   assert.equal(metrics.value("etcd_server_auto_defrag_total", { result: "failure" }), 2);
   assert.deepEqual(log.take(/^warn/)[0], ["warn: automatic defragmentation failed; will retry", { error: "broken" }]);
 
-  for (const parts of [{}, { freeDiskBytes: () => Promise.reject("closed") }]) {
+  for (const parts of [{}, { requestPeers: () => Promise.reject("closed") }]) {
     const stopped = fixture({ isStopped: () => true, ...parts });
     assert.deepEqual([await stopped.runsAfter(0, 5000), stopped.log.take()], [[0, 0], []]);
   }

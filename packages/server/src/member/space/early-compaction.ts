@@ -49,14 +49,18 @@ export class EarlyCompaction {
     return this.#isRunning;
   }
 
-  /** Starts or hurries a compaction if the store is short of space. It is cheap enough to follow every write. */
-  checkStore(): void {
-    const { quotaBytes, usage } = this.#core.local.backendQuota;
-    const usedBytes = usage.inUseBytes;
-    if (quotaBytes === undefined || usedBytes < marks.store.start * quotaBytes) return;
+  /** Proposes the compaction of a fraction of the history, unless one is under way or the last has just failed. */
+  start(use: Omit<ResourceUse, "historyBytes">, share: number): void {
+    const { local, state } = this.#core;
+    if (this.#isRunning || state.store.isCompacting || state.store.currentRevision === this.#exhaustedRevision) return;
+    if (local.services.isReadOnly || local.ports.clock.nowMs() < this.#notBeforeMs) return;
 
-    const historyBytes = this.#core.state.store.sizes.historyBytesOf(usedBytes);
-    this.#relieve({ resource: "store", limitBytes: quotaBytes, usedBytes, historyBytes });
+    this.#isRunning = true;
+    this.#compact(use, share)
+      .finally(() => {
+        this.#isRunning = false;
+      })
+      .catch(local.events.failed.emit);
   }
 
   /** Starts or hurries a compaction if memory is short. */
@@ -77,27 +81,14 @@ export class EarlyCompaction {
       this.#collectedRevision = store.compactRevision;
       return memory.collect();
     }
-    this.#relieve({ resource: "memory", limitBytes, usedBytes, historyBytes });
+    if (store.isCompacting) return void store.hurryCompaction();
+
+    const use = { resource: "memory", limitBytes, usedBytes, historyBytes } as const;
+    const share = excessShare(use, { isLeader: this.#core.leader.isSelf });
+    if (share > 0) this.start(use, share);
   }
 
-  #relieve(use: ResourceUse): void {
-    const { local, leader, state } = this.#core;
-    if (state.store.isCompacting) return void state.store.hurryCompaction();
-    if (this.#isRunning || state.store.currentRevision === this.#exhaustedRevision) return;
-    if (local.services.isReadOnly || local.ports.clock.nowMs() < this.#notBeforeMs) return;
-
-    const share = excessShare(use, { isLeader: leader.isSelf });
-    if (share === 0) return;
-
-    this.#isRunning = true;
-    this.#compact(use, share)
-      .finally(() => {
-        this.#isRunning = false;
-      })
-      .catch(local.events.failed.emit);
-  }
-
-  async #compact({ resource, limitBytes, usedBytes }: ResourceUse, share: number): Promise<void> {
+  async #compact({ resource, limitBytes, usedBytes }: Omit<ResourceUse, "historyBytes">, share: number): Promise<void> {
     const { local, requests, state } = this.#core;
     const { clock, log } = local.ports;
     const revision = await this.#findRevision({ resource, share });

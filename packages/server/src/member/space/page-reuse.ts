@@ -1,11 +1,14 @@
 /**
  * Predicts how many free pages the store will use again before the next compaction, so that a defragmentation would
  * return them in vain. The prediction is the growth that at least two of the recent intervals between compactions have
- * had. A single burst of writes, or a large delete, therefore does not count.
+ * had, beyond the change of the current keys. So neither a single burst of writes counts, nor data that is loaded and
+ * deleted again.
  */
 import type { Clock } from "../../ports/index.ts";
 
 const intervalsMax = 6;
+/** The factor by which partly filled pages and tombstones may enlarge the records of keys that come and go. */
+const pageOverhead = 2;
 /** The longest wait for the next compaction. Periodic compaction runs at least hourly. */
 const waitMsMax = 2 * 3_600_000;
 
@@ -14,6 +17,15 @@ interface Interval {
   readonly startMs: number;
   lowestBytes: number;
   growthBytes: number;
+  /** The extremes of the size of the current keys. */
+  leastCurrentBytes: number;
+  mostCurrentBytes: number;
+}
+
+/** The bytes that a store uses, and an estimate of those of its current keys. */
+interface Use {
+  readonly usedBytes: number;
+  readonly currentBytes: number;
 }
 
 /** Tracks how much the store grows between compactions. */
@@ -26,19 +38,26 @@ export class PageReuse {
     this.#clock = clock;
   }
 
-  /** Records the bytes in use. Call it after writes, and regularly without them. */
-  observe(inUseBytes: number, compactRevision: number): void {
-    const current = this.#current;
-    if (current?.compactRevision === compactRevision) {
-      current.lowestBytes = Math.min(current.lowestBytes, inUseBytes);
-      current.growthBytes = Math.max(current.growthBytes, inUseBytes - current.lowestBytes);
+  /** Records the sizes of the store. Call it after writes, and regularly without them. */
+  observe({ usedBytes, currentBytes }: Use, compactRevision: number): void {
+    const last = this.#current;
+    if (last?.compactRevision === compactRevision) {
+      last.lowestBytes = Math.min(last.lowestBytes, usedBytes);
+      last.growthBytes = Math.max(last.growthBytes, usedBytes - last.lowestBytes);
+      last.leastCurrentBytes = Math.min(last.leastCurrentBytes, currentBytes);
+      last.mostCurrentBytes = Math.max(last.mostCurrentBytes, currentBytes);
       return;
     }
 
     const startMs = this.#clock.nowMs();
-    if (current) this.#past.push({ growthBytes: current.growthBytes, durationMs: startMs - current.startMs });
-    if (this.#past.length > intervalsMax) this.#past.shift();
-    this.#current = { compactRevision, startMs, lowestBytes: inUseBytes, growthBytes: 0 };
+    if (last !== undefined) {
+      const changeBytes = pageOverhead * (last.mostCurrentBytes - last.leastCurrentBytes);
+      this.#past.push({ growthBytes: Math.max(0, last.growthBytes - changeBytes), durationMs: startMs - last.startMs });
+      if (this.#past.length > intervalsMax) this.#past.shift();
+    }
+
+    const sizes = { lowestBytes: usedBytes, leastCurrentBytes: currentBytes, mostCurrentBytes: currentBytes };
+    this.#current = { compactRevision, startMs, growthBytes: 0, ...sizes };
   }
 
   /** The growth to expect in one interval; 0 once the next compaction is long overdue. */

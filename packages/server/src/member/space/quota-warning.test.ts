@@ -22,7 +22,7 @@ function fixture(scan = async () => ({ total: row(""), rows: [row("/a/")] })) {
   const check = async (bytes: number, afterMs = 0) => {
     usage.bytes = bytes;
     clock.advance(afterMs);
-    await warning.check();
+    await warning.check("keys");
     return log.take(/80% of its quota/)[0]?.[1];
   };
   return { warning, check };
@@ -33,7 +33,8 @@ test("the warning begins at 80 % of the quota, names the largest prefixes, and e
   assert.deepEqual([await check(799), warning.isActive], [undefined, false]);
 
   const largest = [{ prefix: "/a/", keys: 1, "live-bytes": 2, "history-bytes": 3 }];
-  assert.deepEqual(await check(800), { "used-bytes": 800, "quota-size-bytes": 1000, "largest-prefixes": largest });
+  const sizes = { "used-bytes": 800, "quota-size-bytes": 1000 };
+  assert.deepEqual(await check(800), { cause: "keys", ...sizes, "largest-prefixes": largest });
   await check(750);
   assert.deepEqual([warning.isActive, warning.largest.length], [true, 1]);
 

@@ -41,8 +41,8 @@ export class QuotaWarning {
     this.#local = local;
   }
 
-  /** Logs the quota warning if it is due. Call it about once a second; it never rejects. */
-  async check(): Promise<void> {
+  /** Logs the quota warning with its cause, if it is due. Call it about once a second; it never rejects. */
+  async check(cause: string): Promise<void> {
     const { clock, log } = this.#local.ports;
     const quotaBytes = this.#local.options.quotaBackendBytes ?? Number.POSITIVE_INFINITY;
     const usedBytes = this.#local.backendQuota.usage.bytes;
@@ -60,6 +60,7 @@ export class QuotaWarning {
     // Log the warning even if the prefixes cannot be listed.
     this.largest = await this.#largestPrefixes().catch(() => []);
     log.warn("the store has reached 80% of its quota; delete keys, compact, or raise --quota-backend-bytes", {
+      cause,
       "used-bytes": usedBytes,
       "quota-size-bytes": quotaBytes,
       "largest-prefixes": this.largest.map(({ prefix, keys, liveBytes, historyBytes }) => ({

@@ -1,8 +1,9 @@
 // Tests the checks that a member makes every second, with a backend and a disk of given sizes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { AlarmType } from "@etcd-ts/proto";
 import type { MemberOptions } from "../member-options.ts";
-import { BareHost } from "../testing/index.ts";
+import { BareHost, put } from "../testing/index.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
 
@@ -66,7 +67,12 @@ test("the second member in the list retries a postponed defragmentation every tw
   const { member, pass } = await fragmented();
   let attemptCount = 0;
   member.membership.apply({ type: "add", member: memberOf(1n) });
-  Object.defineProperty(member.state.backend, "openViews", { get: () => ++attemptCount });
+  const request = async () => {
+    attemptCount++;
+    const body = JSON.stringify({ space: { isDefragmenting: true } });
+    return { status: 200, headers: {}, body: new TextEncoder().encode(body) };
+  };
+  Object.assign(member.network, { request });
 
   await pass(11);
 
@@ -110,11 +116,13 @@ test("growth during an automatic defragmentation is exempt from the quota while 
 });
 
 test("a member that fails while it prepares a defragmentation does not run it, and ends its checks", async (t) => {
-  const { host, member, backend, pass } = await fragmented();
-  t.mock.method(host.disk, "freeBytes", async () => {
+  const { member, backend, pass } = await fragmented();
+  member.membership.apply({ type: "add", member: memberOf(1n) });
+  const request = async () => {
     member.lifetime.failure = new Error("EIO");
-    return 1e9;
-  });
+    return { status: 404, headers: {}, body: new Uint8Array(0) };
+  };
+  Object.assign(member.network, { request });
   const disarm = t.mock.method(AutoDisarm.prototype, "check");
 
   await pass(7);
@@ -122,4 +130,61 @@ test("a member that fails while it prepares a defragmentation does not run it, a
   await pass(2);
 
   assert.deepEqual([backend.runCount, member.space.state.isNearQuota, disarm.mock.callCount()], [0, false, 0]);
+});
+
+/** Returns a member with a quota of 100 MiB on a short disk, whose file has grown to `fileBytes` under a download. */
+async function pinnedUpTo(fileBytes: number, { freeBytes }: { readonly freeBytes: number }) {
+  const host = new BareHost();
+  const member = await host.start({ quotaBackendBytes: 100 * mebibyte });
+  const backend = { sizeBytes: 40 * mebibyte, sizeInUseBytes: 40 * mebibyte, openViews: 0 };
+  for (const key of ["sizeBytes", "sizeInUseBytes", "openViews"] as const)
+    Object.defineProperty(member.state.backend, key, { get: () => backend[key] });
+  const pass = async (seconds: number) => {
+    for (let i = 0; i < 10 * seconds; i++) await host.pass(100);
+  };
+
+  const opening = member.stateReader.view();
+  await pass(1);
+  Object.assign(backend, { sizeBytes: fileBytes, openViews: 1 });
+  Object.assign(host.disk, { freeBytes: async () => freeBytes });
+  await pass(2);
+
+  const read = () => opening.then((view) => view.get("meta", Uint8Array.of(1)));
+  return { member, backend, pass, read, isArmed: () => member.alarms.isActive(AlarmType.NOSPACE) };
+}
+
+test("a download that crowds the disk raises the alarm without a request, and its end clears it without a flag", async () => {
+  const { member, backend, pass, read, isArmed } = await pinnedUpTo(101 * mebibyte, { freeBytes: 150 * mebibyte });
+  assert.deepEqual([isArmed(), member.space.state.cause], [true, "reader"]);
+  await read();
+
+  backend.openViews = 0;
+  await pass(2);
+  assert.deepEqual([isArmed(), member.admits(1)], [false, true]);
+});
+
+test("a download that would fill the disk is ended", async () => {
+  const { read } = await pinnedUpTo(60 * mebibyte, { freeBytes: 30 * mebibyte });
+  await assert.rejects(read(), /too slow for the member's disk/);
+});
+
+test("a defragmentation removes the WAL before the last snapshot, but only if it then fits", async () => {
+  for (const [missingBytes, isRemoved] of [
+    [-100_000, false],
+    [10_000, true],
+    [mebibyte, false],
+  ] as const) {
+    const host = new BareHost();
+    const member = await host.start({ snapshotCount: 10, maxWals: 100, walTuning: { segmentSizeBytes: 4096 } });
+    for (let i = 0; i < 40; i++) await put(host, member, String(i).padEnd(500));
+    const segmentCount = async () => (await host.disk.readdir("m1.etcd/member/wal")).length;
+    await host.done((done) => void member.local.commitScheduler.commit().then(() => done()));
+    const before = await segmentCount();
+
+    const freeBytes = 32 * mebibyte + 2.1 * member.sizes.sizeBytes - missingBytes;
+    Object.assign(host.disk, { freeBytes: async () => freeBytes });
+    await host.done((done) => void member.defragment().then(() => done(), done));
+
+    assert.equal((await segmentCount()) < before, isRemoved);
+  }
 });

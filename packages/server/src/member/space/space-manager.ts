@@ -1,32 +1,33 @@
 /**
- * Checks the store's disk space. The quota warning, automatic defragmentation and disarming NOSPACE run once a second.
- * What concerns compaction also runs after writes, which can fill a small quota faster than that.
+ * Carries out the decisions of `space-policy.ts`. It decides again after writes, which can fill a small quota within
+ * a tick. The disk, the quota warning and the NOSPACE alarm are checked once a second.
  */
 
-import { AlarmType } from "@etcd-ts/proto";
 import type { Timer } from "../../ports/index.ts";
 import type { AutoCompactor } from "../leader/auto-compactor.ts";
 import type { MemberCore } from "../member-core.ts";
-import { memberPaths } from "../member-paths.ts";
+import type { SpareLog } from "../replication.ts";
 import { fullShare } from "../requests/backend-quota.ts";
 import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
 import { CompactionGrace } from "./compaction-grace.ts";
 import { EarlyCompaction, limitFlags } from "./early-compaction.ts";
-import { PageReuse } from "./page-reuse.ts";
-import { type PrefixSize, QuotaWarning, warningShare } from "./quota-warning.ts";
+import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
+import { decideSpace, type SpaceCause, type SpaceDecision, type SpaceFigures } from "./space-policy.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
+import { StoreMeter } from "./store-meter.ts";
 
 const checkMs = 1_000;
-/** The largest fraction of the quota by which writes may exceed it during a compaction. */
+/** The largest fraction of the quota by which writes may exceed it during a compaction or a defragmentation. */
 const overdraftShare = 0.25;
-/** The free disk space below which the free pages of a large store file also count against the quota. */
-const lowDiskBytes = 128 * 1024 * 1024;
 
 /** The state of this member's disk space, for display. */
 export interface SpaceState {
   /** The bytes that count against the quota. */
   readonly usedBytes: number;
+  /** An estimate of the part of `usedBytes` that is history. */
+  readonly historyBytes: number;
+  readonly cause: SpaceCause;
   readonly isNearQuota: boolean;
   readonly largestPrefixes: readonly PrefixSize[];
   readonly isDefragmenting: boolean;
@@ -41,22 +42,22 @@ export class SpaceManager {
   readonly #disarm: AutoDisarm;
   readonly #grace: CompactionGrace;
   readonly #early: EarlyCompaction;
-  readonly #reuse: PageReuse;
+  readonly #meter: StoreMeter;
   readonly #compactor: AutoCompactor;
-  /** Whether the disk is so full that free pages are returned even if they would be reused. */
-  #isDiskShort = false;
-  /** The last result of `#overdraftBytes`. */
+  readonly #spareLog: SpareLog | undefined;
+  /** The history that the running compaction is freeing. */
   #freeingBytes = 0;
   #runningCount = 0;
   #timer: Timer | undefined;
 
-  constructor(core: MemberCore, compactor: AutoCompactor) {
+  constructor(core: MemberCore, { compactor, spareLog }: { compactor: AutoCompactor; spareLog: SpareLog | undefined }) {
     const { ports, options, state, lifetime } = core.local;
     const { usage } = core.local.backendQuota;
     this.#core = core;
     this.#compactor = compactor;
     this.#early = new EarlyCompaction(core);
-    this.#reuse = new PageReuse(ports.clock);
+    this.#spareLog = spareLog;
+    this.#meter = new StoreMeter(core, spareLog);
     core.local.events.entriesApplied.subscribe(() => this.#checkStore());
 
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, requestPeers: () => this.#requestPeers() };
@@ -67,10 +68,7 @@ export class SpaceManager {
     this.#defrag = new AutoDefrag({
       ...shared,
       sizes: () => ({ sizeBytes: state.backend.sizeBytes, sizeInUseBytes: state.backend.sizeInUseBytes }),
-      reservedBytes: () => this.#reservedBytes,
       isCompacting,
-      isRead: () => (state.backend.openViews ?? 0) > 0,
-      freeDiskBytes: () => this.#freeDiskBytes(),
       rank: () => state.membership.members.findIndex(({ id }) => id === core.local.memberId),
       isStopped: () => lifetime.isOver,
       defragment: () => this.#grace.during(() => this.defragment()),
@@ -96,9 +94,12 @@ export class SpaceManager {
     };
   }
 
-  /** The current disk space state, for the dashboard. */
+  /** The current disk space state, for the dashboard and `doctor`. */
   get state(): SpaceState {
+    const figures = this.#measure();
     return {
+      historyBytes: figures.historyBytes,
+      cause: decideSpace(figures).cause,
       usedBytes: this.#core.local.backendQuota.usage.bytes,
       isNearQuota: this.#warning.isActive,
       largestPrefixes: this.#warning.largest,
@@ -121,9 +122,10 @@ export class SpaceManager {
       if (lifetime.isOver) return;
 
       this.start();
-      void this.#checkDisk();
-      void this.#warning.check();
-      if (options.autoDefrag === true && this.#runningCount === 0) void this.#defrag.check();
+      const { cause, neededDiskBytes } = decideSpace(this.#measure());
+      void this.#meter.pollDisk(neededDiskBytes).then(() => this.#checkStore());
+      void this.#warning.check(cause);
+      if (cause !== "reader") void this.#disarm.checkAfterReader(this.report);
       if (options.autoDisarmNospace === true) void this.#disarm.check(this.report);
     });
   }
@@ -146,8 +148,10 @@ export class SpaceManager {
 
     try {
       // The copy would hold up the compaction that a full store is waiting for.
-      if (state.store.isCompacting && this.#isFull) await state.store.hurryCompaction();
+      const isFull = !this.report.hasRoom || this.#measure().isAlarmed;
+      if (state.store.isCompacting && isFull) await state.store.hurryCompaction();
       await commitScheduler.commit();
+      await this.#makeRoom();
       await state.backend.defragment();
     } finally {
       this.#runningCount--;
@@ -156,69 +160,78 @@ export class SpaceManager {
     }
   }
 
-  get #hasOwnAlarm(): boolean {
-    const { state, memberId } = this.#core.local;
-    return state.alarms.get(AlarmType.NOSPACE).some((alarm) => alarm.memberId === memberId);
+  /** Removes the spare WAL segments if a defragmentation fits only without them. */
+  async #makeRoom(): Promise<void> {
+    const { neededDiskBytes } = decideSpace(this.#measure());
+    await this.#meter.pollDisk(neededDiskBytes);
+    if (this.#core.local.lifetime.isOver) return;
+
+    const { freeDiskBytes, spareWalBytes } = this.#measure();
+    if (freeDiskBytes >= neededDiskBytes || freeDiskBytes + spareWalBytes < neededDiskBytes) return;
+
+    const fields = { "wal-bytes": spareWalBytes, "needed-bytes": neededDiskBytes };
+    this.#core.local.ports.log.warn("removing old WAL segments to make room for a defragmentation", fields);
+    await this.#spareLog?.remove();
   }
 
-  get #isFull(): boolean {
-    return !this.report.hasRoom || this.#core.state.alarms.isActive(AlarmType.NOSPACE);
-  }
-
-  /** The free pages to leave in the file. None near the quota, because etcd's alerts compare that with the file. */
-  get #reservedBytes(): number {
-    const { quotaBytes = Number.POSITIVE_INFINITY } = this.#core.local.backendQuota;
-    const isNearQuota = this.#core.state.backend.sizeBytes >= warningShare * quotaBytes;
-    return this.#isDiskShort || isNearQuota ? 0 : this.#reuse.expectedBytes;
+  #measure(): SpaceFigures {
+    const { options, services } = this.#core.local;
+    return {
+      ...this.#meter.measure(),
+      isDefragmenting: this.#runningCount > 0,
+      mayCompact: options.earlyCompaction === true && !services.isReadOnly,
+      mayDefragment: options.autoDefrag === true && !this.#defrag.isBackingOff,
+    };
   }
 
   #checkStore(): void {
-    const { backendQuota, options, lifetime, state } = this.#core.local;
+    const { backendQuota, lifetime } = this.#core.local;
     if (lifetime.isOver) return;
 
-    this.#reuse.observe(backendQuota.usage.inUseBytes, state.store.compactRevision);
-    if (state.store.isCompacting && this.#isFull) void state.store.hurryCompaction();
-    if (options.earlyCompaction === true) this.#early.checkStore();
+    const figures = this.#measure();
+    const decision = decideSpace(figures);
+    backendQuota.usage.countsFreePages = decision.countsFreePages;
+    if (decision.cause === "reader") this.#disarm.noteReader();
+    this.#carryOut(decision, figures);
 
     // Under this member's alarm, the writes that an overdraft admits would only fill the log, and then be refused.
-    this.#freeingBytes = this.#overdraftBytes();
-    backendQuota.overdraftBytes = this.#freeingBytes > 0 && this.#hasOwnAlarm ? 0 : this.#freeingBytes;
+    const overdraftBytes = decision.countsFreePages ? 0 : this.#overdraftBytes(figures);
+    backendQuota.overdraftBytes = overdraftBytes > 0 && this.#disarm.hasOwnAlarm ? 0 : overdraftBytes;
+  }
+
+  #carryOut(decision: SpaceDecision, { quotaBytes, pinnedBytes }: SpaceFigures): void {
+    const { local, requests, state } = this.#core;
+    const { action } = decision;
+    if (this.#runningCount === 0)
+      void this.#defrag.check(action.kind === "defragment" ? { ...decision, ...action } : undefined);
+
+    switch (action.kind) {
+      case "compact":
+        return this.#early.start({ ...action, resource: "store", limitBytes: quotaBytes }, action.share);
+      case "hurry":
+        return void state.store.hurryCompaction();
+      case "refuse":
+        // The alarm also stops the writes that arrive through other members. A replica must apply all of its primary's.
+        return void (local.services.isReadOnly || requests.admits(1));
+      case "endReader":
+        if (!local.stateReader.endOldestDownload(new Error("the download was too slow for the member's disk"))) return;
+        return local.ports.log.warn("ended a download of the store, because the disk is nearly full", {
+          "pinned-bytes": pinnedBytes,
+        });
+    }
   }
 
   /**
-   * Returns how far writes may exceed the quota now. A compaction takes a while to free space, and members differ in
-   * that. Without the overdraft, clients that retry would raise the alarm again right after it was disarmed.
+   * Returns how far writes may exceed the quota now. A compaction or a defragmentation takes a while to free space, and
+   * members differ in that. Without the overdraft, clients that retry would raise the alarm again right after it was
+   * disarmed.
    */
-  #overdraftBytes(): number {
-    const { store } = this.#core.state;
-    const { quotaBytes = 0, usage } = this.#core.local.backendQuota;
-    const isFreeing = store.isCompacting || this.#early.isRunning;
-    if (!isFreeing || usage.countsFreePages) return 0;
-
+  #overdraftBytes({ quotaBytes, historyBytes, sparseBytes, isCompacting }: SpaceFigures): number {
     // The history leaves the index before its records are deleted, so keep the highest estimate.
-    const historyBytes = Math.max(this.#freeingBytes, store.sizes.historyBytesOf(usage.inUseBytes));
-    return Math.min(historyBytes, overdraftShare * quotaBytes);
-  }
+    this.#freeingBytes = isCompacting || this.#early.isRunning ? Math.max(this.#freeingBytes, historyBytes) : 0;
 
-  /**
-   * Counts free pages against the quota when disk space is low: an open snapshot blocks their reuse, so the file could
-   * fill the disk.
-   */
-  async #checkDisk(): Promise<void> {
-    const { usage } = this.#core.local.backendQuota;
-    const { options } = this.#core.local;
-    const { sizeBytes } = this.#core.state.backend;
-    const isLarge = sizeBytes > (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY) / 2;
-    const matters = isLarge || this.#reuse.expectedBytes > 0;
-    const freeBytes = matters ? await this.#freeDiskBytes().catch(() => Infinity) : Infinity;
-
-    usage.countsFreePages = isLarge && freeBytes < lowDiskBytes;
-    this.#isDiskShort = freeBytes < sizeBytes + 2 * lowDiskBytes;
-  }
-
-  #freeDiskBytes(): Promise<number> {
-    const { ports, options } = this.#core.local;
-    return ports.disk.freeBytes(memberPaths(options).member);
+    const repackingBytes = this.#defrag.isClaimed || this.#runningCount > 0 ? sparseBytes : 0;
+    return Math.min(this.#freeingBytes + repackingBytes, overdraftShare * quotaBytes);
   }
 
   /** Requests the peers' space reports. Returns none if there is no peer network; each member then decides alone. */

@@ -34,12 +34,17 @@ export class StoreSizes {
     return historyCost(this.#index, "store") + liveCost(this.#index);
   }
 
+  /** The estimated size of the records of the current keys, before compression. */
+  get currentBytes(): number {
+    return liveCost(this.#index);
+  }
+
   /** The estimated memory that the history takes in the key index. */
   get historyMemoryBytes(): number {
     return historyCost(this.#index, "memory");
   }
 
-  /** Estimates how many of the backend's `usedBytes` are history. */
+  /** Estimates how many of the `usedBytes` that the backend's records take are history. */
   historyBytesOf(usedBytes: number): number {
     const history = historyCost(this.#index, "store");
     const scale = usedBytes / Math.max(1, this.recordBytes);

@@ -216,17 +216,17 @@ export class Wal extends LogWriter {
    * Removes the segments that hold only entries before `index`, oldest first, but keeps at least `segmentsKept`
    * segments. `index` must not exceed that of the last snapshot.
    */
-  release(index: number): Promise<void> {
+  release(index: number, segmentsKept = this.#segmentsKept): Promise<void> {
     assert(!this.isClosed, "release in a closed log");
     const previous = this.#released;
-    const next = previous.catch(() => {}).then(() => this.#removeBefore(index));
+    const next = previous.catch(() => {}).then(() => this.#removeBefore(index, segmentsKept));
     this.#released = next;
     return next.catch(throwWithRepair);
   }
 
   /** Returns the size of the segments that `release` would remove. */
-  async releasableBytes(index: number): Promise<number> {
-    return segmentsBytes(this.#deps.disk, this.#dir, await this.#removable(index));
+  async releasableBytes(index: number, segmentsKept = this.#segmentsKept): Promise<number> {
+    return segmentsBytes(this.#deps.disk, this.#dir, await this.#removable(index, segmentsKept));
   }
 
   /** Flushes pending appends and closes the files. Closing again returns the same promise. */
@@ -245,18 +245,18 @@ export class Wal extends LogWriter {
     }
   }
 
-  async #removable(index: number): Promise<SegmentName[]> {
+  async #removable(index: number, segmentsKept: number): Promise<SegmentName[]> {
     // Also count the older segments on disk that this process did not open.
     const listed = await listSegments(this.#deps.disk, this.#dir);
     const present = listed.filter(({ sequence }) => sequence <= this.segments.at(-1)!.name.sequence);
     const firstNeeded = present.findLastIndex(({ firstIndex }) => firstIndex <= index);
-    return present.slice(0, Math.max(0, Math.min(firstNeeded, present.length - this.#segmentsKept)));
+    return present.slice(0, Math.max(0, Math.min(firstNeeded, present.length - segmentsKept)));
   }
 
-  async #removeBefore(index: number): Promise<void> {
+  async #removeBefore(index: number, segmentsKept: number): Promise<void> {
     const { segments } = this;
     const { disk, log } = this.#deps;
-    const removable = await this.#removable(index);
+    const removable = await this.#removable(index, segmentsKept);
     for (const { name, sequence } of removable) {
       while (segments[0]!.name.sequence <= sequence) await segments.shift()!.file.close();
       await disk.remove(`${this.#dir}/${name}`);

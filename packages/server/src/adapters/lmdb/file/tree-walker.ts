@@ -34,7 +34,7 @@ export interface TreeWalk {
   /** Compares two keys in the order of the tree. */
   compare?(a: Uint8Array, b: Uint8Array): number;
   /** Called for each entry in key order; the arrays are valid until it returns. */
-  visit(key: Uint8Array, value: Uint8Array): void;
+  visit(key: Uint8Array, value: Uint8Array, isOverflow: boolean): void;
 }
 
 /** Maximum depth of a tree, which is the number of levels that an LMDB cursor can hold. */
@@ -162,6 +162,7 @@ class TreeWalker {
     this.#walk.visit(
       key,
       isOverflow ? this.#overflowValue(page, { at: keyEnd, valueBytes }) : bytes.subarray(keyEnd, end),
+      isOverflow,
     );
     return end - at;
   }
