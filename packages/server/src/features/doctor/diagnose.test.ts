@@ -427,3 +427,17 @@ test("members that report the lack of --bootstrap-from-backup get a note, which 
   assert.equal(noteOf(member(1, { backupUrl: "s3://older/release" })), undefined);
   assert.equal(noteOf(member(1, { ...lacking, isReadOnly: true })), undefined);
 });
+
+test("the advice for NOSPACE discards history only if the cause that the member reports calls for it", () => {
+  const adviceFor = (cause: string) => {
+    const space = doctorpb.Space.create({ cause, freeDiskBytes: -1 });
+    const [finding] = examine(member(1, { space, revision: 9, alarms: [{ name: "NOSPACE", memberId: 1n }] })).findings;
+    return `${finding!.message} ${finding!.advice.map(({ action }) => action.kind).join()}`;
+  };
+
+  assert.match(adviceFor("sparse"), /cause is the holes.* defragment,disarmAlarms$/);
+  assert.match(adviceFor("reader"), /cause is a slow snapshot.* disarmAlarms$/);
+  assert.match(adviceFor("none"), /has room again\. disarmAlarms$/);
+  assert.match(adviceFor("history"), /key history.* compact,defragment,disarmAlarms$/);
+  assert.match(adviceFor("of a later release"), /delete keys.* compact,defragment,disarmAlarms$/);
+});

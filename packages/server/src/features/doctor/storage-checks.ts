@@ -237,7 +237,9 @@ function spaceRemedy(space: doctorpb.Space | undefined): string {
   const historySize = sizeOf(space?.historyBytes ?? 0);
   const hasRoom = "The store has room again.";
   const remedies: Record<SpaceCause, string> = {
-    keys: "The cause is the current keys. Raise --quota-backend-bytes, or delete keys before you compact.",
+    keys:
+      "The cause is the current keys. Raise --quota-backend-bytes, or delete keys before you compact: " +
+      "after deleting, run doctor again for the revision to compact to.",
     history: `The cause is about ${historySize} of key history: compact it now, and ${prevention}.`,
     sparse: "The cause is the holes that compactions have left in the store's pages: defragment it.",
     reader:

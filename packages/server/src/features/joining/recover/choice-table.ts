@@ -76,7 +76,7 @@ export const choiceTable: Readonly<Record<Keep, ChoiceRow>> = {
       return [
         `The member goes on with this data. ${startStep(waiting)}`,
         "If members on the same timeline still wait after a minute, repeat the command for those, and for no others.",
-        `${bumpNotice} That is left out if a leader already serves this timeline.`,
+        `${bumpNotice} A member that only catches up with a leader changes neither.`,
         ...(waiting.fence
           ? ["Writes are paused until the witness has shown this choice to the other side for 15 s."]
           : []),
