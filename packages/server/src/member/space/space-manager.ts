@@ -206,6 +206,9 @@ export class SpaceManager {
       void this.#defrag.check(action.kind === "defragment" ? { ...decision, ...action } : undefined);
 
     switch (action.kind) {
+      case "defragment":
+      case "nothing":
+        return;
       case "compact":
         return this.#early.start({ ...action, resource: "store", limitBytes: quotaBytes }, action.share);
       case "hurry":
