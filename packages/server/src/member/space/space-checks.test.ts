@@ -150,7 +150,7 @@ async function pinnedUpTo(fileBytes: number, { freeBytes }: { readonly freeBytes
   await pass(2);
 
   const read = () => opening.then((view) => view.get("meta", Uint8Array.of(1)));
-  return { member, backend, pass, read, isArmed: () => member.alarms.isActive(AlarmType.NOSPACE) };
+  return { host, member, backend, pass, read, isArmed: () => member.alarms.isActive(AlarmType.NOSPACE) };
 }
 
 test("a download that crowds the disk raises the alarm without a request, and its end clears it without a flag", async () => {
@@ -187,4 +187,15 @@ test("a defragmentation removes the WAL before the last snapshot, but only if it
 
     assert.equal((await segmentCount()) < before, isRemoved);
   }
+});
+
+test("a download is not ended for a shortage that the WAL has made up for since the last second", async () => {
+  const { host, backend, read } = await pinnedUpTo(60 * mebibyte, { freeBytes: 40 * mebibyte });
+  Object.assign(host.disk, { freeBytes: async () => 400 * mebibyte });
+  for (let tick = 0; tick < 2; tick++) await host.pass(100);
+
+  backend.sizeBytes += 20 * mebibyte;
+  await host.pass(100);
+
+  await assert.doesNotReject(read());
 });

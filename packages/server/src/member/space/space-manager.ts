@@ -131,8 +131,15 @@ export class SpaceManager {
   }
 
   tick(): void {
+    const { lifetime, options } = this.#core.local;
+    if (lifetime.isOver) return;
+
+    // The WAL frees hundreds of megabytes at once, so a figure that is a second old could end a download for nothing.
+    const figures = this.#measure();
+    if (figures.pinnedBytes > 0) void this.#meter.pollDisk(decideSpace(figures).neededDiskBytes);
+
     this.#checkStore();
-    if (this.#core.local.options.earlyCompaction === true) this.#early.checkMemory();
+    if (options.earlyCompaction === true) this.#early.checkMemory();
   }
 
   stop(): void {
