@@ -149,7 +149,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "this.#appliedTerm === this.#parts.node.basicStatus().term",
     replace: "true",
     hosts: 3,
-    seed: 16,
+    seed: 20,
     complaint: /a request ID was applied twice/,
   },
   {
