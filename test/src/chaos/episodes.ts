@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, type SeededRandom } from "../harness/index.ts";
+import { panickedAfterRemoval } from "./etcd-mistakes.ts";
 import { limits } from "./outages.ts";
 import type { Stage } from "./stage.ts";
 
@@ -124,7 +125,9 @@ export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   });
   await stage.measure("removal of a member", others, handoverMs);
   const ended = await Promise.race([old.process!.exited, sleep(10_000)]);
-  if (ended?.code !== 0) stage.complain(`${old.name} was removed, and ended with ${ended?.code ?? "nothing"}`);
+  const { output } = old.process!;
+  if (ended?.code !== 0 && (stage.isOurs(old) || !panickedAfterRemoval(output)))
+    stage.complain(`${old.name} was removed, and ended with ${ended?.code ?? "nothing"}: ${output.slice(-2_000)}`);
   stage.cluster.forget(old);
 }
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseTimeToLiveResponse } from "@etcd-ts/proto";
 import type { AnyCall } from "../sim/index.ts";
-import { forgetEtcdsMistake } from "./etcd-mistakes.ts";
+import { forgetEtcdsMistake, panickedAfterRemoval } from "./etcd-mistakes.ts";
 
 function told(ttl: number): AnyCall {
   const response = LeaseTimeToLiveResponse.create({ id: 7n, ttl, grantedTtl: 3 });
@@ -17,4 +17,16 @@ test("forgetEtcdsMistake() turns a response with an unlimited TTL for a 3 s leas
   assert.equal(endless.response, undefined);
   assert.match(endless.error!, /does not know its leases/);
   for (const call of [usual, over]) assert.ok(call.response !== undefined && call.error === undefined);
+});
+
+test("only a panic that follows the member's removal is Go's known mistake", () => {
+  const removal = "E | etcdserver: the member has been permanently removed from the cluster\n";
+  const panic = "panic: runtime error: invalid memory address or nil pointer dereference\n";
+
+  assert.deepEqual([removal + panic, panic + removal, panic, removal].map(panickedAfterRemoval), [
+    true,
+    false,
+    false,
+    false,
+  ]);
 });

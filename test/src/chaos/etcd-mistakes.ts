@@ -43,3 +43,12 @@ export function forgetEtcdsMistake(call: AnyCall): void {
   call.response = undefined;
   call.error = "the leader does not know its leases yet";
 }
+
+/**
+ * Returns whether a Go member's output shows a panic that followed its removal. etcd 3.4 closes its database then, and
+ * panics if a read is still in flight (etcd-io/etcd#7322).
+ */
+export function panickedAfterRemoval(output: string): boolean {
+  const removedAt = output.indexOf("the member has been permanently removed from the cluster");
+  return removedAt >= 0 && output.search(/^panic: /m) > removedAt;
+}
