@@ -43,17 +43,21 @@ const noise = randomBytes(2 * mebibyte);
 /** Noise in which every other run of 128 bytes is zeros, so that it compresses to about half. */
 const text = noise.map((byte, at) => (at & 128 ? 0 : byte));
 
-/** Returns the plan of a seed. Large quotas need large values, or a run would take minutes. */
+/** Around 640 MB, both rules of the manual ask for the same disk, which then has the least room for a copy. */
+const tightQuotas = [448, 610, 610, 900];
+
+/** Returns the plan of a seed. A large quota with small values takes minutes, so it is rare. */
 export function drawPlan(random: SeededRandom): Plan {
   const size = random.pick([20, 100, 300, 800, 1_500, 2_500, 5_000, 20_000, 100_000, 1_000_000]);
   const quotas = size < 300 ? [2, 4] : size < 20_000 ? [4, 8, 16] : size < 1_000_000 ? [16, 64, 128] : [64, 128, 256];
+  const isTight = size >= 800 && random.percent(7);
 
   return {
-    quotaBytes: random.pick(quotas) * mebibyte,
+    quotaBytes: random.pick(isTight ? tightQuotas : quotas) * mebibyte,
     valueSizes: random.percent(25) ? [size, size, size, 20 + random.below(size)] : [size],
     isCompressed: random.percent(25),
     currentShare: random.pick([0.1, 0.3, 0.4, 0.47]),
-    writtenShare: random.pick([2, 3]),
+    writtenShare: isTight ? 1.5 : random.pick([2, 3]),
     newPercent: random.pick([5, 15, 25, 35, 50, 100]),
     deletePercent: random.pick([0, 0, 5, 20]),
     scatterPercent: random.pick([0, 0, 10, 100]),

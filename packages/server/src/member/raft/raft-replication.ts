@@ -2,6 +2,7 @@
  * Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers.
  */
 
+import { AlarmType } from "@etcd-ts/proto";
 import type { PeerNetwork } from "../../ports/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { CommittedCursor, readCommittedEntries } from "../../storage/wal/index.ts";
@@ -268,6 +269,7 @@ function createSnapshotter(local: LocalState, { storage }: RaftResources, retent
       durationSeconds: counters.snapshotSaveSeconds,
       replayBytesMax: memoryBudgets(ports.memory?.limitBytes).replayBytes,
       storeIndex: () => state.store.appliedIndex,
+      isStoreFull: () => state.alarms.isActive(AlarmType.NOSPACE),
     },
     options,
   );

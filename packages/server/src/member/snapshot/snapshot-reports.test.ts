@@ -124,6 +124,7 @@ test("a snapshot has the members of the store, or those of the log if an older s
       durationSeconds: { observe() {} },
       log: new RecordedLog(),
       storeIndex: () => 11,
+      isStoreFull: () => false,
       onFatal: assert.fail,
     };
     const options = { snapshotCount: 1, snapshotCatchupEntries: 5, maxSnapshots: 0 };

@@ -16,7 +16,7 @@ async function* noTree(): AsyncGenerator<Uint8Array> {}
 function fixture(
   commit: () => Promise<void>,
   tree: (afterPause: () => void) => AsyncGenerator<Uint8Array> = noTree,
-  { workedMs = 0, replayBytesMax = Number.POSITIVE_INFINITY, maxSnapshots = 0 } = {},
+  { workedMs = 0, replayBytesMax = Number.POSITIVE_INFINITY, maxSnapshots = 0, isStoreFull = false } = {},
 ) {
   const seen: string[] = [];
   const clock = new FakeClock();
@@ -48,6 +48,7 @@ function fixture(
       reader,
       replayBytesMax,
       storeIndex: () => 10,
+      isStoreFull: () => isStoreFull,
       wal: {
         saveSnapshot: async () => void seen.push("recorded"),
         release: async () => void seen.push("released"),
@@ -306,4 +307,22 @@ test("the duration of a snapshot is recorded in seconds", async (t) => {
   await snapshotter.idle();
 
   assert.deepEqual(observe.mock.calls.at(-1)?.arguments, [0.25]);
+});
+
+test("a full store gets a snapshot after 16 MiB of entries, so that a defragmentation can take the WAL's space", async () => {
+  for (const [mebibytes, isStoreFull, isTaken] of [
+    [16, true, true],
+    [15, true, false],
+    [16, false, false],
+  ] as const) {
+    const { snapshotter, raftLog } = fixture(async () => {}, noTree, { isStoreFull });
+    raftLog.append([{ term: 1, index: 11, type: EntryType.normal, data: noBytes }]);
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+
+    snapshotter.countBytes(mebibytes * 1024 * 1024);
+    snapshotter.applied(11, confState);
+    assert.equal(snapshotter.isRunning, isTaken);
+    await snapshotter.giveUp();
+  }
 });

@@ -36,6 +36,8 @@ export interface SnapshotterParts {
   readonly replayBytesMax: number;
   /** Returns the store's applied index, which is ahead of the applier's while the log is replayed at startup. */
   storeIndex(): number;
+  /** Returns whether NOSPACE is active. Writes then add no more entries, but a defragmentation may need their space. */
+  isStoreFull(): boolean;
   onFatal(error: Error): void;
 }
 
@@ -57,6 +59,8 @@ export const treeBytesMax: number = 512 * 1024 * 1024;
  * limit exists because a restart reads all entries after the snapshot into memory.
  */
 const snapshotBytes = 128 * 1024 * 1024;
+/** Replaces `snapshotBytes` while the store is full, so that all but the last WAL segments can be removed. */
+const fullStoreBytes = 16 * 1024 * 1024;
 /**
  * The delay until the next snapshot, as a multiple of the time spent serializing the v2 tree. It limits that work to 1%
  * of the time.
@@ -142,7 +146,8 @@ export class Snapshotter {
 
   #isDue(entryCount: number): boolean {
     const { snapshotCount } = this.#options;
-    const { clock, replayBytesMax } = this.#parts;
+    const { clock, replayBytesMax, isStoreFull } = this.#parts;
+    if (this.#bytes >= fullStoreBytes && isStoreFull()) return true;
     if (entryCount < snapshotCount && this.#bytes < Math.min(snapshotBytes, replayBytesMax / 2)) return false;
 
     const isOverdue = entryCount >= snapshotCount * waitFactorMax || this.#bytes >= replayBytesMax;

@@ -26,6 +26,7 @@ function fixture(count: number, others: PeerSpace["report"][] = []) {
         metrics: new RecordedMetrics(),
         sizes: () => ({ ...size }),
         isCompacting: () => false,
+        isAlarmed: () => false,
         requestPeers: async () => [...reportsFor(rank), ...others].map((report) => ({ id: "1", report })),
         rank: () => rank,
         isStopped: () => false,

@@ -47,6 +47,8 @@ export interface AutoDefragParts {
   readonly metrics: Metrics;
   sizes(): { readonly sizeBytes: number; readonly sizeInUseBytes: number };
   isCompacting(): boolean;
+  /** Returns whether NOSPACE stops the writes. */
+  isAlarmed(): boolean;
   requestPeers(): Promise<readonly PeerSpace[]>;
   /** Returns this member's position in the member list, which staggers retries. */
   rank(): number;
@@ -71,6 +73,8 @@ export class AutoDefrag {
   #postponedMs = 0;
   #restedMs = 0;
   #retryMs = 0;
+  /** Whether writes went on during the last failed run. */
+  #failedBesideWrites = false;
 
   constructor(parts: AutoDefragParts) {
     const { metrics } = parts;
@@ -90,9 +94,10 @@ export class AutoDefrag {
     );
   }
 
-  /** Whether the last run has failed, and the next must wait. */
+  /** Whether the last run has failed, and the next must wait. It need not once NOSPACE has stopped the writes. */
   get isBackingOff(): boolean {
-    return this.#parts.clock.nowMs() < this.#retryMs;
+    const { clock, isAlarmed } = this.#parts;
+    return clock.nowMs() < this.#retryMs && !(this.#failedBesideWrites && isAlarmed());
   }
 
   /**
@@ -100,11 +105,12 @@ export class AutoDefrag {
    * undefined if none is due. It never rejects.
    */
   async check(due: DueDefrag | undefined): Promise<void> {
-    const { clock, log, isStopped } = this.#parts;
+    const { clock, log, isStopped, isAlarmed } = this.#parts;
     if (this.isClaimed || !this.#isReady(due)) return;
     if (due.obstacle !== undefined) return this.#report(due.obstacle, due);
 
     this.isClaimed = true;
+    const wasAlarmed = isAlarmed();
     try {
       const obstacle = due.urgency === "now" ? undefined : await this.#askPeers();
       if (isStopped()) return;
@@ -114,6 +120,7 @@ export class AutoDefrag {
       if (isStopped()) return;
       this.#runs.failure.inc();
       this.#retryMs = clock.nowMs() + retryAfterFailureMs;
+      this.#failedBesideWrites = !(wasAlarmed && isAlarmed());
       log.warn("automatic defragmentation failed; will retry", { error: String(error) });
     } finally {
       this.isClaimed = false;
@@ -136,7 +143,7 @@ export class AutoDefrag {
       soon: this.#postponedMs,
       routine: Math.max(this.#postponedMs, this.#restedMs, settledMs),
     };
-    return nowMs >= Math.max(readyMs[due.urgency], this.#retryMs);
+    return nowMs >= readyMs[due.urgency] && !this.isBackingOff;
   }
 
   async #askPeers(): Promise<DefragObstacle | undefined> {

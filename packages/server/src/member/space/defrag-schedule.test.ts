@@ -33,6 +33,7 @@ function fixture(parts: Partial<AutoDefragParts> = {}, given: Partial<DueDefrag>
     metrics,
     sizes: () => ({ ...sizes }),
     isCompacting: () => false,
+    isAlarmed: () => false,
     requestPeers: async () => [],
     rank: () => 1,
     isStopped: () => false,
@@ -139,4 +140,18 @@ test("the ten minutes for an unreachable peer count from the time when a run bec
 
 test("a run waits up to ten minutes for a compaction", async () => {
   assert.deepEqual(await fixture({ isCompacting: () => true }).runsAfter(0, 599_999, 1), [0, 0, 1]);
+});
+
+test("a run that failed beside writes is repeated as soon as NOSPACE stops them, but only once", async () => {
+  let isAlarmed = false;
+  const parts = { defragment: () => Promise.reject("no space"), isAlarmed: () => isAlarmed };
+  const { metrics, runsAfter } = fixture(parts, { urgency: "now" });
+  const failures = () => metrics.value("etcd_server_auto_defrag_total", { result: "failure" });
+
+  await runsAfter(0, 1000);
+  assert.equal(failures(), 1);
+
+  isAlarmed = true;
+  await runsAfter(0, 1000, 1000);
+  assert.equal(failures(), 2);
 });

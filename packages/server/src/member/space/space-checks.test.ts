@@ -163,6 +163,17 @@ test("a download that crowds the disk raises the alarm without a request, and it
   assert.deepEqual([isArmed(), member.admits(1)], [false, true]);
 });
 
+test("a compaction waits for a download that crowds the disk, and then goes on", async () => {
+  const { member, backend, pass } = await pinnedUpTo(101 * mebibyte, { freeBytes: 150 * mebibyte });
+  member.store.compact(member.store.currentRevision);
+  await pass(2);
+  assert.equal(member.store.isCompacting, true);
+
+  backend.openViews = 0;
+  await pass(2);
+  assert.equal(member.store.isCompacting, false);
+});
+
 test("a download that would fill the disk is ended", async () => {
   const { read } = await pinnedUpTo(60 * mebibyte, { freeBytes: 30 * mebibyte });
   await assert.rejects(read(), /too slow for the member's disk/);

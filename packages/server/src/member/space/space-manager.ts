@@ -3,6 +3,7 @@
  * a tick. The disk, the quota warning and the NOSPACE alarm are checked once a second.
  */
 
+import { AlarmType } from "@etcd-ts/proto";
 import type { Timer } from "../../ports/index.ts";
 import type { AutoCompactor } from "../leader/auto-compactor.ts";
 import type { MemberCore } from "../member-core.ts";
@@ -49,6 +50,8 @@ export class SpaceManager {
   #freeingBytes = 0;
   #runningCount = 0;
   #timer: Timer | undefined;
+  /** Lets compactions go on; set only while they wait for a reader. */
+  #releaseCompaction: (() => void) | undefined;
 
   constructor(core: MemberCore, { compactor, spareLog }: { compactor: AutoCompactor; spareLog: SpareLog | undefined }) {
     const { ports, options, state, lifetime } = core.local;
@@ -69,6 +72,7 @@ export class SpaceManager {
       ...shared,
       sizes: () => ({ sizeBytes: state.backend.sizeBytes, sizeInUseBytes: state.backend.sizeInUseBytes }),
       isCompacting,
+      isAlarmed: () => state.alarms.isActive(AlarmType.NOSPACE),
       rank: () => state.membership.members.findIndex(({ id }) => id === core.local.memberId),
       isStopped: () => lifetime.isOver,
       defragment: () => this.#grace.during(() => this.defragment()),
@@ -138,7 +142,7 @@ export class SpaceManager {
     const figures = this.#measure();
     if (figures.pinnedBytes > 0) void this.#meter.pollDisk(decideSpace(figures).neededDiskBytes);
 
-    this.#checkStore();
+    this.#decide(figures);
     if (options.earlyCompaction === true) this.#early.checkMemory();
   }
 
@@ -192,18 +196,29 @@ export class SpaceManager {
   }
 
   #checkStore(): void {
-    const { backendQuota, lifetime } = this.#core.local;
-    if (lifetime.isOver) return;
+    if (!this.#core.local.lifetime.isOver) this.#decide(this.#measure());
+  }
 
-    const figures = this.#measure();
+  #decide(figures: SpaceFigures): void {
+    const { backendQuota } = this.#core.local;
     const decision = decideSpace(figures);
     backendQuota.usage.countsFreePages = decision.countsFreePages;
+    this.#holdCompaction(decision.holdsCompaction);
     if (decision.cause === "reader") this.#disarm.noteReader();
     this.#carryOut(decision, figures);
 
     // Under this member's alarm, the writes that an overdraft admits would only fill the log, and then be refused.
     const overdraftBytes = decision.countsFreePages ? 0 : this.#overdraftBytes(figures);
     backendQuota.overdraftBytes = overdraftBytes > 0 && this.#disarm.hasOwnAlarm ? 0 : overdraftBytes;
+  }
+
+  /** A compaction waits for every read of a revision that it would discard, so a pin below all revisions holds it. */
+  #holdCompaction(isHeld: boolean): void {
+    if (isHeld) this.#releaseCompaction ??= this.#core.state.store.pin(0);
+    else {
+      this.#releaseCompaction?.();
+      this.#releaseCompaction = undefined;
+    }
   }
 
   #carryOut(decision: SpaceDecision, { quotaBytes, pinnedBytes }: SpaceFigures): void {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decideSpace, type SpaceFigures } from "./space-policy.ts";
+import { decideSpace, type SpaceDecision, type SpaceFigures } from "./space-policy.ts";
 
 type Sizes = Partial<Record<"keys" | "history" | "sparse" | "free" | "pinned" | "reused" | "disk" | "wal", number>>;
 
 const mebibyte = 2 ** 20;
 
-/** Returns the action and the cause for a store with a quota of 1,000 MiB. The sizes are in MiB. */
-function decide(sizes: Sizes, state: Partial<SpaceFigures> = {}): string {
+/** Returns the decision for a store with a quota of 1,000 MiB. The sizes are in MiB. */
+function decisionFor(sizes: Sizes, state: Partial<SpaceFigures> = {}): SpaceDecision {
   const { keys = 0, history = 0, sparse = 0, free = 0, pinned = 0, reused = 0, disk = 10_000, wal = 0 } = sizes;
-  const { action, cause } = decideSpace({
+  return decideSpace({
     quotaBytes: 1_000 * mebibyte,
     usedBytes: (keys + history + sparse) * mebibyte,
     sparseBytes: sparse * mebibyte,
@@ -29,7 +29,10 @@ function decide(sizes: Sizes, state: Partial<SpaceFigures> = {}): string {
     mayDefragment: true,
     ...state,
   });
+}
 
+function decide(sizes: Sizes, state?: Partial<SpaceFigures>): string {
+  const { action, cause } = decisionFor(sizes, state);
   const details = action.kind === "defragment" ? [action.urgency, action.obstacle ?? []].flat() : [];
   return `${[action.kind, ...details].join(" ")}: ${cause}`;
 }
@@ -80,3 +83,39 @@ const cases: [situation: string, sizes: Sizes, outcome: string, state?: Partial<
 
 for (const [situation, sizes, outcome, state] of cases)
   test(`${situation}: ${outcome}`, () => assert.equal(decide(sizes, state), outcome));
+
+test("a routine defragmentation must return a 64th of the quota, but from 256 KiB to 4 MiB", () => {
+  for (const [quota, free] of [
+    [Number.POSITIVE_INFINITY, 4],
+    [64, 1],
+    [1, 1 / 4],
+  ] as const) {
+    const state = { quotaBytes: quota * mebibyte };
+    assert.equal(decide({ free }, state), "defragment routine: free");
+    assert.equal(decide({ free: free - 1 / mebibyte }, state), "nothing: none");
+  }
+});
+
+test("a defragmentation needs room for the records and a reserve, and less of both while writes are refused", () => {
+  const needed = (keys: number, isAlarmed: boolean) =>
+    Math.round(decisionFor({ keys, sparse: 50, free: 50 }, { isAlarmed }).neededDiskBytes / mebibyte);
+
+  assert.deepEqual([needed(10, false), needed(10, true)], [11 + 42, 10 + 42]);
+  assert.deepEqual([needed(400, false), needed(400, true)], [440 + 128, 400 + 100]);
+});
+
+test("compaction waits only for a reader that has grown the file to the quota, on a disk without room for a copy", () => {
+  const holds = (sizes: Sizes) => decisionFor({ keys: 400, history: 300, ...sizes }).holdsCompaction;
+
+  assert.equal(holds({ pinned: 300, disk: 500 }), true);
+  assert.equal(holds({ pinned: 299, disk: 500 }), false);
+  assert.equal(holds({ pinned: 300, disk: 1_000 }), false);
+  assert.equal(holds({ free: 300, disk: 100 }), false);
+});
+
+test("the copy of a running defragmentation does not make free pages count against the quota", () => {
+  const counts = (disk: number, isDefragmenting: boolean) =>
+    decisionFor({ keys: 40, free: 900, disk }, { isDefragmenting }).countsFreePages;
+
+  assert.deepEqual([counts(100, false), counts(100, true), counts(80, true)], [true, false, true]);
+});

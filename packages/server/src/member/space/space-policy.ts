@@ -64,6 +64,8 @@ export interface SpaceDecision {
   readonly cause: SpaceCause;
   /** Whether the whole file counts against the quota, so that writes stop before the disk is full. */
   readonly countsFreePages: boolean;
+  /** Whether compaction must wait for a reader, because each page that it changes would grow the file. */
+  readonly holdsCompaction: boolean;
   /** The free disk space that a defragmentation needs. */
   readonly neededDiskBytes: number;
 }
@@ -74,6 +76,8 @@ const mebibyte = 1024 * kibibyte;
 const lowDiskBytes = 128 * mebibyte;
 /** Below this free disk space, a reader that makes the file grow is ended. A commit fails at half of it. */
 const readerFloorBytes = 32 * mebibyte;
+/** What a defragmentation needs beyond its copy, at most: the floor at which it is aborted, and room for the WAL. */
+const reserveBytesMax = { writing: 128 * mebibyte, alarmed: 100 * mebibyte } as const;
 const pinnedBytesMin = mebibyte;
 /** The fraction of the quota from which writes are about to be refused. */
 const criticalShare = 0.9;
@@ -88,7 +92,7 @@ const rules: readonly ((situation: Situation) => SpaceAction | false)[] = [
   // A reader would fill the disk, which stops the member.
   (s) => s.isPinned && s.freeDiskBytes < readerFloorBytes && { kind: "endReader" },
   // A reader has grown the file to the quota, and would now take the room for a defragmentation.
-  (s) => s.crowdsDisk && s.countedBytes >= s.quotaBytes && { kind: "refuse" },
+  (s) => s.mustNotGrow && { kind: "refuse" },
   // Only a defragmentation can make room. It lets a running compaction finish first.
   (s) => s.isFull && s.isRepackable && !s.isRead && defragment(s, "now"),
   // Writes wait for the running compaction, or soon will.
@@ -107,8 +111,13 @@ export function decideSpace(figures: SpaceFigures): SpaceDecision {
   let action: SpaceAction | false = false;
   for (const rule of rules) action ||= rule(situation);
 
-  const { countsFreePages, neededDiskBytes } = situation;
-  return { action: action || { kind: "nothing" }, cause: causeOf(situation), countsFreePages, neededDiskBytes };
+  return {
+    action: action || { kind: "nothing" },
+    cause: causeOf(situation),
+    countsFreePages: situation.countsFreePages,
+    holdsCompaction: situation.mustNotGrow,
+    neededDiskBytes: situation.neededDiskBytes,
+  };
 }
 
 /** Returns the part of a store's used bytes that stands out. */
@@ -122,14 +131,17 @@ export function largestPart(parts: Pick<SpaceFigures, "usedBytes" | "sparseBytes
 function assess(figures: SpaceFigures) {
   const { quotaBytes, usedBytes, sparseBytes, fileBytes, freePageBytes, freeDiskBytes, isRead } = figures;
   const copyBytes = Math.max(0, fileBytes - freePageBytes - sparseBytes);
-  const reserveBytes = Math.min(128 * mebibyte, 32 * mebibyte + copyBytes);
+  const reserveBytes = Math.min(reserveBytesMax[figures.isAlarmed ? "alarmed" : "writing"], 32 * mebibyte + copyBytes);
   // The store grows during the copy, unless writes are refused.
   const neededDiskBytes = Math.ceil((figures.isAlarmed ? 1 : 1.1) * copyBytes) + reserveBytes;
 
   const isPinned = figures.pinnedBytes >= pinnedBytesMin;
   const crowdsDisk = isPinned && freeDiskBytes < Math.max(neededDiskBytes, 1.5 * lowDiskBytes);
-  const countsFreePages = fileBytes > quotaBytes / 2 && (crowdsDisk || freeDiskBytes < lowDiskBytes);
+  // A running defragmentation returns the space of its copy, whether it succeeds or not.
+  const isDiskLow = freeDiskBytes + (figures.isDefragmenting ? copyBytes : 0) < lowDiskBytes;
+  const countsFreePages = fileBytes > quotaBytes / 2 && (crowdsDisk || isDiskLow);
   const countedBytes = usedBytes + (countsFreePages ? freePageBytes : 0);
+  const mustNotGrow = crowdsDisk && countedBytes >= quotaBytes;
 
   const isHigh = countedBytes >= marks.store.start * quotaBytes;
   const isCritical = countedBytes >= criticalShare * quotaBytes;
@@ -142,7 +154,7 @@ function assess(figures: SpaceFigures) {
   const mayBegin = figures.mayDefragment && fits && !(isRead && isCritical);
   const isRepackable = isWasteful && (figures.isDefragmenting || mayBegin);
 
-  const disk = { neededDiskBytes, fits, isPinned, crowdsDisk, countsFreePages };
+  const disk = { neededDiskBytes, fits, isPinned, mustNotGrow, countsFreePages };
   const quota = { countedBytes, isHigh, isCritical, isFull, isWasteful, isRepackable };
   return { ...figures, ...disk, ...quota, isOversized: isOversized(figures, copyBytes) };
 }
