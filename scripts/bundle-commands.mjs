@@ -1,11 +1,12 @@
 // `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which
-// `bin/launch.cjs` loads. Only libraries with native code are loaded from their installed packages. All others are
-// bundled. Their list and their licenses, with those of the dashboard, are written next to the bundles.
-// See docs/adr/0010-one-package.md.
+// `bin/launch.cjs` loads. `etcdctl` has further files for the code that it imports on demand. Only libraries with
+// native code are loaded from their installed packages. All others are bundled. Their list and their licenses, with
+// those of the dashboard, are written next to the bundles. See docs/adr/0010-one-package.md.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
+import { build, transform } from "esbuild";
+import { rolldown } from "rolldown";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** The libraries of optional features. Each is a file in `vendor/`, which all commands share and load on first use. */
@@ -21,39 +22,47 @@ const vendored = {
 const banner = `"use strict";
 const importMetaUrl = require("node:url").pathToFileURL(__filename).href;`;
 
-/**
- * An esbuild plugin that turns this project's `createRequire` calls into plain `require` calls, which the bundler can
- * follow.
- */
-const followLazyLoads = {
-  name: "follow-lazy-loads",
-  setup: ({ onLoad }) =>
-    onLoad({ filter: /\/packages\/[^/]+\/dist\/.*\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, "utf8").replaceAll("createRequire(import.meta.url)(", "require("),
-      loader: "js",
-    })),
+const ownModules = /\/packages\/[^/]+\/dist\/.*\.js$/;
+
+/** Returns a module of this project, with its `createRequire` calls as `require` calls, which a bundler can follow. */
+function readOwnModule(path) {
+  return readFileSync(path, "utf8").replaceAll("createRequire(import.meta.url)(", "require(");
+}
+
+/** Returns the external file for the import of a `vendored` library; undefined for any other import. */
+function vendoredFile(specifier) {
+  const isImported = (name) =>
+    vendored[name].startsWith(".") ? specifier.endsWith(`/${name}.js`) : specifier === vendored[name];
+  const name = Object.keys(vendored).find(isImported);
+  return name && { path: `./vendor/${name}.cjs`, external: true, sideEffects: name !== "aws-sdk" };
+}
+
+const forEsbuild = {
+  name: "commands",
+  setup: ({ onLoad, onResolve }) => {
+    onLoad({ filter: ownModules }, ({ path }) => ({ contents: readOwnModule(path), loader: "js" }));
+    onResolve({ filter: new RegExp(Object.keys(vendored).join("|")) }, ({ path }) => vendoredFile(path));
+  },
 };
 
-/**
- * An esbuild plugin that keeps the server's storage code out of the `etcdctl` bundle. That code is in a second bundle,
- * which etcdctl loads to read backup archives.
- */
-const splitArchiveReader = {
-  name: "split-archive-reader",
-  setup: ({ onResolve }) =>
-    onResolve({ filter: /^\.\/archive\/index\.js$/ }, ({ importer }) =>
-      importer.endsWith("/node-shell.js") ? { path: "./etcdctl-archive.cjs", external: true } : undefined,
-    ),
-};
+const forRolldown = {
+  name: "commands",
+  resolveId(specifier) {
+    const file = vendoredFile(specifier);
+    return file && { id: file.path, external: true, moduleSideEffects: file.sideEffects };
+  },
+  async load(path) {
+    if (!ownModules.test(path)) return undefined;
 
-/** An esbuild plugin that loads the `vendored` libraries from their own files. */
-const useVendored = {
-  name: "use-vendored",
-  setup: ({ onResolve }) => {
-    for (const [name, source] of Object.entries(vendored)) {
-      const filter = new RegExp(source.startsWith(".") ? `/${name}\\.js$` : `^${source}$`);
-      onResolve({ filter }, () => ({ path: `./vendor/${name}.cjs`, external: true, sideEffects: name !== "aws-sdk" }));
-    }
+    // The generated codecs are half of what `etcdctl get` has to parse.
+    const code = readOwnModule(path);
+    return path.includes("/proto/dist/generated/")
+      ? (await transform(code, { minify: true, format: "esm" })).code
+      : code;
+  },
+  renderChunk(code) {
+    const { target, minifyWhitespace, lineLimit } = common;
+    return transform(code, { target, minifyWhitespace, lineLimit, legalComments: "none", sourcemap: true });
   },
 };
 
@@ -76,16 +85,18 @@ const common = {
   absWorkingDir: root,
 };
 
+const { etcdctl, ...others } = Object.fromEntries(entries.map((entry) => entry.split("=")));
+const partInputs = await bundleInParts({ etcdctl });
 const commands = await build({
   ...common,
-  entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
+  entryPoints: others,
   external: Object.keys(dependencies),
   conditions: ["etcd-ts-workspace"],
   outdir: folder,
   // The maps refer to the sources of a clone, so the package leaves them out.
   sourcemap: true,
   sourcesContent: false,
-  plugins: [followLazyLoads, splitArchiveReader, useVendored],
+  plugins: [forEsbuild],
   banner: { js: banner },
   define: { "import.meta.url": "importMetaUrl" },
 });
@@ -108,10 +119,40 @@ const libraries = await build({
 const pageInputs = JSON.parse(readFileSync(join(root, "packages/dashboard/dist/page-inputs.json"), "utf8"));
 const bundled = packagesOf([
   ...Object.keys({ ...commands.metafile.inputs, ...libraries.metafile.inputs }),
+  ...partInputs,
   ...pageInputs,
 ]);
 writeFileSync(join(folder, "bundled.json"), `${JSON.stringify(bundled, undefined, 2)}\n`);
 writeFileSync(join(folder, "licenses.txt"), licensesOf(bundled));
+
+/**
+ * Bundles a command with one file for each `import()`, and returns the paths of its inputs. esbuild cannot do that: it
+ * would put everything that an `index.js` exports into the first file.
+ */
+async function bundleInParts(input) {
+  const bundle = await rolldown({
+    input,
+    cwd: root,
+    platform: "node",
+    external: Object.keys(dependencies),
+    makeAbsoluteExternalsRelative: false,
+    resolve: { conditionNames: ["etcd-ts-workspace", "node", "import", "require", "default"] },
+    plugins: [forRolldown],
+  });
+  const { output } = await bundle.write({
+    dir: folder,
+    format: "cjs",
+    strict: true,
+    dynamicImportInCjs: false,
+    entryFileNames: "[name].cjs",
+    chunkFileNames: "etcdctl-[name]-[hash].cjs",
+    minify: false,
+    sourcemap: true,
+    sourcemapExcludeSources: true,
+  });
+  await bundle.close();
+  return output.flatMap(({ moduleIds = [] }) => moduleIds.map((path) => relative(root, path)));
+}
 
 /** Returns the sorted folders of the npm packages that contain the files in `paths`. */
 function packagesOf(paths) {

@@ -32,7 +32,6 @@ const commands = {
   "io-thread": "server/dist/adapters/threads/io-thread-main",
   "grpc-proxy": "proxy/dist/adapters/main",
   etcdctl: "ctl/dist/etcdctl-main",
-  "etcdctl-archive": "ctl/dist/adapters/archive/index",
   etcdutl: "ctl/dist/etcdutl-main",
 };
 /**

@@ -1,5 +1,4 @@
 /** The Node.js implementation of the client's ports: sockets, TLS, the clock and the random source. */
-import { randomUUID } from "node:crypto";
 import { NodeClock, SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
 import type { ClientPorts } from "../ports/index.ts";
 
@@ -20,5 +19,6 @@ export interface TlsOptions {
 /** Returns the default ports: real sockets, the system clock and Node's random sources. */
 export function nodePorts(tls: TlsOptions = {}): ClientPorts {
   const transport = new SocketTransport(new TlsDialer(tls));
-  return { clock: new NodeClock(), transport, random: Math.random, randomId: randomUUID };
+  const randomId = () => process.getBuiltinModule("node:crypto").randomUUID();
+  return { clock: new NodeClock(), transport, random: Math.random, randomId };
 }

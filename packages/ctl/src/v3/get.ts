@@ -8,7 +8,6 @@ import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { decodeFlags, decoderOf } from "./decode.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
-import { rangeFromSource } from "./sources/range-from-source.ts";
 import type { KeyRange } from "./sources/source.ts";
 import { fromFlags } from "./sources/source-name.ts";
 
@@ -145,10 +144,7 @@ export const getCommand: Command<Session> = {
     const request = rangeRequest(flags, session.args);
     await decoderOf(session);
 
-    let response = await rangeFromSource(session, request);
-    response ??= flags.isOn("stream")
-      ? await readStream(session, request)
-      : await session.call(services.KV.Range, request);
+    const response = await readRange(session, request);
     if (flags.isOn("count-only") && session.format !== "fields")
       throw usageError("--count-only is only for `--write-out=fields`");
 
@@ -160,6 +156,16 @@ export const getCommand: Command<Session> = {
     session.show(rangeView(response));
   },
 };
+
+async function readRange(session: Session, request: Partial<RangeRequest>): Promise<RangeResponse> {
+  const { flags } = session;
+  if (fromFlags.some(({ name }) => flags.isSet(name))) {
+    const { rangeFromSource } = await import("./sources/range-from-source.ts");
+    return rangeFromSource(session, request);
+  }
+
+  return flags.isOn("stream") ? readStream(session, request) : session.call(services.KV.Range, request);
+}
 
 /**
  * Calls RangeStream, and merges its chunks into one response: the keys of all chunks, the last header, and the greatest

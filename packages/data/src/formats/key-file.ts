@@ -7,15 +7,10 @@ import { ExportReader } from "./export-reader.ts";
 import type { FileContent, FileEntry, FileFacts } from "./file-entry.ts";
 import { notAMap, readJsonFormat } from "./json-formats.ts";
 import { KeyFileError, quoted } from "./key-file-error.ts";
+import type { KeyFileFormat } from "./key-file-formats.ts";
 import { parseJson } from "./parse-json.ts";
 import { type Chunks, readLines, textLengthMax } from "./read-lines.ts";
 import { readYamlMap } from "./yaml-map.ts";
-
-/** The formats: an export, a JSON or YAML map, `etcdctl get -w json` and `consul kv export`. */
-export const keyFileFormats = ["export", "json", "yaml", "get", "consul"] as const;
-
-/** The name of one of the `keyFileFormats`. */
-export type KeyFileFormat = (typeof keyFileFormats)[number];
 
 /** A key file whose entire content has been validated. */
 export interface KeyFile extends FileFacts {

@@ -1,10 +1,10 @@
 /** Connects to an HTTP/2 server: in cleartext with prior knowledge, or over TLS with ALPN. */
 import { connect as connectTcp, type Socket } from "node:net";
-import { type ConnectionOptions, connect as connectTls, TLSSocket } from "node:tls";
+import type { ConnectionOptions } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 import { NodeClock } from "./node-clock.ts";
-import type { TlsDialer } from "./tls/index.ts";
+import { isTlsSocket, nodeTls, type TlsDialer } from "./tls/index.ts";
 
 /** Options of `connect`. The server address is a host and port, or a Unix socket path. */
 export interface ConnectOptions {
@@ -45,7 +45,7 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
     };
     socket.once("error", onError);
     socket.once("close", onClose);
-    socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", () => {
+    socket.once(isTlsSocket(socket) ? "secureConnect" : "connect", () => {
       // A destroyed socket means that the dialer rejected the server's certificate. An `error` event follows.
       if (socket.destroyed) return;
 
@@ -69,7 +69,7 @@ function openSocket({ host, port, path, tls, dialer }: ConnectOptions): Socket {
     return connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object);
 
   const secured = { ALPNProtocols: ["h2"], ...target, ...tls };
-  return dialer === undefined ? connectTls(secured) : dialer.connect({ host, ...secured });
+  return dialer === undefined ? nodeTls().connect(secured) : dialer.connect({ host, ...secured });
 }
 
 interface Endpoint {

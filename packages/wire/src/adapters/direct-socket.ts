@@ -9,8 +9,8 @@
  */
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 import { copyOf, retainable } from "../lib/index.ts";
+import { isTlsSocket } from "./tls/index.ts";
 
 /** The native (libuv) handle of a socket. */
 interface Handle {
@@ -35,7 +35,7 @@ export class DirectWriter {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    this.#descriptor = socket instanceof TLSSocket || socket.connecting ? -1 : (handleOf(socket)?.fd ?? -1);
+    this.#descriptor = isTlsSocket(socket) || socket.connecting ? -1 : (handleOf(socket)?.fd ?? -1);
   }
 
   /**

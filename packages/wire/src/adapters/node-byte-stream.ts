@@ -2,9 +2,10 @@
  * Adapts a TCP, Unix or TLS socket to the `ByteStream` interface.
  */
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import type { ByteListener, ByteStream, PeerCertificate, PeerInfo, TlsPeer } from "../http2/index.ts";
 import { DirectWriter, readDirectly, writeToStream } from "./direct-socket.ts";
+import { isTlsSocket } from "./tls/index.ts";
 
 /** Wraps a connected socket as a `ByteStream`. `attach` forwards the socket's events to a listener. */
 export class NodeByteStream implements ByteStream {
@@ -32,7 +33,7 @@ export class NodeByteStream implements ByteStream {
     const socket = this.#socket;
     this.#peer ??= {
       address: remoteAddressOf(socket),
-      tls: socket instanceof TLSSocket ? tlsPeerOf(socket) : undefined,
+      tls: isTlsSocket(socket) ? tlsPeerOf(socket) : undefined,
     };
     return this.#peer;
   }
@@ -42,7 +43,7 @@ export class NodeByteStream implements ByteStream {
   }
 
   get alpnProtocol(): string | false | undefined {
-    return this.#socket instanceof TLSSocket ? (this.#socket.alpnProtocol ?? false) : undefined;
+    return isTlsSocket(this.#socket) ? (this.#socket.alpnProtocol ?? false) : undefined;
   }
 
   setRef(hasRef: boolean): void {

@@ -4,9 +4,9 @@
  * in time is destroyed.
  */
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 import { type ByteStream, sniffProtocol } from "../http2/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
+import { isTlsSocket } from "./tls/index.ts";
 
 /** Handlers for accepted sockets, one per protocol. */
 export interface PortMuxTargets {
@@ -25,7 +25,7 @@ export interface PortMuxTargets {
 
 /** Detects the protocol of an accepted socket and passes it to the matching handler. */
 export function routeSocket(socket: Socket, targets: PortMuxTargets): void {
-  const agreed = socket instanceof TLSSocket ? socket.alpnProtocol : null;
+  const agreed = isTlsSocket(socket) ? socket.alpnProtocol : null;
   if (agreed === "h2") targets.onHttp2(new NodeByteStream(socket, targets));
   else if (agreed === "http/1.1") targets.onHttp1(socket);
   else sniffSocket(socket, targets);

@@ -7,7 +7,6 @@ import { KeyValue, RangeRequest, RangeResponse, ResponseHeader, SortOrder, SortT
 import type { Session } from "../session.ts";
 import { sourceOfFlags, warnIfNotExported, withSource } from "./open-source.ts";
 import type { Source } from "./source.ts";
-import { fromFlags } from "./source-name.ts";
 
 const orders: Readonly<Record<number, (left: KeyRecord, right: KeyRecord) => number>> = {
   [SortTarget.KEY]: (left, right) => compareBytes(left.key, right.key),
@@ -17,13 +16,8 @@ const orders: Readonly<Record<number, (left: KeyRecord, right: KeyRecord) => num
   [SortTarget.MOD]: (left, right) => left.modRevision - right.modRevision,
 };
 
-/** Returns the Range response from the source in `--from`, or undefined if none of the `fromFlags` is set. */
-export async function rangeFromSource(
-  session: Session,
-  fields: Partial<RangeRequest>,
-): Promise<RangeResponse | undefined> {
-  if (!fromFlags.some(({ name }) => session.flags.isSet(name))) return undefined;
-
+/** Returns the Range response from the source in `--from`. */
+export async function rangeFromSource(session: Session, fields: Partial<RangeRequest>): Promise<RangeResponse> {
   const request = RangeRequest.create(fields);
   const choice = { ...sourceOfFlags(session), readableKey: request.key };
   return withSource(session, choice, async (source) => {

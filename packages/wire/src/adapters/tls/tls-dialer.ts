@@ -2,18 +2,12 @@
  * Opens TLS connections that verify servers by the same rules as a member. Certificate files are reloaded when they
  * change.
  */
-import { constants, type X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { RequestOptions } from "node:https";
 import { isIP } from "node:net";
-import {
-  type ConnectionOptions,
-  createSecureContext,
-  DEFAULT_CIPHERS,
-  type SecureContext,
-  type SecureContextOptions,
-  type TLSSocket,
-} from "node:tls";
+import type { ConnectionOptions, SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
+import { nodeCrypto, nodeTls } from "./load-tls.ts";
 import { blameOnRejection, validityProblem } from "./own-expiry.ts";
 import { systemAndNodeAuthorities } from "./system-cas.ts";
 import { type KeyPair, readCertificates, readKeyPair, usableCertificates } from "./tls-files.ts";
@@ -135,13 +129,13 @@ export class TlsDialer {
 
   #createContext(): Context {
     const ca = this.#authorities()?.map((pem) => Buffer.from(pem));
-    const secureContext = createSecureContext({
+    const secureContext = nodeTls().createSecureContext({
       ...this.#identity(),
       ca,
       // As in Go, every trusted certificate is a trust anchor, even an intermediate one, and 1,024-bit RSA keys are
       // allowed.
       allowPartialTrustChain: true,
-      ciphers: hasOwnCipherList() ? undefined : `${DEFAULT_CIPHERS}:@SECLEVEL=1`,
+      ciphers: hasOwnCipherList() ? undefined : `${nodeTls().DEFAULT_CIPHERS}:@SECLEVEL=1`,
     });
 
     let parsed: readonly X509Certificate[] | undefined;
@@ -175,5 +169,5 @@ export class TlsDialer {
 
 /** Returns true if the process has a non-default cipher list, for example from Node's `--tls-cipher-list`. */
 function hasOwnCipherList(): boolean {
-  return DEFAULT_CIPHERS !== constants.defaultCoreCipherList;
+  return nodeTls().DEFAULT_CIPHERS !== nodeCrypto().constants.defaultCoreCipherList;
 }

@@ -3,8 +3,9 @@
  * mark, and keys in PKCS #8, PKCS #1 or SEC 1. Errors name the file and the fix, whereas OpenSSL would name an internal
  * routine or silently skip the rest of a bundle.
  */
-import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import type { KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { nodeCrypto } from "./load-tls.ts";
 
 /** One block of a PEM file. */
 export interface PemBlock {
@@ -39,7 +40,7 @@ function completeBlocks(text: string): PemBlock[] {
 export function usableCertificates(bytes: Uint8Array): X509Certificate[] {
   return completeBlocks(textOf(bytes)).flatMap(({ der }) => {
     try {
-      return [new X509Certificate(der)];
+      return [new (nodeCrypto().X509Certificate)(der)];
     } catch {
       return [];
     }
@@ -56,7 +57,7 @@ export function readCertificates(file: string, { isLenient = false } = {}): X509
     const blocks = pemBlocks(bytes).filter(({ label }) => label.endsWith("CERTIFICATE"));
     const certificates = blocks.flatMap(({ der }, at) => {
       try {
-        return [new X509Certificate(der)];
+        return [new (nodeCrypto().X509Certificate)(der)];
       } catch (error) {
         if (isLenient) return [];
         throw new Error(`certificate ${at + 1} is malformed`, { cause: error });
@@ -93,7 +94,7 @@ function readPrivateKey(bytes: Uint8Array): KeyObject {
   // Try every format, because tools disagree about which PEM label denotes which format.
   for (const type of ["pkcs8", "pkcs1", "sec1"] as const) {
     try {
-      return createPrivateKey({ key: block.der, format: "der", type });
+      return nodeCrypto().createPrivateKey({ key: block.der, format: "der", type });
     } catch {}
   }
   throw new Error("the private key is malformed");

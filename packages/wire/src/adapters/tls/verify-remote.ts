@@ -4,9 +4,10 @@
  */
 import type { X509Certificate } from "node:crypto";
 import { isIPv6, SocketAddress } from "node:net";
-import { type ConnectionOptions, checkServerIdentity, connect, type PeerCertificate, type TLSSocket } from "node:tls";
+import type { ConnectionOptions, PeerCertificate, TLSSocket } from "node:tls";
 import { certificateOf } from "../node-byte-stream.ts";
 import { type CertificatePurpose, hasTrustedPath } from "./go-compatible-verification.ts";
+import { nodeTls } from "./load-tls.ts";
 import { type TlsError, tlsFailure, verificationFailure } from "./tls-failure.ts";
 
 /**
@@ -49,7 +50,8 @@ export function verifyRemote(socket: TLSSocket, verification: Verification): Ver
     return Object.assign(new Error(verificationFailure(error)), { code: error.code });
 
   // Like etcd before 3.5, Node also accepts the common name of a certificate without DNS names.
-  const mismatch = host === undefined || hasAlternativeName(names, host) ? undefined : checkServerIdentity(host, names);
+  const mismatch =
+    host === undefined || hasAlternativeName(names, host) ? undefined : nodeTls().checkServerIdentity(host, names);
   return mismatch ?? { names, chain };
 }
 
@@ -72,7 +74,7 @@ export function hasAlternativeName(certificate: PeerCertificate, host: string): 
   }
 
   const withoutSubject = { ...certificate, subject: {} } as PeerCertificate;
-  if (checkServerIdentity(host, withoutSubject) === undefined) return true;
+  if (nodeTls().checkServerIdentity(host, withoutSubject) === undefined) return true;
 
   // Go, unlike Node, allows a wildcard before a single label, such as `*.etcd` for the pods of a Kubernetes service.
   const [, domain] = /^[^.]+\.([^.]+)\.?$/.exec(host.toLowerCase()) ?? [];
@@ -95,7 +97,7 @@ export function connectVerified(
   options: ConnectionOptions,
   refuse: (socket: TLSSocket, verdict: Verdict) => Error | undefined,
 ): TLSSocket {
-  const socket = connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined });
+  const socket = nodeTls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined });
   socket.on("error", (error) => {
     error.message = tlsFailure(error);
   });
