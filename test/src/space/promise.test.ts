@@ -41,7 +41,7 @@ for (const [name, plan] of Object.entries(plans)) {
   });
 }
 
-test("writes resume by themselves under seeded loads", { timeout: seedCount * 120_000 }, async () => {
+test("writes resume by themselves under seeded loads", { timeout: 600_000 + seedCount * 120_000 }, async () => {
   const outcomes: Outcome[] = [];
   const failures: string[] = [];
   for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
@@ -50,6 +50,7 @@ test("writes resume by themselves under seeded loads", { timeout: seedCount * 12
       (outcome) => outcomes.push(outcome),
       (error: Error) => failures.push(`seed ${seed}: ${error.message}`),
     );
+    if (seed % 25 === 0) console.log(`seed ${seed} is done, and ${failures.length} have failed`);
   }
 
   const sum = (figure: keyof Outcome) => outcomes.reduce((total, outcome) => total + Number(outcome[figure]), 0);

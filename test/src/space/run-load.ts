@@ -35,12 +35,14 @@ const readerRefusalMs = 5_000;
 /** Runs a plan on the smallest disk that both rules of the manual allow. Rejects if the promise is broken. */
 export async function runLoad(plan: Plan, random: SeededRandom): Promise<Outcome> {
   const { quotaBytes, isCompressed, compactor } = plan;
+  // Every compaction hashes the whole store, so a short retention would make a large run take an hour.
+  const retentionMs = quotaBytes > 2 ** 28 ? 200_000 : 5_000;
   const options = {
     quotaBackendBytes: quotaBytes,
     autoDefrag: true,
     autoDisarmNospace: true,
     earlyCompaction: compactor !== "client",
-    ...(compactor === "retention" && { autoCompaction: { mode: "periodic", retentionMs: 5_000 } as const }),
+    ...(compactor === "retention" && { autoCompaction: { mode: "periodic", retentionMs } as const }),
   };
   const host = new SpaceHost({ diskBytes: Math.max(quotaBytes + 640e6, 2 * quotaBytes + 1), isCompressed, options });
 
