@@ -10,6 +10,7 @@ import { LeaderTimers, type LeaderTimersParts } from "./leader-timers.ts";
 import type { LiveServers } from "./live-servers.ts";
 import { livenessMs } from "./liveness.ts";
 import { confirmInstance, skipLostRevisions } from "./lost-entries.ts";
+import { StartDeadline } from "./start-deadline.ts";
 
 /** The settings that only an embedded journal server has. */
 export interface EmbeddedSettings {
@@ -32,8 +33,8 @@ export class EmbeddedDuties {
   /** The timers of the current term, if this server is the leader. */
   timers: LeaderTimers | undefined;
   readonly #parts: Parts;
-  /** The time until which the start waits for a failing database; `Infinity` after the start. */
-  #startDeadlineMs: number;
+  /** Undefined after the start. */
+  #startDeadline: StartDeadline | undefined;
   /** The last time at which this server had a leader; `Infinity` once the outage since then has been reported. */
   #healthyMs = Number.POSITIVE_INFINITY;
   /** The time by which all servers that ran before this one have reached the database, and reported what they saw. */
@@ -48,7 +49,8 @@ export class EmbeddedDuties {
   constructor(parts: Parts) {
     const { events, ports, options } = parts.core.local;
     this.#parts = parts;
-    this.#startDeadlineMs = ports.clock.nowMs() + requestTimeoutMs(options);
+    const replayIndex = parts.journal.head.index;
+    this.#startDeadline = new StartDeadline({ timeoutMs: requestTimeoutMs(options), replayIndex });
     this.#reportsDueMs = ports.clock.nowMs() + livenessMs(options);
 
     const sinceClockStepMs = () =>
@@ -78,7 +80,7 @@ export class EmbeddedDuties {
     }
 
     if (acceptsLoss) this.#confirmedInstance = origin?.instance;
-    this.#startDeadlineMs = Number.POSITIVE_INFINITY;
+    this.#startDeadline = undefined;
     await this.finishOverdue();
     return !journal.isStopped;
   }
@@ -127,13 +129,16 @@ export class EmbeddedDuties {
   /** Names the database's own error, once per outage: requests only fail with a timeout or for lack of a leader. */
   #reportOutage(): void {
     const { core, journal, database, warn } = this.#parts;
-    if (core.leader.id !== 0n) this.#healthyMs = core.local.ports.clock.nowMs();
+    const nowMs = core.local.ports.clock.nowMs();
+    if (core.leader.id !== 0n) this.#healthyMs = nowMs;
 
     const failure = journal.lastFailure;
+    const progress = { nowMs, appliedIndex: core.requests.appliedIndex, failedMs: failure?.timeMs };
+    const hasStartFailed = this.#startDeadline?.hasPassed(progress) === true;
     if (failure === undefined) return;
 
     const message = `cannot use the journal at ${database.location}: ${failure.message}`;
-    if (failure.timeMs > this.#startDeadlineMs) core.local.events.failed.emit(new JournalError(message));
+    if (hasStartFailed) core.local.events.failed.emit(new JournalError(message));
     else if (failure.timeMs > this.#healthyMs) {
       this.#healthyMs = Number.POSITIVE_INFINITY;
       warn(`${message}. Retrying`);

@@ -37,7 +37,7 @@ import { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import { livenessMs, pulseValidityMs } from "./liveness.ts";
 import type { SurvivedLosses } from "./lost-entries.ts";
-import { PollSchedule } from "./poll-schedule.ts";
+import { PollSchedule, type PollScheduleParts } from "./poll-schedule.ts";
 import { readAnchors, readOrigin, readPosition, writeAnchors, writeOrigin, writePosition } from "./position-record.ts";
 import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
@@ -69,8 +69,8 @@ export interface JournalLogParts {
   /** The journal head when this server started. Messages up to that position are not delivered. */
   readonly head: JournalHead;
   readonly survivedLosses: SurvivedLosses;
-  /** Returns the number of live servers, including this one. */
-  serverCount(): number;
+  /** Returns the other live servers. */
+  others: PollScheduleParts["others"];
   /** Sends a pulse. Returns undefined, and sends nothing, if this server needs separate heartbeats at the moment. */
   pulse(): Promise<Pulse> | undefined;
   /**
@@ -141,7 +141,8 @@ export class JournalLog implements ReplicatedLog {
       clusterId: parts.head.clusterId,
       onUnavailable: (error: JournalUnavailableError) => this.reportUnavailable(error),
     };
-    this.#polls = new PollSchedule({ ...shared, hasHints: () => database.hasHints, poll: () => this.#tail.poll() });
+    const hasHints = () => database.hasHints;
+    this.#polls = new PollSchedule({ ...shared, tickMs: options.heartbeatMs, hasHints, poll: () => this.poll() });
     this.#tail = new Tail(
       {
         ...shared,
@@ -311,10 +312,9 @@ export class JournalLog implements ReplicatedLog {
     this.#checkContact();
     this.#writes.probe();
 
-    const { database, local } = this.#parts;
-    const isUpToDate =
-      this.leader.isCurrent && this.#tail.isSettled && this.#contactAgeMs < pulseValidityMs(local.options);
-    if (!database.hasHints || !isUpToDate) this.#tail.poll();
+    const { options } = this.#parts.local;
+    const isUpToDate = this.leader.isCurrent && this.#tail.isSettled && this.#contactAgeMs < pulseValidityMs(options);
+    if (this.#polls.canMissHints || !isUpToDate) this.#tail.poll();
   }
 
   stop(): void {
@@ -434,7 +434,7 @@ export class JournalLog implements ReplicatedLog {
     if (this.isStopped) return;
     this.leader.observe(last);
     for (const message of messages) onMessage(message);
-    this.#polls.onChanged();
+    this.#polls.onChanged({ batchCount: batches.length, hasEntries: messages.length < entries.length });
   }
 
   #applyQueued(): void {

@@ -68,7 +68,7 @@ export function journalReplication(resources: JournalResources): CreateReplicati
     let peers: Peers;
     const journal = new JournalLog({
       ...inputs,
-      serverCount: () => peers.servers.others.size + 1,
+      others: () => peers.servers.others,
       pulse: () => peers.servers.pulse(),
       onMessage: (data) => peers.mailbox.receive(data),
     });

@@ -49,6 +49,8 @@ export interface ServerInfo {
   readonly extensions: readonly string[];
   /** Whether the server's release accepts an auth token whose login was recorded with only a digest of the token. */
   readonly knowsTokenDigests?: boolean;
+  /** Whether the server's release sends a change hint with every batch, unless the journal is busy. */
+  readonly hintsUnlessBusy?: boolean;
   readonly appliedIndex: number;
   readonly revision: number;
   readonly dbBytes: number;
@@ -306,6 +308,7 @@ function describe(core: MemberCore): ServerInfo {
     version: options.version,
     extensions: kindsOf(ports.extensions),
     knowsTokenDigests: true,
+    hintsUnlessBusy: true,
     appliedIndex: core.requests.appliedIndex,
     revision: core.state.store.currentRevision,
     dbBytes: core.state.backend.sizeBytes,

@@ -3,57 +3,101 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { PollSchedule } from "./poll-schedule.ts";
 
-function scheduleOf(serverCount: number, { hasHints = true } = {}) {
+const entry = { batchCount: 1, hasEntries: true };
+const message = { batchCount: 1, hasEntries: false };
+const burst = { batchCount: 100, hasEntries: true };
+
+function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = true } = {}) {
   const clock = new FakeClock();
-  let polls = 0;
+  const others = new Map(Array.from({ length: serverCount - 1 }, (_, id) => [BigInt(id), { hintsUnlessBusy }]));
+  const polledMs: number[] = [];
   const schedule: PollSchedule = new PollSchedule({
     clock,
+    tickMs: 100,
     hasHints: () => hasHints,
-    serverCount: () => serverCount,
+    others: () => others,
     poll: () => {
-      polls++;
+      polledMs.push(clock.nowMs());
       schedule.onRead();
     },
   });
-  const pollsDuring = (ms: number) => {
-    polls = 0;
-    for (let passed = 0; passed < ms; passed++) clock.advance(1);
-    return polls;
+
+  const pollsDuring = (ms: number, onEveryMs = () => {}) => {
+    const before = polledMs.length;
+    for (let passed = 0; passed < ms; passed++) {
+      onEveryMs();
+      clock.advance(1);
+    }
+    return polledMs.length - before;
   };
-  return { schedule, pollsDuring };
+  return { schedule, pollsDuring, polledMs };
 }
 
 test("the only server on a journal neither polls for changes nor sends change hints", () => {
   const { schedule, pollsDuring } = scheduleOf(1, { hasHints: false });
   assert.equal(schedule.sendsHint, false);
-  schedule.onChanged();
+  schedule.onChanged(burst);
   assert.equal(pollsDuring(500), 0);
 });
 
-test("with four servers, each sends hints even right after a change, and polls only if it cannot receive hints", () => {
+test("with four busy servers, each sends hints, and polls only if it cannot receive hints", () => {
   for (const hasHints of [true, false]) {
     const { schedule, pollsDuring } = scheduleOf(4, { hasHints });
-    schedule.onChanged();
+    schedule.onChanged(burst);
     assert.equal(schedule.sendsHint, true);
-    assert.equal(pollsDuring(500), hasHints ? 0 : 100);
+    assert.equal(
+      pollsDuring(500, () => schedule.onChanged(entry)),
+      hasHints ? 0 : 100,
+    );
   }
 });
 
-test("10, 50 or 100 servers poll the journal 2,000 times per second in total", () => {
+test("10, 50 or 100 busy servers poll the journal 2,000 times per second in total", () => {
   for (const count of [10, 50, 100]) {
     const { schedule, pollsDuring } = scheduleOf(count);
-    schedule.onChanged();
-    assert.equal(count * pollsDuring(1000), 2000);
+    schedule.onChanged(burst);
+    assert.equal(count * pollsDuring(1000, () => schedule.onChanged(entry)), 2000);
   }
 });
 
-test("with five servers, a change switches from hints to polling, and hints resume before the polling ends", () => {
-  const { schedule, pollsDuring } = scheduleOf(5);
-  assert.equal(schedule.sendsHint, true);
-  schedule.onChanged();
+test("with five servers, a burst switches from hints to polling, and hints resume before the polling ends", () => {
+  const { schedule, pollsDuring, polledMs } = scheduleOf(5);
+  schedule.onChanged(burst);
   assert.equal(schedule.sendsHint, false);
-  pollsDuring(600);
+
+  pollsDuring(700);
   assert.equal(schedule.sendsHint, true);
-  assert.ok(pollsDuring(500) > 0);
+  assert.ok(pollsDuring(800) >= 6);
   assert.equal(pollsDuring(500), 0);
+
+  const gapsMs = polledMs.slice(1).map((ms, at) => ms - polledMs[at]!);
+  assert.ok(Math.max(...gapsMs) <= 101 && polledMs.length < 30, String(gapsMs));
+});
+
+test("ten servers that each renew a lease every three seconds send hints, and add no polls", () => {
+  for (const hasHints of [true, false]) {
+    const { schedule, pollsDuring } = scheduleOf(10, { hasHints });
+    for (let renewal = 0; renewal < 100; renewal++) {
+      schedule.onChanged(message);
+      schedule.onChanged(message);
+      assert.deepEqual([schedule.sendsHint, pollsDuring(300)], [true, 0]);
+    }
+  }
+});
+
+test("a server that can miss hints polls after an entry, less and less often, and at once after the next", () => {
+  for (const settings of [{ hasHints: false }, { hintsUnlessBusy: false }]) {
+    const { schedule, pollsDuring } = scheduleOf(5, settings);
+    assert.equal(schedule.canMissHints, true);
+
+    schedule.onChanged(entry);
+    assert.deepEqual([pollsDuring(10), pollsDuring(140)], [2, 6]);
+    schedule.onChanged(entry);
+    assert.deepEqual([pollsDuring(5), pollsDuring(495), pollsDuring(1000)], [1, 9, 0]);
+  }
+});
+
+test("beside earlier releases, hints are reliable only among up to four servers", () => {
+  const misses = (count: number) => scheduleOf(count, { hintsUnlessBusy: false }).schedule.canMissHints;
+  assert.deepEqual([misses(4), misses(5), scheduleOf(5).schedule.canMissHints], [false, true, false]);
 });

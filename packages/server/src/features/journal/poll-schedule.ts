@@ -1,10 +1,12 @@
 /**
  * Decides how a server learns of other servers' batches between its periodic reads and pulses.
  *
- * With up to `hintedServersMax` servers, every commit sends a hint (a notification through the database). That costs
- * the database one wake-up and one read per commit and server. So in a larger cluster, the servers poll while the
- * journal changes, at a bounded total rate, and a hint is sent only after a quiet period. Servers that receive no hints
- * poll in the same way.
+ * Normally every commit sends a hint (a notification through the database). That costs the database one wake-up and one
+ * read per commit and server. So while more than `hintedServersMax` servers share a busy journal, they poll instead, at
+ * a bounded total rate. All servers see the same batches, and start to poll at half the rate at which hints stop.
+ *
+ * A server that can miss hints polls on every tick. It also polls after an entry, because a client may be waiting for
+ * the next, but not after a message, such as the renewal of a lease. All polls back off while they find nothing.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
 
@@ -12,16 +14,20 @@ const hintedServersMax = 4;
 const pollMsMin = 5;
 /** The maximum number of polls per second by all servers together. */
 const pollsPerSecondMax = 2_000;
-/** How long after the last batch a server keeps polling. */
-const activeMs = 1_000;
+/** Batches per second. From `max`, the estimate falls below `polled` in 1.4 s, and below `unhinted` in 0.7 s. */
+const rates = { polled: 15, unhinted: 30, max: 60 } as const;
+/** How long a server that can miss hints keeps polling after an entry. */
+const followUpMs = 1_000;
 
 /** Dependencies of `PollSchedule`, and the read that it triggers. */
 export interface PollScheduleParts {
   readonly clock: Clock;
+  /** The time between two ticks, which no poll interval exceeds. */
+  readonly tickMs: number;
   /** Returns whether this server receives hints. */
   hasHints(): boolean;
-  /** Returns the number of live servers, including this one. */
-  serverCount(): number;
+  /** Returns the other live servers. Releases without `hintsUnlessBusy` send no hint for 0.5 s after any batch. */
+  others(): ReadonlyMap<bigint, { readonly hintsUnlessBusy?: boolean }>;
   poll(): void;
 }
 
@@ -31,40 +37,60 @@ export interface PollScheduleParts {
 export class PollSchedule {
   readonly #parts: PollScheduleParts;
   #changedMs = Number.NEGATIVE_INFINITY;
+  #entryMs = Number.NEGATIVE_INFINITY;
+  /** The batches per second at `#changedMs`, as an exponential average over about a second. */
+  #lastRate = 0;
   #timer: Timer | undefined;
+  #dueMs = Number.POSITIVE_INFINITY;
   #isStopped = false;
 
   constructor(parts: PollScheduleParts) {
     this.#parts = parts;
   }
 
-  /**
-   * Whether the next append must send a change hint. In a large cluster, hints resume after half of `activeMs` without
-   * a change, which is before the other servers stop polling.
-   */
+  /** Whether the next append must send a change hint. */
   get sendsHint(): boolean {
-    const count = this.#parts.serverCount();
-    return count > 1 && (count <= hintedServersMax || this.#quietMs > activeMs / 2);
+    const count = this.#serverCount;
+    return count > 1 && (count <= hintedServersMax || this.#rate < rates.unhinted);
+  }
+
+  /** Whether a batch can arrive without a hint although the journal is not busy. */
+  get canMissHints(): boolean {
+    const { hasHints, others } = this.#parts;
+    if (!hasHints()) return true;
+    return this.#serverCount > hintedServersMax && [...others().values()].some((one) => one.hintsUnlessBusy !== true);
+  }
+
+  get #serverCount(): number {
+    return this.#parts.others().size + 1;
   }
 
   get #quietMs(): number {
     return this.#parts.clock.nowMs() - this.#changedMs;
   }
 
-  /** Records that the journal has changed. Call it when batches have been delivered. */
-  onChanged(): void {
+  get #rate(): number {
+    return this.#lastRate * Math.exp(-this.#quietMs / 1000);
+  }
+
+  /** Records that batches have been delivered. `hasEntries` is false if they held only messages. */
+  onChanged({ batchCount, hasEntries }: { readonly batchCount: number; readonly hasEntries: boolean }): void {
+    this.#lastRate = Math.min(rates.max, this.#rate + batchCount);
     this.#changedMs = this.#parts.clock.nowMs();
+    if (hasEntries) this.#entryMs = this.#changedMs;
     this.onRead();
   }
 
   /** Schedules the next poll, unless hints or ticks are enough. Call it after each read. */
   onRead(): void {
-    const { clock, hasHints, serverCount, poll } = this.#parts;
-    const count = serverCount();
-    if (this.#timer !== undefined || this.#isStopped || count === 1 || this.#quietMs > activeMs) return;
-    if (hasHints() && count <= hintedServersMax) return;
-    this.#timer = clock.setTimer(Math.max(pollMsMin, (1000 * count) / pollsPerSecondMax), () => {
-      this.#timer = undefined;
+    const { clock, poll } = this.#parts;
+    const delayMs = this.#delayMs();
+    if (delayMs === undefined || this.#isStopped || clock.nowMs() + delayMs >= this.#dueMs) return;
+
+    this.#timer?.cancel();
+    this.#dueMs = clock.nowMs() + delayMs;
+    this.#timer = clock.setTimer(delayMs, () => {
+      this.#dueMs = Number.POSITIVE_INFINITY;
       poll();
     });
   }
@@ -73,5 +99,18 @@ export class PollSchedule {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+  }
+
+  #delayMs(): number | undefined {
+    const { clock, hasHints, tickMs } = this.#parts;
+    const count = this.#serverCount;
+    if (count === 1 || (hasHints() && count <= hintedServersMax)) return undefined;
+
+    const isBusy = this.#rate >= rates.polled;
+    const delayMs = Math.max(pollMsMin, (1000 * count) / pollsPerSecondMax, Math.min(tickMs, this.#quietMs / 2));
+    if (!this.canMissHints) return isBusy ? delayMs : undefined;
+
+    const followsEntry = clock.nowMs() - this.#entryMs < followUpMs;
+    return (isBusy || followsEntry) && delayMs < tickMs ? delayMs : undefined;
   }
 }

@@ -7,11 +7,11 @@ import { FakeJournalCluster } from "../testing/index.ts";
 const operations = ["append", "read", "probeWrite", "pulse", "heartbeat"] as const;
 const livenessMs = 2_000;
 
-async function startIdle(t: TestContext) {
+async function startIdle(t: TestContext, names = ["a", "b", "c"]) {
   const cluster = new FakeJournalCluster({ heartbeatMs: 100, electionMs: 1_000 });
   const connect = t.mock.method(cluster.journal, "connect");
   const members = [];
-  for (const name of ["a", "b", "c"]) {
+  for (const name of names) {
     const member = await cluster.run(cluster.add(name));
     await cluster.finish(member.published());
     members.push(member);
@@ -70,4 +70,32 @@ test("an entry whose hint is lost reaches the other servers with their next puls
 
   await cluster.elapse(650);
   assert.equal(members[1]!.appliedIndex, before + 1);
+});
+
+test("among six servers, an entry reaches all within a tick, at any time after a burst", async (t) => {
+  const { cluster, members } = await startIdle(t, ["a", "b", "c", "d", "e", "f"]);
+  const write = () => members[0]!.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+
+  for (let pauseMs = 0; pauseMs <= 1_800; pauseMs += 150) {
+    for (let count = 0; count < 70; count++) {
+      write();
+      await cluster.elapse(5);
+    }
+    await cluster.elapse(pauseMs);
+    write();
+
+    await cluster.elapse(110);
+    assert.equal(new Set(members.map(({ appliedIndex }) => appliedIndex)).size, 1, `after ${pauseMs} ms`);
+  }
+});
+
+test("among six servers, an entry every second costs each of them one read", async (t) => {
+  const { cluster, members, databases } = await startIdle(t, ["a", "b", "c", "d", "e", "f"]);
+  const reads = t.mock.method(databases[1]!, "read").mock;
+
+  for (let second = 0; second < 10; second++) {
+    members[0]!.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+    await cluster.elapse(1_000);
+  }
+  assert.ok(reads.callCount() <= 12, `${reads.callCount()} reads`);
 });
