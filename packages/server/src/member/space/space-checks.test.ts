@@ -6,6 +6,7 @@ import type { MemberOptions } from "../member-options.ts";
 import { BareHost, put } from "../testing/index.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
+import { StoreMeter } from "./store-meter.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -209,4 +210,17 @@ test("a download is not ended for a shortage that the WAL has made up for since 
   await host.pass(100);
 
   await assert.doesNotReject(read());
+});
+
+test("between two ticks, only a write of a 4,096th of the quota makes the member measure again", async (t) => {
+  const host = new BareHost();
+  const member = await host.start({ quotaBackendBytes: 4096 * 10_000, heartbeatMs: 10_000, electionMs: 50_000 });
+  await put(host, member, "first".padEnd(10_000));
+  const measure = t.mock.method(StoreMeter.prototype, "measure").mock;
+
+  await put(host, member, "small");
+  assert.equal(measure.callCount(), 0);
+
+  await put(host, member, "large".padEnd(10_000));
+  assert.equal(measure.callCount(), 1);
 });

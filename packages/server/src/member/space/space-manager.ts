@@ -21,6 +21,8 @@ import { StoreMeter } from "./store-meter.ts";
 const checkMs = 1_000;
 /** The largest fraction of the quota by which writes may exceed it during a compaction or a defragmentation. */
 const overdraftShare = 0.25;
+/** The growth, as a fraction of the quota, that is decided on at once. Every batch would cost 5 % of the CPU time. */
+const growthShareMin = 1 / 4096;
 
 /** The state of this member's disk space, for display. */
 export interface SpaceState {
@@ -49,6 +51,8 @@ export class SpaceManager {
   /** The history that the running compaction is freeing. */
   #freeingBytes = 0;
   #runningCount = 0;
+  /** What log entries can change, as of the last decision. */
+  #decidedOn = { usedBytes: 0, compactRevision: 0, hasOwnAlarm: false };
   #timer: Timer | undefined;
   /** Lets compactions go on; set only while they wait for a reader. */
   #releaseCompaction: (() => void) | undefined;
@@ -61,7 +65,7 @@ export class SpaceManager {
     this.#early = new EarlyCompaction(core);
     this.#spareLog = spareLog;
     this.#meter = new StoreMeter(core, spareLog);
-    core.local.events.entriesApplied.subscribe(() => this.#checkStore());
+    core.local.events.entriesApplied.subscribe(() => this.#checkIfChanged());
 
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, requestPeers: () => this.#requestPeers() };
     this.#warning = new QuotaWarning(core.local);
@@ -195,12 +199,26 @@ export class SpaceManager {
     };
   }
 
+  #checkIfChanged(): void {
+    const { backendQuota, state, lifetime } = this.#core.local;
+    if (lifetime.isOver) return;
+
+    const { usedBytes, compactRevision, hasOwnAlarm } = this.#decidedOn;
+    const hasGrown =
+      backendQuota.usage.inUseBytes - usedBytes >= growthShareMin * (backendQuota.quotaBytes ?? Infinity);
+    if (hasGrown || state.store.compactRevision !== compactRevision || this.#disarm.hasOwnAlarm !== hasOwnAlarm)
+      this.#decide(this.#measure());
+  }
+
   #checkStore(): void {
     if (!this.#core.local.lifetime.isOver) this.#decide(this.#measure());
   }
 
   #decide(figures: SpaceFigures): void {
-    const { backendQuota } = this.#core.local;
+    const { backendQuota, state } = this.#core.local;
+    const { hasOwnAlarm } = this.#disarm;
+    this.#decidedOn = { usedBytes: figures.usedBytes, compactRevision: state.store.compactRevision, hasOwnAlarm };
+
     const decision = decideSpace(figures);
     backendQuota.usage.countsFreePages = decision.countsFreePages;
     this.#holdCompaction(decision.holdsCompaction);
@@ -209,7 +227,7 @@ export class SpaceManager {
 
     // Under this member's alarm, the writes that an overdraft admits would only fill the log, and then be refused.
     const overdraftBytes = decision.countsFreePages ? 0 : this.#overdraftBytes(figures);
-    backendQuota.overdraftBytes = overdraftBytes > 0 && this.#disarm.hasOwnAlarm ? 0 : overdraftBytes;
+    backendQuota.overdraftBytes = hasOwnAlarm ? 0 : overdraftBytes;
   }
 
   /** A compaction waits for every read of a revision that it would discard, so a pin below all revisions holds it. */
