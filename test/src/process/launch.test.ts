@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { bin, runProgram } from "../harness/index.ts";
+import { bin, runProgram, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
 
 test("the etcd launcher sets only flags that V8 recognizes, and writes nothing into the installation", (t) => {
@@ -51,10 +51,27 @@ test("bin/etcd, the image's entry point, ignores a first argument of etcd or /us
   assert.match((await runProgram(bin("etcd"), ["/usr/local/bin/etcd", "grpc-proxy", "-h"])).stdout, /--resolver-ttl/);
 });
 
-test("the server bundles contain only Latin-1 characters, so that V8 stores their source in one byte per character", () => {
-  for (const name of ["etcd", "io-thread", "grpc-proxy"]) {
+test("the bundles contain only Latin-1 characters, so that V8 stores their source in one byte per character", () => {
+  for (const name of ["etcd", "io-thread", "grpc-proxy", "etcdctl"]) {
     const source = readFileSync(new URL(`../../../dist/${name}.cjs`, import.meta.url), "utf8");
 
     assert.equal(/[\u0100-\uffff].{0,80}/.exec(source)?.[0], undefined, name);
   }
+});
+
+test("the frequent commands of etcdctl need only its first file and no TLS, even to run a program", async (t) => {
+  const server = await ServerProcess.start({ binary: bin("etcd") });
+  t.after(() => server.stop());
+  const folder = freshDirectory(t);
+  cpSync(new URL("../../../bin", import.meta.url), join(folder, "bin"), { recursive: true });
+  cpSync(new URL("../../../dist/etcdctl.cjs", import.meta.url), join(folder, "dist/etcdctl.cjs"));
+  const probe = join(folder, "probe.cjs");
+  writeFileSync(probe, 'process.on("exit", () => console.log(process.moduleLoadList.includes("NativeModule tls")));');
+
+  const etcdctl = (...words: string[]) =>
+    runProgram(process.execPath, ["-r", probe, join(folder, "bin/etcdctl"), "--endpoints", server.endpoint, ...words]);
+
+  assert.equal((await etcdctl("put", "a", "b")).stdout, "OK\nfalse\n");
+  assert.equal((await etcdctl("get", "a")).stdout, "a\nb\nfalse\n");
+  assert.match((await etcdctl("watch", "a", "--rev", "1", "--", "sh", "-c", "echo ran; exit 1")).stdout, /^ran$/m);
 });

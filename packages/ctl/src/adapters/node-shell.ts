@@ -1,6 +1,6 @@
 /**
  * The `Shell` of a real process. Modules that few commands need are loaded on first use, so that `etcdctl put a b`
- * starts quickly.
+ * starts quickly. That excludes what a command may need after a long wait, when an upgrade can have replaced the files.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { open, readFile, rename, rm, stat } from "node:fs/promises";
@@ -29,6 +29,7 @@ import { Input } from "./input.ts";
 import { createFileWriter } from "./node-file-writer.ts";
 import { openDialer } from "./open-dialer.ts";
 import { Output } from "./output.ts";
+import { runChild } from "./run-child.ts";
 import { summarizeCertificates } from "./summarize-certificates.ts";
 
 /** Implements `Shell` with the arguments, streams and files of this process. */
@@ -138,8 +139,7 @@ export class NodeShell implements Shell {
     return () => process.off("SIGINT", listener).off("SIGTERM", listener);
   }
 
-  async run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending> {
-    const { runChild } = await import("./run-child.ts");
+  run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending> {
     this.#output.flush();
     return runChild(command, { env, stop });
   }

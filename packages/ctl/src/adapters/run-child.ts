@@ -1,5 +1,5 @@
 /** Runs the program of `lock`, `watch` or `exec-watch` as a child process, and reports its exit with Go's messages. */
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import type { Ending } from "../ports/index.ts";
 import { stopProcessTree } from "./stop-process-tree.ts";
 
@@ -24,6 +24,7 @@ export async function runChild(
   stop?.addEventListener("abort", onStop);
 
   try {
+    const { spawn } = process.getBuiltinModule("node:child_process");
     // For some failures, `spawn` throws instead of emitting an error: an empty name, a NUL byte, or an environment that
     // is too large.
     child = spawn(program, args, { env: { ...process.env, ...env }, stdio: ["ignore", "inherit", "inherit"] });

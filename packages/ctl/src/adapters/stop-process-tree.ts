@@ -3,7 +3,6 @@
  * running. The child stays in our process group, so that Ctrl-C and the terminal reach it. Its descendants therefore
  * cannot be signalled as a group, and are looked up in the process table.
  */
-import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -73,6 +72,7 @@ function rowsOfProc(): string[][] {
 }
 
 function rowsOfPs(): string[][] {
+  const { execFileSync } = process.getBuiltinModule("node:child_process");
   const table = execFileSync("ps", ["-A", "-o", "pid=", "-o", "state=", "-o", "ppid="], { encoding: "utf8" });
   return table.split("\n").map((line) => line.trim().split(/ +/));
 }
