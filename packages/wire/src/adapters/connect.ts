@@ -2,9 +2,10 @@
 import { connect as connectTcp, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
+import { isTlsSocket, nodeTls } from "./load-tls.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 import { NodeClock } from "./node-clock.ts";
-import { isTlsSocket, nodeTls, type TlsDialer } from "./tls/index.ts";
+import type { TlsDialer } from "./tls/index.ts";
 
 /** Options of `connect`. The server address is a host and port, or a Unix socket path. */
 export interface ConnectOptions {

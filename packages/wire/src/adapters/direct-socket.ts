@@ -10,7 +10,7 @@
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
 import { copyOf, retainable } from "../lib/index.ts";
-import { isTlsSocket } from "./tls/index.ts";
+import { isTlsSocket } from "./load-tls.ts";
 
 /** The native (libuv) handle of a socket. */
 interface Handle {

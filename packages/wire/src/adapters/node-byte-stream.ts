@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ByteListener, ByteStream, PeerCertificate, PeerInfo, TlsPeer } from "../http2/index.ts";
 import { DirectWriter, readDirectly, writeToStream } from "./direct-socket.ts";
-import { isTlsSocket } from "./tls/index.ts";
+import { isTlsSocket } from "./load-tls.ts";
 
 /** Wraps a connected socket as a `ByteStream`. `attach` forwards the socket's events to a listener. */
 export class NodeByteStream implements ByteStream {

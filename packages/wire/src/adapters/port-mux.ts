@@ -5,8 +5,8 @@
  */
 import type { Socket } from "node:net";
 import { type ByteStream, sniffProtocol } from "../http2/index.ts";
+import { isTlsSocket } from "./load-tls.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
-import { isTlsSocket } from "./tls/index.ts";
 
 /** Handlers for accepted sockets, one per protocol. */
 export interface PortMuxTargets {

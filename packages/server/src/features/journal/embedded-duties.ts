@@ -33,7 +33,7 @@ export class EmbeddedDuties {
   /** The timers of the current term, if this server is the leader. */
   timers: LeaderTimers | undefined;
   readonly #parts: Parts;
-  /** Undefined after the start. */
+  /** Decides when a failing start is given up; undefined after the start. */
   #startDeadline: StartDeadline | undefined;
   /** The last time at which this server had a leader; `Infinity` once the outage since then has been reported. */
   #healthyMs = Number.POSITIVE_INFINITY;

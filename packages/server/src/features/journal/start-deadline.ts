@@ -1,6 +1,6 @@
 /** Decides when the start of an embedded server gives up on a failing database. */
 
-/** What the start knows at a tick. */
+/** The state of a start at one tick. */
 export interface StartProgress {
   readonly nowMs: number;
   readonly appliedIndex: number;

@@ -51,7 +51,7 @@ export class SpaceManager {
   /** The history that the running compaction is freeing. */
   #freeingBytes = 0;
   #runningCount = 0;
-  /** What log entries can change, as of the last decision. */
+  /** The facts that log entries can change, as of the last decision. */
   #decidedOn = { usedBytes: 0, compactRevision: 0, hasOwnAlarm: false };
   #timer: Timer | undefined;
   /** Lets compactions go on; set only while they wait for a reader. */

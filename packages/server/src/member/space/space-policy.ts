@@ -76,7 +76,7 @@ const mebibyte = 1024 * kibibyte;
 const lowDiskBytes = 128 * mebibyte;
 /** Below this free disk space, a reader that makes the file grow is ended. A commit fails at half of it. */
 const readerFloorBytes = 32 * mebibyte;
-/** What a defragmentation needs beyond its copy, at most: the floor at which it is aborted, and room for the WAL. */
+/** The most that a defragmentation needs beyond its copy: the floor at which it is aborted, and room for the WAL. */
 const reserveBytesMax = { writing: 128 * mebibyte, alarmed: 100 * mebibyte } as const;
 const pinnedBytesMin = mebibyte;
 /** The fraction of the quota from which writes are about to be refused. */

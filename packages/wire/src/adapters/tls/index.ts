@@ -1,6 +1,5 @@
 export { type DerElement, derElements, derTags } from "./der.ts";
 export { maySign } from "./go-compatible-verification.ts";
-export { isTlsSocket, nodeTls } from "./load-tls.ts";
 export { systemAndNodeAuthorities, systemAuthoritiesFile } from "./system-cas.ts";
 export { TlsDialer, type TlsDialerOptions } from "./tls-dialer.ts";
 export { tlsFailure } from "./tls-failure.ts";

@@ -3,7 +3,7 @@
  * lacks the CAs that an operator has added to the system.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { nodeTls } from "./load-tls.ts";
+import { nodeTls } from "../load-tls.ts";
 
 /** Well-known paths of the system CA bundle, in Go's search order. */
 const bundles = [

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import type { RequestOptions } from "node:https";
 import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
-import { nodeCrypto, nodeTls } from "./load-tls.ts";
+import { nodeCrypto, nodeTls } from "../load-tls.ts";
 import { blameOnRejection, validityProblem } from "./own-expiry.ts";
 import { systemAndNodeAuthorities } from "./system-cas.ts";
 import { type KeyPair, readCertificates, readKeyPair, usableCertificates } from "./tls-files.ts";

@@ -5,7 +5,7 @@
  */
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { nodeCrypto } from "./load-tls.ts";
+import { nodeCrypto } from "../load-tls.ts";
 
 /** One block of a PEM file. */
 export interface PemBlock {

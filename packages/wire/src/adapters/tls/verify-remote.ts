@@ -5,9 +5,9 @@
 import type { X509Certificate } from "node:crypto";
 import { isIPv6, SocketAddress } from "node:net";
 import type { ConnectionOptions, PeerCertificate, TLSSocket } from "node:tls";
+import { nodeTls } from "../load-tls.ts";
 import { certificateOf } from "../node-byte-stream.ts";
 import { type CertificatePurpose, hasTrustedPath } from "./go-compatible-verification.ts";
-import { nodeTls } from "./load-tls.ts";
 import { type TlsError, tlsFailure, verificationFailure } from "./tls-failure.ts";
 
 /**

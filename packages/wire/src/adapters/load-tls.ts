@@ -2,12 +2,12 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 
-/** Returns Node's module `node:tls`. */
+/** Returns Node's module `node:tls`, which the first call loads. */
 export function nodeTls(): typeof import("node:tls") {
   return process.getBuiltinModule("node:tls");
 }
 
-/** Returns Node's module `node:crypto`. */
+/** Returns Node's module `node:crypto`, which the first call loads. */
 export function nodeCrypto(): typeof import("node:crypto") {
   return process.getBuiltinModule("node:crypto");
 }
