@@ -67,7 +67,7 @@ const forRolldown = {
 };
 
 const [folder, ...entries] = process.argv.slice(2);
-const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const { dependencies, version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const common = {
   bundle: true,
   platform: "node",
@@ -145,7 +145,9 @@ async function bundleInParts(input) {
     strict: true,
     dynamicImportInCjs: false,
     entryFileNames: "[name].cjs",
-    chunkFileNames: "etcdctl-[name]-[hash].cjs",
+    // The version keeps a running command from loading a file of another release. A `[hash]` would not work, because
+    // `lineLimit` can split its placeholder.
+    chunkFileNames: `etcdctl-[name]-${version}.cjs`,
     minify: false,
     sourcemap: true,
     sourcemapExcludeSources: true,

@@ -1,7 +1,7 @@
 /** Tests the launchers in `bin/`, mostly with a one-line program in place of the bundle. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bin, runProgram, ServerProcess } from "../harness/index.ts";
@@ -57,6 +57,18 @@ test("the bundles contain only Latin-1 characters, so that V8 stores their sourc
 
     assert.equal(/[\u0100-\uffff].{0,80}/.exec(source)?.[0], undefined, name);
   }
+});
+
+test("every file that etcdctl loads on demand exists", () => {
+  const dist = new URL("../../../dist/", import.meta.url);
+  const parts = readdirSync(dist).filter((name) => /^etcdctl.*\.cjs$/.test(name));
+  const sources = parts.map((name) => readFileSync(new URL(name, dist), "utf8").replaceAll("\\\n", ""));
+
+  const loaded = sources.flatMap((source) => source.match(/(?<=")\.\/[^"]+\.cjs(?=")/g) ?? []);
+  const missing = loaded.filter((path) => !existsSync(new URL(path, dist)));
+
+  assert.ok(loaded.length >= parts.length);
+  assert.deepEqual(missing, []);
 });
 
 test("the frequent commands of etcdctl need only its first file and no TLS, even to run a program", async (t) => {
