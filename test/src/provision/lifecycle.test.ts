@@ -191,7 +191,8 @@ test("two members with a witness and a backup recover after all certificates and
   await cluster.healthy(2);
 
   assert.equal(await cluster.etcdctl("get a"), "a\nkept\n");
-  assert.match(await cluster.etcdctl("witness status"), /ready/);
+  // The witness is degraded until the leader has recorded that the other member has caught up.
+  assert.match(await eventually("the witness is ready", () => cluster.etcdctl("witness status")), /ready/);
   const verify = `snapshot verify file://${shared}/backup`;
   assert.match(await cluster.etcdutl(`${verify} --backup-key-file ${cluster.folder}/ca/backup.key`), /^verified/);
   assert.equal((await cluster.tryEtcdutl(verify)).code, 1);
