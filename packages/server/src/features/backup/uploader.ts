@@ -19,6 +19,7 @@ import {
   headerOf,
   heartbeatPeriodMs,
   quietIntervals,
+  seemsStopped,
   standingOf,
   summarizeFolders,
   type TimelineHeader,
@@ -103,10 +104,10 @@ export class Uploader {
   readonly #upkeep: Upkeep;
   readonly #chain: ChainCheck;
   #lineage: Comparison = { problem: "the timeline has not been compared with the others yet", pause: 1, dueMs: 0 };
-  /**
-   * The paths of the timelines to which this uploader has announced its new timeline, and the time of the announcement.
-   */
-  #notified: { readonly paths: readonly string[]; readonly atMs: number } | undefined;
+  /** The paths of the timelines to which this uploader has announced its new timeline. */
+  #notified: readonly string[] = [];
+  /** The time at which that announcement is repeated, once. */
+  #repetitionDueMs = Number.POSITIVE_INFINITY;
   /** The archive's folders at the last search for a new timeline, and the time of the next search. */
   #folders = { summary: "", dueMs: 0 };
   /** The time by which running clusters have responded to the announcement of this timeline. */
@@ -169,7 +170,8 @@ export class Uploader {
     await this.#beat({ activity: "writing" }, previous === undefined ? this.#firstHeader(all) : {});
     if (record.reason !== undefined && others.length > 0) {
       await announceTimeline(progress.timeline.path, others);
-      this.#notified = { paths: others.map(({ timeline }) => timeline.path), atMs: ports.clock.nowMs() };
+      this.#notified = others.map(({ timeline }) => timeline.path);
+      this.#repetitionDueMs = ports.clock.nowMs() + options.intervalMs;
     }
 
     const intervalMs = Math.max(options.intervalMs, ...others.map(({ heartbeat }) => heartbeat?.intervalMs ?? 0));
@@ -364,18 +366,17 @@ export class Uploader {
       );
 
     const problem = whyNotDefault(own, all) ?? divergedCopy({ chosen: own, all }) ?? (await whyNotLatest(own, all));
+    const doubt = problem === undefined ? this.#awaitedResponse(all) : undefined;
     if (problem !== undefined && problem !== this.#lineage.problem)
       ports.log.warn("the backup is not the archive's default", { problem });
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
 
     // Double the pause between checks, up to a limit. It grows only gradually because other clusters respond to the
     // notice of a new timeline within a few intervals.
-    const pause =
-      all.length === 1
-        ? lineageIntervals
-        : Math.min(2 * this.#lineage.pause, problem === undefined ? lineageIntervals : doubtIntervals);
+    const pauseMax = doubt !== undefined ? 1 : problem !== undefined ? doubtIntervals : lineageIntervals;
+    const pause = all.length === 1 ? lineageIntervals : Math.min(2 * this.#lineage.pause, pauseMax);
     const dueMs = ports.clock.nowMs() + pause * options.intervalMs;
-    this.#lineage = { problem, pause, dueMs, deleted, isBlank: own.isBlank };
+    this.#lineage = { problem: problem ?? doubt, pause, dueMs, deleted, isBlank: own.isBlank };
     await this.#repeatNotices(all);
 
     const standing = standingOf(own, all);
@@ -387,6 +388,15 @@ export class Uploader {
     // If a superseded cluster resumes writing, its successor's timeline is no longer the default for restores. The
     // successor would not notice this by itself, so alert it.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
+  }
+
+  /** Returns a problem while the cluster of a notified timeline may still respond that it runs. */
+  #awaitedResponse(all: readonly TimelineOverview[]): string | undefined {
+    const { clock } = this.#context.member.ports;
+    if (clock.nowMs() >= this.#choiceDueMs) return undefined;
+
+    const awaited = all.find((one) => this.#notified.includes(one.timeline.path) && !seemsStopped(one, clock.wallMs()));
+    return awaited && `checking that no other cluster still writes timeline ${awaited.timeline.path}; ask again soon`;
   }
 
   /**
@@ -410,18 +420,15 @@ export class Uploader {
    * heartbeat with the same number is written at the same moment.
    */
   async #repeatNotices(all: readonly TimelineOverview[]): Promise<void> {
-    const { member, options } = this.#context;
-    const { ports } = member;
-    const notified = this.#notified;
-    if (notified === undefined || ports.clock.nowMs() < notified.atMs + options.intervalMs) return;
+    if (this.#context.member.ports.clock.nowMs() < this.#repetitionDueMs) return;
 
     const { path } = this.#target.progress.timeline;
     const silent = all.filter(
       ({ timeline, heartbeat }) =>
-        notified.paths.includes(timeline.path) && heartbeat?.header.outlived.includes(path) === false,
+        this.#notified.includes(timeline.path) && heartbeat?.header.outlived.includes(path) === false,
     );
     await announceTimeline(path, silent);
-    this.#notified = undefined;
+    this.#repetitionDueMs = Number.POSITIVE_INFINITY;
   }
 
   /**

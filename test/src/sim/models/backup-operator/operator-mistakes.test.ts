@@ -53,6 +53,19 @@ test("a restore defaults to production's timeline, not a restore drill's, even i
   assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
 });
 
+test("a cluster restored beside a running one is not green at any time before it has that one's response", async () => {
+  const { world, production } = await fixture();
+  await operatorActions["drill"]!(world);
+  const drill = world.sites.at(-1)!;
+  production.hosts[0]!.isCutOffFromArchive = true;
+  assert.equal(await world.until(() => drill.hosts.some(isGreen), 5), false);
+  assert.match(statusOf(drill).error!, /checking that no other cluster/);
+
+  production.hosts[0]!.isCutOffFromArchive = false;
+  assert.equal(await world.until(() => drill.hosts.some(isGreen), 20), false);
+  assert.match(statusOf(drill).error!, /another cluster was running/);
+});
+
 test("a restore drill's timeline is a side branch even if the first heartbeat that announces the drill to production is lost", async () => {
   const { world, act, standings } = await fixture();
   const { objects } = world.archive;
