@@ -81,6 +81,7 @@ test("an empty member waits beside two histories, until one is the default", asy
   await site.pass(5_000);
   wipe(site);
   await site.logged(/waiting for an operator.*has no default timeline/);
+  assert.match(leader.process!.waiting!.command, /^etcdutl snapshot list \S+$/);
 
   const all = await site.world.storage.archive.timelines();
   await setDefaultTimeline(all[0]!, all);

@@ -20,6 +20,8 @@ export interface BackupReader {
   readonly isPod: boolean;
 }
 
+type BackupSource = Pick<BackupReader, "url" | "keyFile">;
+
 /** The reasons by the state of the backup, from the detail of that state. */
 export const backupWaits = {
   watched: (timeline: string): string =>
@@ -37,8 +39,13 @@ export const backupWaits = {
     `${reader.name}, or restart the members with the same --backup-url${toSee(reader)}`,
 } as const;
 
+/** Returns the command that lists the timelines which a member finds; empty if it has no `--backup-url`. */
+export function listCommand(reader: BackupSource): string {
+  return reader.url && inspection("list", reader);
+}
+
 function toSee(reader: BackupReader): string {
-  return reader.url && `. To see the timelines that ${reader.name} finds, run there: ${inspection("list", reader)}`;
+  return reader.url && `. To see the timelines that ${reader.name} finds, run there: ${listCommand(reader)}`;
 }
 
 /** Returns the advice to restore the earlier point that an error proposes, or else to test a repair. */
@@ -56,7 +63,7 @@ function toGoOn(error: string, reader: BackupReader): string {
   return `. ${choice}, delete the pods after a helm upgrade with: --reuse-values ${source}--set ${extraArgs}`;
 }
 
-function inspection(subcommand: string, { url, keyFile }: BackupReader): string {
+function inspection(subcommand: string, { url, keyFile }: BackupSource): string {
   return `etcdutl snapshot ${subcommand} ${shellWord(url)}${flagsOf({ "backup-key-file": keyFile })}`;
 }
 

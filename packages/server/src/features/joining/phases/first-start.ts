@@ -8,6 +8,7 @@ import { fieldsOf, validated } from "../../../lib/json-schema.ts";
 import { waitMs } from "../../../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
 import { formatId } from "../../../state/membership/index.ts";
+import { listCommand } from "../decide/backup-waits.ts";
 import { decide } from "../decide/decide.ts";
 import { initialIdsIn, type StartDecision, type StartView } from "../decide/empty-rules.ts";
 import { peerWaits, type WaitCode } from "../decide/wait-causes.ts";
@@ -175,7 +176,7 @@ export class FirstStart {
         // The peers may change meanwhile, so the next round decides.
         return void (await this.#restore?.examine(decision.peerUrls));
       case "awaitBackup":
-        return this.#needsOperator("backup", decision.reason);
+        return this.#needsOperator("backup", decision.reason, listCommand(this.#settings));
       case "awaitRestore":
         await this.#waiting.setProgress(decision.reason);
         return this.#waits(decision.reason);
@@ -244,8 +245,8 @@ export class FirstStart {
     return this.#waits(reason);
   }
 
-  async #needsOperator(code: WaitCode, reason: string): Promise<undefined> {
-    await this.#waiting.set({ code, reason, command: "", loses: "" });
+  async #needsOperator(code: WaitCode, reason: string, command = ""): Promise<undefined> {
+    await this.#waiting.set({ code, reason, command, loses: "" });
     return undefined;
   }
 

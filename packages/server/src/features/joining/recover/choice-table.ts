@@ -120,6 +120,7 @@ export const choiceTable: Readonly<Record<Keep, ChoiceRow>> = {
         return [
           ...(await restore()),
           `${startStep(waiting)} It is the only member of a new cluster.`,
+          "If it is a practice copy beside a running cluster, leave out that cluster's --join and --backup-url.",
           "If there are other members, run etcdutl recover --keep cluster for each, and start those too.",
         ];
       }),
