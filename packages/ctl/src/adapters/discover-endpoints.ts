@@ -2,7 +2,7 @@
  * Discovers endpoints from a domain's SRV records, `_etcd-client-ssl._tcp` and `_etcd-client._tcp`, each with an
  * optional service name suffix.
  */
-import { promises as dns, type SrvRecord } from "node:dns";
+import { lookUpServices } from "@etcd-ts/wire/node";
 
 /** Returns the endpoints in a domain's SRV records, with the TLS endpoints first. Rejects if both lookups fail. */
 export async function discoverEndpoints(domain: string, serviceName: string): Promise<string[]> {
@@ -13,8 +13,8 @@ export async function discoverEndpoints(domain: string, serviceName: string): Pr
   ];
   const found = await Promise.allSettled(
     kinds.map(async ({ scheme, service }) => {
-      const records = await dns.resolveSrv(`${service}._tcp.${domain}`);
-      return records.sort(byPriority).map(({ name, port }) => `${scheme}://${name}:${port}`);
+      const records = await lookUpServices(`${service}._tcp.${domain}`);
+      return records.map(({ name, port }) => `${scheme}://${name}:${port}`);
     }),
   );
   const reasons = found
@@ -22,8 +22,4 @@ export async function discoverEndpoints(domain: string, serviceName: string): Pr
     .map(({ reason }) => String((reason as Error).message));
   if (reasons.length === kinds.length) throw new Error(`dns lookup errors: ${reasons.join(" and ")}`);
   return found.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
-}
-
-function byPriority(one: SrvRecord, other: SrvRecord): number {
-  return one.priority - other.priority || other.weight - one.weight;
 }

@@ -2,7 +2,10 @@
  * Fetches a member's plain HTTP pages: its metrics and the v2 API. Node's HTTP client is loaded on first use, because
  * most commands do not need it.
  */
+import type { RequestOptions } from "node:https";
+import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { addressOf, type ProxyFallback, withoutBrackets, withReason } from "@etcd-ts/wire/node";
 import type { PageRequest, PageResponse } from "../ports/index.ts";
 import { openDialer } from "./open-dialer.ts";
 
@@ -10,11 +13,22 @@ import { openDialer } from "./open-dialer.ts";
 export const timerMaxMs = 2 ** 31 - 1;
 
 /** Requests an HTTP page, and rejects if there is no response. */
-export async function fetchPage(question: PageRequest): Promise<PageResponse> {
-  const { url, method = "GET", headers = {}, body, timeoutMs = 0, tls } = question;
-  const isSecure = url.startsWith("https:");
-  const { request } = isSecure ? await import("node:https") : await import("node:http");
-  const options = { method, headers, ...(isSecure && tls ? openDialer(tls).requestOptions() : {}) };
+export async function fetchPage(question: PageRequest, fallback: ProxyFallback): Promise<PageResponse> {
+  const { hostname, port, protocol } = new URL(question.url);
+  const target = { host: withoutBrackets(hostname), port: port || (protocol === "https:" ? 443 : 80) };
+  return await fallback.reach(target, question.timeoutMs ?? 0, (tunnel) => requestOnce(question, tunnel));
+}
+
+/** Returns the options with which a request connects: with the user's TLS flags, and over `tunnel` if there is one. */
+function connecting({ url, tls }: PageRequest, tunnel: Socket | undefined): RequestOptions {
+  if (!url.startsWith("https:")) return tunnel === undefined ? {} : { defaultPort: 80, createConnection: () => tunnel };
+  return { ...(tls && openDialer(tls).requestOptions()), ...(tunnel && { socket: tunnel }) };
+}
+
+async function requestOnce(question: PageRequest, tunnel: Socket | undefined): Promise<PageResponse> {
+  const { url, method = "GET", headers = {}, body, timeoutMs = 0 } = question;
+  const { request } = url.startsWith("https:") ? await import("node:https") : await import("node:http");
+  const options = { method, headers, ...connecting(question, tunnel) };
   return new Promise((resolve, reject) => {
     let certificateExpiresMs: number | undefined;
     const asked = request(url, options, (response) => {
@@ -40,7 +54,10 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
       });
     });
 
-    const late = (): void => void asked.destroy(new Error("net/http: timeout awaiting response headers"));
+    const late = (): void => {
+      const error = new Error("net/http: timeout awaiting response headers");
+      asked.destroy(asked.socket?.connecting ? Object.assign(error, { syscall: "connect" }) : error);
+    };
     const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
     asked.on("error", (error) => {
       clearTimeout(timer);
@@ -57,11 +74,13 @@ const reasons: Readonly<Record<string, string>> = {
   ENETUNREACH: "connect: network is unreachable",
 };
 
-/** Converts an error to Go's wording, which scripts look for. */
+/** Gives an error Go's wording, which scripts look for. */
 function inGoWords(
   error: Error & { code?: string; address?: string; port?: number; errors?: readonly Error[] },
 ): Error {
-  const { code = "", address, port } = (error.errors?.[0] as typeof error | undefined) ?? error;
+  const { code = "", address, port = 0 } = (error.errors?.[0] as typeof error | undefined) ?? error;
   const reason = reasons[code];
-  return reason === undefined ? error : new Error(`dial tcp ${address}:${port}: ${reason}`, { cause: error });
+  if (reason !== undefined && address !== undefined)
+    error.message = `dial tcp ${addressOf({ host: address, port })}: ${reason}`;
+  return withReason(error);
 }

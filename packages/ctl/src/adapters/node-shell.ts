@@ -7,7 +7,7 @@ import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
-import { SocketTransport } from "@etcd-ts/wire/node";
+import { ProxyFallback, SocketTransport } from "@etcd-ts/wire/node";
 import type {
   ArchiveSource,
   CertificateSummary,
@@ -39,6 +39,7 @@ export class NodeShell implements Shell {
   readonly #output = new Output((error) => this.#outputFailed(error));
   readonly #outputListeners = new Set<(error: ExitError) => void>();
   readonly #input = new Input();
+  readonly #fallback = new ProxyFallback(process.env);
 
   get isTerminal(): boolean {
     return process.stderr.isTTY === true;
@@ -223,7 +224,7 @@ export class NodeShell implements Shell {
   }
 
   openTransport(tls: PageTls): Transport {
-    return new SocketTransport(openDialer(tls));
+    return new SocketTransport(openDialer(tls), this.#fallback);
   }
 
   readCertificates(file: string): CertificateSummary[] {
@@ -231,7 +232,7 @@ export class NodeShell implements Shell {
   }
 
   fetchPage(request: PageRequest): Promise<PageResponse> {
-    return fetchPage(request);
+    return fetchPage(request, this.#fallback);
   }
 }
 

@@ -3,7 +3,7 @@ import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import { type EtcdClient, EtcdError } from "@etcd-ts/client";
 import type { HttpHandler, HttpResponse, HttpRoute } from "@etcd-ts/server/node";
-import type { TlsDialer } from "@etcd-ts/wire/node";
+import { type TlsDialer, withReason } from "@etcd-ts/wire/node";
 
 const healthTimeoutMs = 1_000;
 const metricsTimeoutMs = 30_000;
@@ -55,7 +55,7 @@ async function copyMetrics(parts: PageParts, encodings: string): Promise<HttpRes
     const headers = { "Content-Type": type, ...(encoding !== undefined && { "Content-Encoding": encoding }) };
     return { status: response.statusCode ?? 502, headers, body: response };
   } catch (error) {
-    return { status: 500, headers: plainText, body: `${(error as Error).message}\n` };
+    return { status: 500, headers: plainText, body: `${withReason(error as Error).message}\n` };
   }
 }
 

@@ -3,6 +3,7 @@ import { connect as connectTcp, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
 import { isTlsSocket, nodeTls } from "./load-tls.ts";
+import { addressOf, type ProxyFallback, withReason } from "./net/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 import { NodeClock } from "./node-clock.ts";
 import type { TlsDialer } from "./tls/index.ts";
@@ -13,6 +14,8 @@ export interface ConnectOptions {
   readonly port?: number;
   /** Unix socket path, used instead of host and port. */
   readonly path?: string;
+  /** An open connection that leads to the host and port, such as a tunnel through a proxy. */
+  readonly tunnel?: Socket | undefined;
   /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
   /** The dialer whose certificates and verification replace Node's defaults. Setting it enables TLS. */
@@ -34,12 +37,16 @@ const highWaterMark = 256 * 1024;
  */
 export function connect(options: ConnectOptions): Promise<ByteStream> {
   const socket = openSocket(options);
+  const stream = new NodeByteStream(socket, options);
+  if (socket === options.tunnel) return Promise.resolve(stream);
+
   return new Promise((resolve, reject) => {
-    const stream = new NodeByteStream(socket, options);
-    const timer = new NodeClock().setTimer(options.timeoutMs ?? 10_000, () =>
-      socket.destroy(new Error("connecting took too long")),
-    );
-    const onError = (error: Error) => reject(error);
+    const timer = new NodeClock().setTimer(options.timeoutMs ?? 10_000, () => {
+      const target = targetOf(options);
+      const error = new Error(`connecting took too long (${"path" in target ? target.path : addressOf(target)})`);
+      socket.destroy(socket.connecting ? Object.assign(error, { syscall: "connect" }) : error);
+    });
+    const onError = (error: Error) => reject(withReason(error));
     const onClose = () => {
       timer.cancel();
       reject(new Error("the connection was closed"));
@@ -64,12 +71,19 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
   });
 }
 
-function openSocket({ host, port, path, tls, dialer }: ConnectOptions): Socket {
-  const target = path === undefined ? { host: host ?? "127.0.0.1", port: port ?? 0 } : { path };
-  if (tls === undefined && dialer === undefined)
-    return connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object);
+type Target = { readonly host: string; readonly port: number } | { readonly path: string };
 
-  const secured = { ALPNProtocols: ["h2"], ...target, ...tls };
+function targetOf({ host = "127.0.0.1", port = 0, path }: ConnectOptions): Target {
+  return path === undefined ? { host, port } : { path };
+}
+
+function openSocket(options: ConnectOptions): Socket {
+  const { host, tunnel, tls, dialer } = options;
+  const target = targetOf(options);
+  if (tls === undefined && dialer === undefined)
+    return tunnel ?? connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object);
+
+  const secured = { ALPNProtocols: ["h2"], ...target, ...(tunnel && { socket: tunnel }), ...tls };
   return dialer === undefined ? nodeTls().connect(secured) : dialer.connect({ host, ...secured });
 }
 
@@ -83,13 +97,19 @@ interface Endpoint {
 /** Opens a client's connections to its endpoints. All TLS endpoints use the same `TlsDialer`. */
 export class SocketTransport {
   readonly #dialer: TlsDialer;
+  readonly #fallback: ProxyFallback | undefined;
 
-  constructor(dialer: TlsDialer) {
+  /** Without a `fallback`, all connections are direct. */
+  constructor(dialer: TlsDialer, fallback?: ProxyFallback) {
     this.#dialer = dialer;
+    this.#fallback = fallback;
   }
 
   connect({ host, port, path, isSecure }: Endpoint, timeoutMs: number): Promise<ByteStream> {
-    const place = path === undefined ? { port } : { path };
-    return connect({ host, ...place, timeoutMs, dialer: isSecure ? this.#dialer : undefined });
+    const common = { host, timeoutMs, dialer: isSecure ? this.#dialer : undefined };
+    if (path !== undefined) return connect({ ...common, path });
+
+    const attempt = (tunnel?: Socket) => connect({ ...common, port, tunnel });
+    return this.#fallback?.reach({ host, port }, timeoutMs, attempt) ?? attempt();
   }
 }

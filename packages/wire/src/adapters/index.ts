@@ -2,6 +2,7 @@ export { type ConnectOptions, connect, SocketTransport } from "./connect.ts";
 export { DirectWriter, writeToStream } from "./direct-socket.ts";
 export { gzipCodec } from "./gzip-codec.ts";
 export { type ListenOptions, listen, type WireListener } from "./listen.ts";
+export * from "./net/index.ts";
 export { certificateOf, NodeByteStream, remoteAddressOf } from "./node-byte-stream.ts";
 export { NodeClock } from "./node-clock.ts";
 export { onProcessEnd } from "./on-process-end.ts";

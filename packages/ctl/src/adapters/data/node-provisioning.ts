@@ -41,7 +41,7 @@ async function probe({ url, ca, cert, key }: Probe): Promise<ProbeResult> {
     return { ok: true, status: response.statusCode ?? 0, text, hosts };
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
-    const reason = signal.aborted ? "timed out" : message || code;
+    const reason = signal.aborted ? "timed out" : message;
     return { ok: false, error: reason, isClosed: closedByServer.test(code), rejection: rejectionOf(code) };
   }
 }

@@ -4,15 +4,9 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { Agent } from "node:http";
 import type { PutObjectCommandInput, S3ClientConfig } from "@aws-sdk/client-s3";
+import { type ProxyChoice, parseProxy, proxyOfEnvironment, withReason } from "@etcd-ts/wire/node";
 import type { S3Location } from "../../features/backup/archive/index.ts";
-import {
-  type AgentHooks,
-  forwardingAgent,
-  type ProxyChoice,
-  proxyOfEnvironment,
-  tunnellingAgent,
-} from "../http/proxy-agents.ts";
-import { parseProxy } from "../http/proxy-tunnel.ts";
+import { type AgentHooks, forwardingAgent, tunnellingAgent } from "../http/proxy-agents.ts";
 import { loadConfig, S3ServiceException } from "./aws-sdk.ts";
 
 /** Timeouts in milliseconds for establishing a connection, and for a connection without traffic. */
@@ -71,7 +65,7 @@ export function describeS3Failure(error: Error): string {
   if (error.name === "CredentialsProviderError") {
     return "no AWS credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role";
   }
-  return error.message || ((error as NodeJS.ErrnoException).code ?? error.name);
+  return withReason(error).message || ((error as NodeJS.ErrnoException).code ?? error.name);
 }
 
 /**

@@ -13,7 +13,6 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, beforeEach, type TestContext, test } from "node:test";
 import { parseArchiveUrl, type S3Location } from "../../features/backup/archive/index.ts";
-import { proxyOfEnvironment } from "../http/proxy-agents.ts";
 import { Authority } from "../testing/authority.ts";
 import { S3Store } from "./s3-store.ts";
 
@@ -163,14 +162,6 @@ test("HTTPS requests through a proxy share one CONNECT tunnel, and verify the S3
   tunnels.length = 0;
   const store = await open(t, `endpoint=https://${address}&proxy=env`);
   assert.deepEqual([await read(store), await read(store), tunnels], ["content", "content", [address]]);
-});
-
-test("NO_PROXY exempts domains, addresses, ports and CIDR blocks, and the error for an invalid proxy omits its password", () => {
-  const choose = proxyOfEnvironment({ HTTPS_PROXY: "p:1", no_proxy: ".a.test, B.test:9000,10.0.0.0/8 ::1" });
-  const isDirect = (host: string) => choose(new URL(`https://${host}`)) === undefined;
-  assert.ok(["a.test", "x.a.test", "b.test:9000", "10.1.2.3", "[::1]"].every(isDirect));
-  assert.ok(!["xa.test", "b.test", "11.0.0.1"].some(isDirect));
-  assert.throws(() => proxyOfEnvironment({ HTTPS_PROXY: "socks5://ann:hunter2@p" }), /address "socks5:\/\/p"/);
 });
 
 const listingOf = (content: string) => `<?xml version="1.0"?><ListBucketResult>${content}</ListBucketResult>`;

@@ -6,7 +6,7 @@
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
 import { type AgentOptions, type Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { TcpNetConnectOpts } from "node:net";
-import { TlsDialer } from "@etcd-ts/wire/node";
+import { SystemHosts, TlsDialer, withReason } from "@etcd-ts/wire/node";
 import {
   type HostDirectory,
   type LinkHeaders,
@@ -20,7 +20,6 @@ import {
 } from "../../ports/index.ts";
 import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../state/membership/index.ts";
 import { descriptorLimit } from "../net/connection-limit.ts";
-import { SystemHosts } from "../net/system-hosts.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
 import { openPlainStream } from "./plain-stream.ts";
@@ -258,6 +257,7 @@ export class HttpPeerConnector implements PeerConnector {
       ? httpsRequest({ ...common, agent: isAlone ? this.#httpsAlone : this.#https })
       : httpRequest({ ...common, agent: !isAlone && this.#http, highWaterMark: highWaterBytes } as RequestOptions);
     outgoing.setNoDelay(true);
+    outgoing.on("error", withReason);
     const end = () => void outgoing.destroy();
     this.#open.add(end);
     outgoing.on("close", () => this.#open.delete(end));

@@ -4,11 +4,9 @@
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
-import { TlsDialer } from "@etcd-ts/wire/node";
+import { openTunnel, parseProxy, SystemHosts, TlsDialer, withoutBrackets, withReason } from "@etcd-ts/wire/node";
 import type { WebClient, WebRequest, WebResponse } from "../../ports/index.ts";
-import { SystemHosts } from "../net/system-hosts.ts";
 import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
-import { openTunnel, parseProxy } from "./proxy-tunnel.ts";
 
 const redirectsMax = 10;
 const responseBytesMax = 16 * 1024 * 1024;
@@ -51,7 +49,7 @@ export class NodeWebClient implements WebClient {
       // A watch can be idle indefinitely, so rely on TCP keepalive to detect a dead server.
       outgoing.on("socket", enableTcpKeepalive);
       outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${timeoutMs} ms`)));
-      outgoing.on("error", reject);
+      outgoing.on("error", (error) => reject(withReason(error)));
       outgoing.on("response", (incoming) => void collect(incoming).then(resolve, reject));
       outgoing.end(body);
     });
@@ -62,8 +60,9 @@ export class NodeWebClient implements WebClient {
     const secured = { ...options, ...this.#dialer.requestOptions() };
     if (proxy === undefined) return () => (isSecure(url) ? httpsRequest(url, secured) : httpRequest(url, options));
     if (!isSecure(url)) return () => httpRequest(proxy, { ...options, path: url.href });
-    const tunnel = await openTunnel(proxy, url);
-    const createConnection = () => this.#dialer.connect({ socket: tunnel, host: url.hostname });
+    const host = withoutBrackets(url.hostname);
+    const socket = await openTunnel(proxy, { host, port: url.port || 443 });
+    const createConnection = () => this.#dialer.connect({ socket, host });
     return () => httpsRequest(url, { ...secured, createConnection });
   }
 }

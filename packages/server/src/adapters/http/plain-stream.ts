@@ -12,6 +12,7 @@ import {
   type Socket,
   type TcpNetConnectOpts,
 } from "node:net";
+import { withReason } from "@etcd-ts/wire/node";
 import {
   type LinkHeaders,
   type LinkResponse,
@@ -80,7 +81,7 @@ class PlainStream implements OpenedStream {
     this.#socket.setNoDelay(true);
     this.#socket.setTimeout(request.silenceMs, () => this.#end({ error: new Error(silenceReason) }));
     this.#socket.on("error", (error: NodeJS.ErrnoException) =>
-      this.#end({ error, nobodyListens: error.code === "ECONNREFUSED" }),
+      this.#end({ error: withReason(error), nobodyListens: error.code === "ECONNREFUSED" }),
     );
     this.#socket.on("close", () => {
       const reason =

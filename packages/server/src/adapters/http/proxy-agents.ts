@@ -1,13 +1,9 @@
 /** HTTP agents that send requests through a proxy: absolute-form requests for http, a CONNECT tunnel for https. */
 import { type AgentOptions, type ClientRequest, Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent, type AgentOptions as HttpsAgentOptions } from "node:https";
-import { BlockList, isIP } from "node:net";
 import type { Duplex } from "node:stream";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { openTunnel, parseProxy, proxyHeaders } from "./proxy-tunnel.ts";
-
-/** Returns the proxy for a URL, or undefined for a direct connection. */
-export type ProxyChoice = (target: URL) => URL | undefined;
+import { addressOf, openTunnel, type ProxyChoice, proxyHeaders, withoutBrackets } from "@etcd-ts/wire/node";
 
 interface Destination {
   readonly host: string;
@@ -18,42 +14,6 @@ interface Destination {
 export interface AgentHooks {
   addRequest(request: ClientRequest, options: Destination): void;
   createConnection(options: Destination, done: (error: Error | null, socket?: Duplex) => void): Duplex | undefined;
-}
-
-/**
- * Returns a `ProxyChoice` based on `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, in upper or lower case. Throws on an
- * invalid proxy.
- */
-export function proxyOfEnvironment(env: NodeJS.ProcessEnv): ProxyChoice {
-  const read = (name: string) => (env[name] || env[name.toLowerCase()] || "").trim();
-  const [secure, plain] = [read("HTTPS_PROXY"), read("HTTP_PROXY")].map((text) => text && parseProxy(text));
-  const exceptions =
-    read("NO_PROXY")
-      .toLowerCase()
-      .match(/[^\s,]+/g) ?? [];
-  return (target) => {
-    if (exceptions.some((exception) => matches(exception, target))) return undefined;
-    return (target.protocol === "https:" ? secure : plain) || undefined;
-  };
-}
-
-/**
- * Returns whether a URL matches an entry of `NO_PROXY`: `*`, a CIDR block, or an address or a domain with an optional
- * port.
- */
-function matches(exception: string, { hostname, port, protocol }: URL): boolean {
-  const host = withoutBrackets(hostname);
-  if (exception === "*" || exception === host) return true;
-  const [, network = "", bits] = /^(.+)\/(\d+)$/.exec(exception) ?? [];
-  if (isIP(network) !== 0) {
-    const [family, bitsMax] = isIP(network) === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
-    const block = new BlockList();
-    block.addSubnet(network, Math.min(Number(bits), bitsMax), family);
-    return isIP(host) === isIP(network) && block.check(host, family);
-  }
-  const [, domain, wantedPort] = /^\*?\.?(.*?)(?::(\d+))?$/.exec(exception)!;
-  if (wantedPort !== undefined && wantedPort !== (port || (protocol === "https:" ? "443" : "80"))) return false;
-  return hostname === domain || hostname.endsWith(`.${domain}`);
 }
 
 /** Returns an agent for http URLs. */
@@ -81,7 +41,7 @@ export function tunnellingAgent(proxyFor: ProxyChoice, options: HttpsAgentOption
     const target = urlOf("https:", destination);
     const proxy = proxyFor(target);
     if (proxy === undefined) return connect(destination, done);
-    openTunnel(proxy, target)
+    openTunnel(proxy, destination)
       .then((socket) => connectTls({ ...(destination as ConnectionOptions), socket }))
       .then((socket) => done(null, socket), done);
     return undefined;
@@ -89,10 +49,6 @@ export function tunnellingAgent(proxyFor: ProxyChoice, options: HttpsAgentOption
   return agent;
 }
 
-function urlOf(protocol: string, { host, port }: Destination): URL {
-  return new URL(`${protocol}//${isIP(host) === 6 ? `[${host}]` : host}:${port}`);
-}
-
-function withoutBrackets(hostname: string): string {
-  return hostname.replace(/^\[(.*)\]$/, "$1");
+function urlOf(protocol: string, destination: Destination): URL {
+  return new URL(`${protocol}//${addressOf(destination)}`);
 }

@@ -2,7 +2,7 @@
 import { existsSync, statSync, unlinkSync } from "node:fs";
 import { type AddressInfo, connect, type ListenOptions, type Server } from "node:net";
 import { dirname } from "node:path";
-import { SystemHosts } from "./system-hosts.ts";
+import { SystemHosts } from "@etcd-ts/wire/node";
 
 /** A host and port, or a Unix socket path. An empty host, `0.0.0.0` and `::` all mean every local address. */
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };

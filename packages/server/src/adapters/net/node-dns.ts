@@ -3,10 +3,11 @@
  * given name servers, or by default to the system's.
  */
 import { Resolver } from "node:dns/promises";
+import { lookUpServices, lookupFailure, SystemHosts } from "@etcd-ts/wire/node";
 import type { DnsResolver, HostLookup, ServiceRecord } from "../../ports/index.ts";
-import { SystemHosts } from "./system-hosts.ts";
 
 export class NodeDns implements DnsResolver, HostLookup {
+  readonly #servers: readonly string[];
   readonly #resolver = new Resolver();
   readonly #hosts = new SystemHosts();
 
@@ -15,11 +16,12 @@ export class NodeDns implements DnsResolver, HostLookup {
    * are used.
    */
   constructor({ servers }: { readonly servers: readonly string[] }) {
+    this.#servers = servers;
     if (servers.length > 0) this.#resolver.setServers(servers);
   }
 
   async services(service: string): Promise<readonly ServiceRecord[]> {
-    const records = await answered(service, this.#resolver.resolveSrv(service));
+    const records = await lookUpServices(service, { servers: this.#servers });
     return records.map(({ name, port, priority, weight }) => ({ host: name, port, priority, weight }));
   }
 
@@ -37,13 +39,6 @@ export class NodeDns implements DnsResolver, HostLookup {
   }
 }
 
-async function answered<T>(request: string, response: Promise<T>): Promise<T> {
-  try {
-    return await response;
-  } catch (error) {
-    const { code, message } = error as Error & { code?: string };
-    // Use Go's error text for the most common failure.
-    const reason = code === "ENOTFOUND" || code === "ENODATA" ? "no such host" : message;
-    throw new Error(`lookup ${request}: ${reason}`, { cause: error });
-  }
+function answered<T>(name: string, response: Promise<T>): Promise<T> {
+  return response.catch((error: Error) => Promise.reject(lookupFailure(name, error)));
 }

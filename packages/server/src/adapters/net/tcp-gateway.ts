@@ -3,6 +3,7 @@
  * endpoints by `EndpointPool`. An unreachable endpoint is deactivated until it accepts connections again.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { addressOf, withReason } from "@etcd-ts/wire/node";
 import type { ClientEndpoint, EndpointPool } from "../../features/discovery/index.ts";
 import { shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
@@ -108,7 +109,7 @@ export class TcpGateway {
         resolve(socket);
       });
       socket.once("timeout", () => socket.destroy(new Error(`no response within ${connectTimeoutMs} ms`)));
-      socket.once("error", resolve);
+      socket.once("error", (error) => resolve(withReason(error)));
       socket.once("close", () => resolve(new Error("closed")));
     });
   }
@@ -136,8 +137,4 @@ export class TcpGateway {
     socket.on("error", () => {});
     socket.once("close", () => this.#sockets.delete(socket));
   }
-}
-
-function addressOf({ host, port }: ClientEndpoint): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

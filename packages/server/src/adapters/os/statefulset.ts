@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
+import { withReason } from "@etcd-ts/wire/node";
 
 const sizeTimeoutMs = 3_000;
 /** Short, so that a connection attempt still has time to ask DNS. */
@@ -50,8 +51,8 @@ async function getObject({ url, serviceAccountDir, timeoutMs }: ApiRequest): Pro
   const ca = await secret("ca.crt");
 
   const request = get(url, { headers, ca, agent: false, signal: AbortSignal.timeout(timeoutMs) });
-  // Ignore late errors of the request: a timeout while the body is being read also makes `json(response)` reject.
-  request.on("error", () => {});
+  // The listener also absorbs late errors: a timeout while the body is being read makes `json(response)` reject too.
+  request.on("error", withReason);
   const [response] = (await once(request, "response")) as [IncomingMessage];
   const body = (await json(response)) as ApiObject & { message?: string };
 

@@ -5,6 +5,7 @@
 
 import { createRequire } from "node:module";
 import { Socket } from "node:net";
+import { withReason } from "@etcd-ts/wire/node";
 import type { Client } from "pg";
 import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
 import { AuthenticationCheck } from "./authentication-check.ts";
@@ -44,9 +45,7 @@ export function sqlStateOf(error: unknown): string | undefined {
 
 /** Returns the message of a connection or SQL error. */
 export function messageOf(error: unknown): string {
-  // Node tries all addresses of a name, and reports their errors without a message of its own.
-  if (error instanceof AggregateError) return error.errors.map(messageOf).join(", ");
-  return error instanceof Error ? error.message : String(error);
+  return error instanceof Error ? withReason(error).message : String(error);
 }
 
 /** Thrown for a server that accepts no writes. */

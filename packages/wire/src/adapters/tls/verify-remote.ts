@@ -6,6 +6,7 @@ import type { X509Certificate } from "node:crypto";
 import { isIPv6, SocketAddress } from "node:net";
 import type { ConnectionOptions, PeerCertificate, TLSSocket } from "node:tls";
 import { nodeTls } from "../load-tls.ts";
+import { withReason } from "../net/index.ts";
 import { certificateOf } from "../node-byte-stream.ts";
 import { type CertificatePurpose, hasTrustedPath } from "./go-compatible-verification.ts";
 import { type TlsError, tlsFailure, verificationFailure } from "./tls-failure.ts";
@@ -99,7 +100,7 @@ export function connectVerified(
 ): TLSSocket {
   const socket = nodeTls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined });
   socket.on("error", (error) => {
-    error.message = tlsFailure(error);
+    error.message = tlsFailure(withReason(error));
   });
 
   socket.once("secureConnect", () => {

@@ -45,7 +45,7 @@ function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000, di
     return [{ address: "10.0.0.9", family: 4 }];
   };
   const openResolver = () => resolver;
-  const options = { hostsFile, resolverFile, openResolver, lookUpInSystem, timeoutMs, directory };
+  const options = { hostsFile, resolverFile, ownName: () => "own", openResolver, lookUpInSystem, timeoutMs, directory };
   return { asked, hosts: new SystemHosts(options) };
 }
 

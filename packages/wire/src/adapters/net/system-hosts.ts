@@ -5,17 +5,18 @@
  * file I/O need those threads.
  */
 import type { LookupAddress } from "node:dns";
-import { lookup, Resolver } from "node:dns/promises";
-import { readFileSync } from "node:fs";
+import type { Resolver } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
-import type { HostDirectory } from "../../ports/index.ts";
+import { hostname } from "node:os";
+import { contentOf, namesToQuery, systemResolverFile } from "./search-list.ts";
 
 /** Sources for name resolution. Apart from `directory`, only tests override the system defaults. */
 export interface SystemHostsOptions {
   readonly hostsFile: string;
-  /** A source that is asked after the hosts file and before DNS. */
-  readonly directory?: HostDirectory | undefined;
+  /** A source that is asked after the hosts file and before DNS. It resolves with undefined for a foreign name. */
+  readonly directory?: ((host: string) => Promise<readonly string[] | undefined>) | undefined;
   readonly resolverFile: string;
+  ownName(): string;
   openResolver(): Pick<Resolver, "resolve4" | "resolve6">;
   /** Resolves a host with getaddrinfo. Rejects if the host is unknown. */
   lookUpInSystem(host: string): Promise<readonly LookupAddress[]>;
@@ -31,10 +32,12 @@ const resolutionDelayMs = 50;
 
 const theSystem: SystemHostsOptions = {
   hostsFile: "/etc/hosts",
-  resolverFile: "/etc/resolv.conf",
+  resolverFile: systemResolverFile,
+  ownName: hostname,
   // Each new `Resolver` reads the current name servers. Its three attempts time out after 1, 2 and 4 seconds.
-  openResolver: () => new Resolver({ timeout: 1_000, tries: 3 }),
-  lookUpInSystem: (host) => lookup(host, { all: true, order: "ipv4first" }),
+  openResolver: () => new (process.getBuiltinModule("node:dns/promises").Resolver)({ timeout: 1_000, tries: 3 }),
+  lookUpInSystem: (host) =>
+    process.getBuiltinModule("node:dns/promises").lookup(host, { all: true, order: "ipv4first" }),
   timeoutMs: 2_000,
 };
 
@@ -107,7 +110,7 @@ export class SystemHosts {
     if (known !== undefined) return known.map((address) => ({ address, family: isIP(address) }));
 
     const resolver = this.#options.openResolver();
-    const names = namesToQuery(contentOf(this.#options.resolverFile), host);
+    const names = namesToQuery(host, contentOf(this.#options.resolverFile), this.#options.ownName());
 
     const responses = names.map((name) => queryServers(resolver, name));
     let silence: Error | undefined;
@@ -119,15 +122,6 @@ export class SystemHosts {
 
     if (silence !== undefined) throw silence;
     return this.#options.lookUpInSystem(host);
-  }
-}
-
-/** Returns the text of a file, or an empty string if it cannot be read. */
-function contentOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
   }
 }
 
@@ -145,23 +139,6 @@ function addressesListed(text: string, host: string): LookupAddress[] {
 
 function plainName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
-}
-
-/** Returns the fully qualified names to query for a host, in order; see `search` and `ndots` in resolv.conf(5). */
-function namesToQuery(text: string, host: string): string[] {
-  if (host.endsWith(".")) return [host];
-
-  let domains: string[] = [];
-  let dotsOfFullName = 1;
-  for (const line of text.split("\n")) {
-    const [key, ...words] = line.trim().split(/\s+/);
-    if (key === "search" || key === "domain") domains = words;
-    const ndots = key === "options" && words.findLast((word) => /^ndots:\d+$/.test(word));
-    if (ndots) dotsOfFullName = Number(ndots.slice("ndots:".length));
-  }
-
-  const longer = domains.map((domain) => `${host}.${domain}`);
-  return host.split(".").length > dotsOfFullName ? [host, ...longer] : [...longer, host];
 }
 
 interface Answer {
