@@ -255,6 +255,17 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     await assert.rejects(isEncrypted("sslmode=verify-ca"), /cannot read the sslrootcert/);
   },
 
+  "an sslcert without a key is the CA, as in Prisma": async (t, { postgres, file }) => {
+    for (const query of ["sslmode=require", "sslmode=require&sslaccept=strict"]) {
+      const open = (name: string) => connect(t, `${postgres.url()}?${query}&sslcert=${file(name)}`).open();
+      await open("ca.pem");
+      await assert.rejects(open("other.pem"), /verify|self-signed/);
+    }
+
+    const forgotten = `${postgres.url()}?sslmode=require&sslcert=${file("client.pem")}`;
+    await assert.rejects(connect(t, forgotten).open(), /cannot read the sslkey/);
+  },
+
   "the parameters of PostgreSQL 16 to 18 have libpq's meanings": async (t, { postgres, address }) => {
     const withPassword = `postgres://app:${encodeURIComponent(password)}@${address}/postgres`;
     await connect(t, `${withPassword}?require_auth=scram-sha-256&max_protocol_version=latest`).open();

@@ -3,6 +3,7 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
+import { resolve } from "node:path";
 import {
   type ConnectionOptions,
   checkServerIdentity,
@@ -11,7 +12,7 @@ import {
   type SecureContextOptions,
   type SecureVersion,
 } from "node:tls";
-import { hasAlternativeName, systemAndNodeAuthorities } from "@etcd-ts/wire/node";
+import { hasAlternativeName, systemAndNodeAuthorities, usableCertificates } from "@etcd-ts/wire/node";
 import { JournalError } from "../../features/journal/index.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
@@ -41,7 +42,8 @@ export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSe
 
 /** Returns the TLS options for a server. Throws a `JournalError` if a file that the settings need cannot be read. */
 export function tlsOptionsFor({ host }: PostgresHost, settings: ConnectionSettings): ConnectionOptions {
-  const { given, home, sslMode, tls } = settings;
+  const { home, sslMode, tls } = settings;
+  const given = withPrismaRoot(settings);
   const servername = isIP(host) === 0 ? host : undefined;
   if (tls !== undefined) {
     const isWaived = sslMode === "no-verify" || (tls.rejectUnauthorized === false && !sslMode.startsWith("verify"));
@@ -82,6 +84,21 @@ export function tlsOptionsFor({ host }: PostgresHost, settings: ConnectionSettin
         ? checkServerIdentity(host, certificate)
         : undefined,
   };
+}
+
+/**
+ * Returns the keywords in libpq's meaning. In Prisma's URLs, `sslcert` is the root certificate, and relative to the
+ * folder `prisma`. libpq's `sslcert` is the client's, which is of no use without a key.
+ */
+function withPrismaRoot({ given, home }: ConnectionSettings): ConnectionSettings["given"] {
+  const { sslcert, ...others } = given;
+  const hasKey = given.sslkey !== undefined || existsSync(`${home}/.postgresql/postgresql.key`);
+  if (sslcert === undefined || hasKey || (given.sslrootcert ?? given.sslcertmode) !== undefined) return given;
+
+  const inPrisma = resolve("prisma", sslcert);
+  const path = existsSync(inPrisma) ? inPrisma : sslcert;
+  const isRoot = given.sslaccept !== undefined || usableCertificates(Buffer.from(readFile(path, "sslcert")))[0]?.ca;
+  return isRoot ? { ...others, sslrootcert: path } : given;
 }
 
 /** Returns the revocation lists in a directory that `openssl rehash` has prepared. */
