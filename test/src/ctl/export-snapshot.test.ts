@@ -34,6 +34,7 @@ test("etcdutl export --snapshot of a killed member includes the writes that are 
     const { revision, totalKey } = JSON.parse(stdout);
     return { revision, totalKey, stderr };
   };
+  await assert.rejects(etcdutl.output("export", "--data-dir", dataDir, "--snapshot", "-"), /path of a regular file/);
   assert.deepEqual(await save(), { revision: 5, totalKey: 4, stderr: "" });
   assert.deepEqual(readdirSync(folder).sort(), ["data", "earlier", "saved.db"]);
   rmSync(join(dataDir, "member/wal"), { recursive: true });

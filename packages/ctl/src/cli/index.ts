@@ -19,5 +19,5 @@ export { countFlag, durationFlag, listFlag, numberFlag, switchFlag, textFlag } f
 export { FlagValues } from "./flag-values.ts";
 export { type Arguments, parseFlags } from "./parse-flags.ts";
 export { type Invocation, type Output, type Program, runProgram } from "./program.ts";
-export { saveFile } from "./save-file.ts";
+export { checkOutputPath, saveFile } from "./save-file.ts";
 export { formatFlags, formatUsage } from "./usage.ts";

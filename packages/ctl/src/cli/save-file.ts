@@ -1,6 +1,18 @@
 /** Writes a command's output file, so that it appears complete or not at all. */
-import { commandError, type FileWriter, type Shell } from "../ports/index.ts";
-import { fileErrorText } from "../text/index.ts";
+import { commandError, type FileWriter, type Shell, usageError } from "../ports/index.ts";
+import { fileErrorText, goQuote } from "../text/index.ts";
+
+/** Names of devices and descriptors. `/dev/stdout` looks like a regular file while the output is redirected to one. */
+const devicePath = /^\/(dev(\/fd)?|proc\/self\/fd)\/[^/]+$/;
+
+/**
+ * Throws an ExitError unless a new file may take the place of `path`. That would destroy a device or a pipe, and a file
+ * named `-` would leave the reader of standard output without the data.
+ */
+export async function checkOutputPath(shell: Shell, path: string): Promise<void> {
+  if (path === "" || path === "-" || devicePath.test(path) || (await shell.isSpecialFile?.(path)))
+    throw usageError(`cannot save to ${goQuote(path)}: pass the path of a regular file`);
+}
 
 /** Lets `fill` write `PATH.part`, renames that to `path`, and returns its result. A failure removes the part file. */
 export async function saveFile<Result>(
@@ -8,6 +20,8 @@ export async function saveFile<Result>(
   path: string,
   fill: (file: FileWriter) => Promise<Result>,
 ): Promise<Result> {
+  await checkOutputPath(shell, path);
+
   const partPath = `${path}.part`;
   const file = await shell.createFile(partPath).catch((error: Error) => {
     throw commandError(`could not open ${partPath} (${fileErrorText(error)})`);

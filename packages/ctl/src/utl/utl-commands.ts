@@ -2,6 +2,7 @@
 
 import {
   type Command,
+  checkOutputPath,
   countFlag,
   numberFlag,
   onlyArgument,
@@ -222,6 +223,7 @@ create a new journal when the database is lost.`,
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
     const snapshot = { snapshotPath: flags.text("snapshot") || undefined, skipsWal: flags.isOn("skip-wal") };
     if (snapshot.skipsWal && snapshot.snapshotPath === undefined) throw usageError("--skip-wal requires --snapshot");
+    if (snapshot.snapshotPath !== undefined) await checkOutputPath(shell, snapshot.snapshotPath);
 
     const {
       path,

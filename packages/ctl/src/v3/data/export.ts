@@ -1,7 +1,7 @@
 /** `etcdctl export`: streams the keys of one revision as JSON Lines. */
 
 import { hasPrefix, type KeyRecord, writeExport } from "@etcd-ts/data";
-import { type Command, numberFlag, saveFile, switchFlag, textFlag } from "../../cli/index.ts";
+import { type Command, checkOutputPath, numberFlag, saveFile, switchFlag, textFlag } from "../../cli/index.ts";
 import { commandError, type FileWriter, type Shell, usageError } from "../../ports/index.ts";
 import { bytesOf, goQuote } from "../../text/index.ts";
 import { warnOfKeysOnly } from "../left-out.ts";
@@ -56,9 +56,7 @@ function outputPath({ flags }: Session): string | undefined {
 
 /** Throws an ExitError if `path` is a device, a pipe, a folder or a snapshot, which `saveFile` must not replace. */
 async function checkReplaceable(shell: Shell, path: string): Promise<void> {
-  if (path === "" || /^\/dev\/(fd\/)?[^/]+$/.test(path) || (await shell.isSpecialFile?.(path))) {
-    throw usageError("--output needs the path of a regular file; omit it for standard output");
-  }
+  await checkOutputPath(shell, path);
 
   const existing = await shell.openInput?.(path).catch(() => undefined);
   if (existing === undefined) return;
