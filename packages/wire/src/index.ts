@@ -25,7 +25,7 @@ export {
   type WireObserver,
 } from "./grpc/index.ts";
 export { type HeaderBlock, HeaderField, HpackDecoder, HpackEncoder } from "./hpack/index.ts";
-export type { HttpExchange, HttpHead, HttpService } from "./http/index.ts";
+export type { HttpExchange, HttpHead, HttpService, MessageBoundary } from "./http/index.ts";
 export {
   type ByteListener,
   type ByteStream,

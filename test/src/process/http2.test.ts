@@ -1,6 +1,8 @@
 /** Tests gRPC calls and plain HTTP requests that share one cleartext HTTP/2 connection (h2c with prior knowledge). */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { type ClientHttp2Session, connect } from "node:http2";
+import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { PutRequest, PutResponse, services } from "@etcd-ts/proto";
@@ -66,3 +68,42 @@ test("one HTTP/2 connection serves a gzipped gRPC put, /version, /metrics, the J
   assert.match(await change, /"value":"2"/);
   await etcd.stop();
 });
+
+/** Opens a streaming call of the gateway. `next` resolves with the result in its next line. */
+function openCall(session: ClientHttp2Session, path: string) {
+  const stream = session.request({ ":method": "POST", ":path": path });
+  const lines = createInterface(stream)[Symbol.asyncIterator]();
+  return { stream, lines, next: async () => JSON.parse((await lines.next()).value).result };
+}
+
+// A Node without socket transfer ignores the setting, and runs the second test like the first.
+for (const threads of ["0", "1"]) {
+  test(`the gateway responds to each request of an open stream, with ${threads} I/O threads`, async (t) => {
+    const { etcd, endpoint } = await startMember(freshDirectory(t), [], { ETCD_IO_THREADS: threads });
+    const session = connect(`http://${endpoint}`);
+    t.after(() => session.destroy());
+    await ask(session, { ":method": "POST", ":path": "/v3/lease/grant" }, '{"ID":7,"TTL":600}');
+
+    // Together, the renewals exceed the limit of one body.
+    const renewal = openCall(session, "/v3/lease/keepalive");
+    for (let round = 0; round < 5; round++) {
+      renewal.stream.write(`{"ID":7,"padding":"${"x".repeat(1e6)}"}\n`);
+      assert.equal((await renewal.next()).TTL, "600");
+    }
+    renewal.stream.end('{"ID":7}');
+    assert.equal((await renewal.next()).ID, "7");
+    assert.equal((await renewal.lines.next()).done, true);
+
+    const watch = openCall(session, "/v3beta/watch?encoding=utf8");
+    watch.stream.write('{"create_request":{"key":"a"}}{"create_request":\n{"key":"\\"}');
+    assert.equal((await watch.next()).created, true);
+    watch.stream.write('"}}');
+    assert.equal((await watch.next()).watch_id, "1");
+
+    const reset = once(watch.stream, "error");
+    watch.lines.next().catch(() => {});
+    watch.stream.write(`{"padding":"${"x".repeat(4e6)}`);
+    assert.match(String(await reset), /ENHANCE_YOUR_CALM/);
+    await etcd.stop();
+  });
+}

@@ -13,6 +13,11 @@ export interface HttpRequest {
   /** The request headers, by lowercase name. The values of a repeated header are joined with `, `. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
+  /**
+   * The messages that follow those in `body`, if the client keeps a streaming call of the gateway open over HTTP/2.
+   * Each item has whole messages.
+   */
+  readonly laterBodies?: AsyncGenerator<Uint8Array, void> | undefined;
   /** The client's TLS identity, or undefined if the connection does not use TLS. */
   readonly tls: HttpTls | undefined;
   /** The client's address, as `address:port`. */

@@ -1,9 +1,8 @@
 /** A streaming client call. Messages sent before the stream can be opened are buffered in its send queue. */
-import { Flag, FrameType, frameHeaderSize, putFrameHeader, typeAndFlags } from "../http2/index.ts";
+import { Flag, FrameType, frameHeaderSize, MessageGate, putFrameHeader, typeAndFlags } from "../http2/index.ts";
 import { type ClientCallOwner, GrpcClientCall } from "./client-call.ts";
 import type { CallEnd, ClientStream, ClientStreamListener } from "./client-calls.ts";
 import type { RequestOptions } from "./client-request.ts";
-import { MessageGate } from "./message-gate.ts";
 import type { Metadata } from "./metadata.ts";
 import { queueMessage, sendMessage } from "./send-message.ts";
 import { GrpcCode } from "./status.ts";

@@ -2,11 +2,10 @@
  * A streaming server call. Outgoing messages are buffered in the stream's queue, and `send` signals backpressure.
  * Incoming messages are buffered in a `MessageGate` until the handler reads them.
  */
-import { ErrorCode, SendDeadline, UnreadLimit } from "../http2/index.ts";
+import { ErrorCode, MessageGate, SendDeadline, UnreadLimit } from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
 import type { StreamCall } from "./calls.ts";
 import { type EncodeMessage, sendEncoded } from "./encoded-message.ts";
-import { MessageGate } from "./message-gate.ts";
 import type { Metadata } from "./metadata.ts";
 import { prefixOf, sendBytes, sendMessage } from "./send-message.ts";
 import { GrpcServerCall } from "./server-call.ts";

@@ -2,10 +2,21 @@
 import type { OutgoingField, PeerInfo } from "../http2/index.ts";
 import type { HttpHead } from "./http-head.ts";
 
+/**
+ * Is called with each piece of one streamed body, in order. Returns the offset in the piece at which its last whole
+ * message ends, or 0 if none ends there.
+ */
+export type MessageBoundary = (piece: Uint8Array) => number;
+
 /** Handles the non-gRPC requests of a connection. */
 export interface HttpService {
   /** Maximum size of a buffered request body, in bytes. */
   readonly bodySizeMax: number;
+  /**
+   * Returns a boundary if the request's body is a stream of messages. Unless that has a content-length, the request is
+   * then served with its first message, and the limits on size and time apply to each message.
+   */
+  boundaryFor?(head: HttpHead): MessageBoundary | undefined;
   /** Handles a request once its body is complete or known to be too large. Must not throw. */
   serve(exchange: HttpExchange): void;
 }
@@ -18,6 +29,11 @@ export interface HttpExchange {
    * and the rest of the body is discarded.
    */
   readonly body: Uint8Array | "too large";
+  /**
+   * Resolves with the next whole messages after those in `body`, or with undefined at the end of the request. It is
+   * present only if the client was still sending a stream of messages. Call it again only after it has resolved.
+   */
+  readonly read?: (() => Promise<Uint8Array | undefined>) | undefined;
   readonly peer: PeerInfo;
   /** Whether the stream was reset or the connection was lost. */
   readonly cancelled: boolean;

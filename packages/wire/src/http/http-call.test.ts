@@ -195,3 +195,49 @@ describe("the response to a non-gRPC request", () => {
     assert.equal(link.peer.dataSize(1), 11);
   });
 });
+
+describe("a body that is a stream of messages", () => {
+  /** Starts a request whose messages are lines. */
+  function open(headers: readonly (readonly [string, string])[] = []) {
+    const asked: HttpExchange[] = [];
+    const boundaryFor = () => (piece: Uint8Array) => piece.lastIndexOf(10) + 1;
+    const service = { bodySizeMax: 100, boundaryFor, serve: (exchange: HttpExchange) => asked.push(exchange) };
+    const link = RawLink.greeted({ requestDeadlineMs: 1_000 }, [], service);
+    link.peer.headers(1, [...post, ...headers]);
+
+    const send = (text: string, flags = 0) => {
+      link.peer.frame(FrameType.data, flags, 1, new TextEncoder().encode(text));
+      link.settle();
+    };
+    const read = async () => new TextDecoder().decode(await asked[0]!.read!());
+    return { link, asked, send, read };
+  }
+
+  it("a request is served with its first message, and the others follow in order, up to an unfinished one", async () => {
+    const { asked, send, read } = open();
+    for (const text of ["a", "b\nc", "d\n", "e\nf"]) send(text);
+    send("", 1);
+    assert.deepEqual([textOf(asked[0]), await read(), await read(), await read()], ["ab\n", "cd\n", "e\n", "f"]);
+    assert.equal(await asked[0]!.read!(), undefined);
+  });
+
+  it("a body with a content-length is served whole", () => {
+    const { asked, send } = open([["content-length", "4"]]);
+    send("a\n");
+    send("b\n", 1);
+    assert.deepEqual([textOf(asked[0]), asked[0]!.read], ["a\nb\n", undefined]);
+  });
+
+  it("the deadline applies to an unfinished message, and not to the pause between two", async () => {
+    const { link, send, read } = open();
+    send("a\n");
+    const reading = read();
+    link.clock.advance(5_000);
+    send("b");
+    assert.deepEqual(link.peer.resets(1), []);
+
+    link.clock.advance(2_000);
+    link.settle();
+    assert.deepEqual([link.peer.resets(1), await reading], [[ErrorCode.cancel], ""]);
+  });
+});

@@ -1,6 +1,7 @@
 /**
- * A plain HTTP request and response on one stream. The request body is buffered, with a size limit and a deadline. The
- * response is subject to flow control, and the stream is reset if the client reads too slowly for too long.
+ * A plain HTTP request and response on one stream. The request body is buffered, with a size limit and a deadline:
+ * as a whole, or message by message. The response is subject to flow control, and the stream is reset if the client
+ * reads too slowly for too long.
  */
 import { HeaderField } from "../hpack/index.ts";
 import {
@@ -13,8 +14,9 @@ import {
   writeHeaders,
 } from "../http2/index.ts";
 import { OutputBuffer } from "../lib/index.ts";
-import type { HttpExchange, HttpService } from "./exchange.ts";
+import type { HttpExchange, HttpService, MessageBoundary } from "./exchange.ts";
 import type { HttpHead } from "./http-head.ts";
+import { LaterMessages } from "./later-messages.ts";
 
 /** The request head and the service that handles the request. */
 export interface HttpCallParts {
@@ -33,8 +35,11 @@ export class HttpCall extends Http2Stream implements HttpExchange {
   cancelled = false;
   readonly #service: HttpService;
   readonly #sendDeadline: SendDeadline;
-  /** The body received so far, if it spans several frames. */
+  /** The body or message received so far, if it spans several frames. */
   #pieces: OutputBuffer | undefined;
+  /** Defined if the body is a stream of messages. */
+  #boundary: MessageBoundary | undefined;
+  #later: LaterMessages | undefined;
   #isServed = false;
   #isEnded = false;
   #needsDrain = false;
@@ -55,17 +60,55 @@ export class HttpCall extends Http2Stream implements HttpExchange {
    * `Expect: 100-continue`.
    */
   expectBody(): void {
+    if (this.expectedBytes < 0) this.#boundary = this.#service.boundaryFor?.(this.head);
+
     if (this.expectedBytes > this.#service.bodySizeMax) this.#serve("too large");
     else if (this.head.headers["expect"]?.toLowerCase() === "100-continue")
       writeHeaders(this.connection, continueFields, { id: this.id, endStream: false });
   }
 
   override onData(bytes: Uint8Array, start: number, end: number): void {
-    if (this.#isServed) return;
-    const size = (this.#pieces?.length ?? 0) + end - start;
-    if (size > this.#service.bodySizeMax) this.#serve("too large");
-    else if (this.remoteClosed && this.#pieces === undefined) this.body = bytes.subarray(start, end);
-    else this.#collect(bytes.subarray(start, end));
+    if (this.#isServed && this.#later === undefined) return;
+
+    const piece = bytes.subarray(start, end);
+    if ((this.#pieces?.length ?? 0) + piece.length > this.#service.bodySizeMax) {
+      if (this.#isServed) this.connection.inbound.abort(this, ErrorCode.enhanceYourCalm);
+      else this.#serve("too large");
+    } else if (this.#boundary !== undefined && (this.#isServed || !this.remoteClosed)) {
+      this.#takeMessages(piece, this.#boundary(piece));
+    } else if (this.remoteClosed && this.#pieces === undefined) this.body = piece;
+    else this.#collect(piece);
+  }
+
+  /** Passes on the messages that end at `end` of a piece, and keeps the start of the next one. */
+  #takeMessages(piece: Uint8Array, end: number): void {
+    this.#later?.gate.beforeData(piece.length);
+    if (end > 0) this.#passOn(joined(this.#pieces?.view() ?? noBytes, piece.subarray(0, end)));
+    if (end === piece.length || this.isGone) return;
+
+    if (this.#isServed && this.#pieces === undefined) this.#awaitMessage();
+    this.#collect(piece.subarray(end));
+  }
+
+  #passOn(messages: Uint8Array): void {
+    this.#dropPieces();
+    this.expiresMs = 0;
+
+    if (this.#later === undefined) {
+      this.#later = new LaterMessages(this);
+      this.#serve(messages);
+    } else if (!this.#later.gate.push(messages)) this.connection.inbound.abort(this, ErrorCode.enhanceYourCalm);
+  }
+
+  /** Starts the deadline of a later message. `guardMs` belongs to the response by then. */
+  #awaitMessage(): void {
+    const { nowMs, limits, guard } = this.connection;
+    this.expiresMs = Math.ceil(nowMs + limits.requestDeadlineMs);
+    guard.wakeAt(this.expiresMs);
+  }
+
+  get read(): HttpExchange["read"] {
+    return this.#later?.read;
   }
 
   #collect(piece: Uint8Array): void {
@@ -86,6 +129,8 @@ export class HttpCall extends Http2Stream implements HttpExchange {
 
   override onRemoteEnd(): void {
     if (!this.#isServed) this.#serve(this.#pieces?.view() ?? this.body);
+    else if (this.#pieces !== undefined) this.#passOn(this.#pieces.view());
+    this.#later?.gate.end();
   }
 
   #serve(body: Uint8Array | "too large"): void {
@@ -159,6 +204,7 @@ export class HttpCall extends Http2Stream implements HttpExchange {
 
   override onReset(): void {
     this.#dropPieces();
+    this.#later?.cancel();
     this.cancelled = true;
     this.#cancelListener?.();
     this.#writableListener?.();
@@ -167,5 +213,17 @@ export class HttpCall extends Http2Stream implements HttpExchange {
   /** Ignores request trailers, which no handler uses. */
   override onHeaders(): void {}
 
-  override onDeadline(): void {}
+  /** Resets the stream because a later message is overdue, unless it is this side that withholds the credit. */
+  override onDeadline(): void {
+    const { inbound } = this.connection;
+    if (this.heldBytes > 0 || inbound.uploads.holdsBack(this)) this.#awaitMessage();
+    else inbound.abort(this, ErrorCode.cancel);
+  }
+}
+
+function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
+  const whole = new Uint8Array(first.length + second.length);
+  whole.set(first);
+  whole.set(second, first.length);
+  return whole;
 }

@@ -1,3 +1,3 @@
-export type { HttpExchange, HttpService } from "./exchange.ts";
+export type { HttpExchange, HttpService, MessageBoundary } from "./exchange.ts";
 export { HttpCall } from "./http-call.ts";
 export { type HttpHead, readHttpHead } from "./http-head.ts";

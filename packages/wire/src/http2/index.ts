@@ -5,6 +5,7 @@ export { putFrameHeader, putUint32, typeAndFlags } from "./frame-writer.ts";
 export { clientPreface, connectionLost, ErrorCode, Flag, FrameType, frameHeaderSize } from "./frames.ts";
 export { type OutgoingField, RepeatedHeaders, writeHeaders } from "./header-writer.ts";
 export { defaultLimits, type WireLimits } from "./limits.ts";
+export { MessageGate } from "./message-gate.ts";
 export { SendDeadline } from "./send-deadline.ts";
 export { burstSizeBytes } from "./send-scheduler.ts";
 export { sniffProtocol } from "./sniff.ts";

@@ -26,6 +26,7 @@ export interface StreamConnection {
   readonly inbound: {
     readonly uploads: {
       onPart(stream: Http2Stream, part: { sizeBytes: number; receivedBytes: number }): boolean;
+      holdsBack(stream: Http2Stream): boolean;
       awaitResponse(stream: Http2Stream): void;
       release(stream: Http2Stream): void;
     };

@@ -10,6 +10,7 @@ import { splitTarget } from "./http1-request.ts";
 import { dateOf, hasBody, isSendable } from "./http1-response.ts";
 import { type Http1ServerOptions, http1Limits } from "./http1-server.ts";
 import { LeaveSignal } from "./leave-signal.ts";
+import { boundaryFor } from "./streamed-requests.ts";
 
 const plainText = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 const tooLarge: HttpResponse = { status: 413, headers: plainText, body: "http: request body too large\n" };
@@ -22,6 +23,7 @@ const noBytes = new Uint8Array(0);
 /** Serves one `HttpHandler` on any number of HTTP/2 connections. */
 export class Http2Pages implements HttpService {
   readonly bodySizeMax: number;
+  readonly boundaryFor = boundaryFor;
   readonly #options: Http1ServerOptions;
   readonly #servedMax: number;
   #servedCount = 0;
@@ -93,16 +95,21 @@ function fieldOf(name: string, value: string): OutgoingField {
   return { field: new HeaderField(name, value), repeats: false };
 }
 
+async function* readAll(read: () => Promise<Uint8Array | undefined>): AsyncGenerator<Uint8Array, void> {
+  for (let messages = await read(); messages !== undefined; messages = await read()) yield messages;
+}
+
 /** Adapts an HTTP/2 exchange to the protocol-independent `HttpRequest`. */
 function requestOf(exchange: HttpExchange, body: Uint8Array): HttpRequest {
   const { method, target, headers } = exchange.head;
-  const { peer } = exchange;
+  const { peer, read } = exchange;
   let signal: LeaveSignal | undefined;
   return {
     method,
     ...splitTarget(target),
     headers,
     body,
+    laterBodies: read && readAll(read),
     get tls(): HttpTls | undefined {
       return peer.tls && httpTlsOf(peer.tls);
     },

@@ -68,8 +68,11 @@ const toMain = {
      * A unary call that failed before its request was complete. It is reported to the observer, but reaches no handler.
      */
     rejected: integers("connectionId", "route", "code"),
-    /** An HTTP/2 request other than gRPC. The payload is its body, unless `isTooLarge` is 1. */
-    exchange: bytes("connectionId", "isTooLarge"),
+    /**
+     * An HTTP/2 request other than gRPC. The payload is its body, unless `isTooLarge` is 1. If `hasMore` is 1, further
+     * messages can be read.
+     */
+    exchange: bytes("connectionId", "isTooLarge", "hasMore"),
   },
   /** Records that apply to any request, whether a gRPC call or a plain HTTP request. */
   request: {
@@ -78,6 +81,7 @@ const toMain = {
     /** The response to a `confirm` record. It means that the handler may send more data for this request. */
     confirmed: signal,
   },
+  /** The requests of a gRPC stream, or the responses to the `read` records of an HTTP request. */
   stream: {
     message: bytes(),
     halfClose: signal,
@@ -160,6 +164,7 @@ const toThread = {
   /** Each record calls the `HttpExchange` method of the same name. */
   exchange: {
     begin: json<{ status: number; fields: MetadataEntries; isWhole: boolean }>(),
+    read: signal,
     write: bytes(),
     end: bytes(),
     abort: signal,

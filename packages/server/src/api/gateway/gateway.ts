@@ -121,10 +121,7 @@ async function answer(method: Method, { calls, dialect, query, input, caller }: 
   return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
 }
 
-/**
- * Forwards the requests in all WebSocket messages after the first to the call, with backpressure, and then half-closes
- * the call.
- */
+/** Forwards the requests that arrive after the first to the call, with backpressure, and then half-closes the call. */
 async function sendLater(
   stream: LocalStream<unknown, unknown>,
   { laterBodies, parse }: { laterBodies: AsyncIterable<Uint8Array>; parse(body: Uint8Array): unknown[] },

@@ -19,10 +19,10 @@ export interface CallInput {
   readonly headers: HttpRequest["headers"];
   readonly body: Uint8Array;
   /**
-   * The WebSocket messages that follow the first one. The caller must read them or call `return`; otherwise a
-   * disconnect goes unnoticed.
+   * The messages that follow the first one. The caller must read them or call `return`; otherwise the disconnect of a
+   * WebSocket goes unnoticed.
    */
-  readonly laterBodies?: AsyncGenerator<Uint8Array, void>;
+  readonly laterBodies?: AsyncGenerator<Uint8Array, void> | undefined;
 }
 
 interface WebSocketCall {

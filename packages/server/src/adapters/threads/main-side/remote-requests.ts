@@ -75,7 +75,10 @@ export class RemoteRequests implements RequestOwner {
       case "request":
         return request.onRecord(record);
       case "stream":
-        assert(request instanceof RemoteStreamCall, "a record for a stream names another request");
+        assert(
+          request instanceof RemoteStreamCall || request instanceof RemoteExchange,
+          "a record for a stream names a unary call",
+        );
         return request.onStreamRecord(record);
       case "kvs":
         assert(request instanceof RemoteUnaryCall, "a record for a unary call names another request");
@@ -109,13 +112,13 @@ export class RemoteRequests implements RequestOwner {
     this.observer.onCallHandled(path, code, { peer, metadata, startedMs, message: new Uint8Array(0), answerBytes: 0 });
   }
 
-  #onExchange({ id, payload, isTooLarge }: Arrival<"exchange">, connection: Http2State): void {
+  #onExchange({ id, payload, isTooLarge, hasMore }: Arrival<"exchange">, connection: Http2State): void {
     const { peer, http, nextHead: head } = connection;
     assert(head !== undefined, "an exchange arrived without its head");
     connection.nextHead = undefined;
 
     const body = isTooLarge === 1 ? "too large" : kept(payload);
-    const exchange = new RemoteExchange(this, { id, peer, head, body });
+    const exchange = new RemoteExchange(this, { id, peer, head, body, hasMore: hasMore === 1 });
     if (http === undefined) exchange.refuse();
     else http.serve(exchange);
   }

@@ -27,13 +27,13 @@ export abstract class Forwarded {
   readonly id: number;
   /** Whether the handler has ended the request, and so need not be notified of a cancellation. */
   isAnswered = false;
-  readonly #channel: ThreadChannel;
+  protected readonly channel: ThreadChannel;
   #isBlocked = false;
   /** The number of `confirmed` records that are withheld until the client's backpressure ends. */
   #owedCount = 0;
 
   constructor(channel: ThreadChannel, id: number) {
-    this.#channel = channel;
+    this.channel = channel;
     this.id = id;
   }
 
@@ -51,7 +51,7 @@ export abstract class Forwarded {
     if (!hasRoom) return;
 
     for (; this.#owedCount > 0; this.#owedCount--) {
-      this.#channel.send({ scope: "request", kind: "confirmed", id: this.id });
+      this.channel.send({ scope: "request", kind: "confirmed", id: this.id });
     }
   }
 }
@@ -228,6 +228,8 @@ export class ForwardedExchange extends Forwarded {
         this.isAnswered = record.isWhole;
         return exchange.begin(record.status, fields, record.isWhole);
       }
+      case "read":
+        return void exchange.read?.().then((payload) => this.#forward(payload));
       case "write":
         return this.noteRoom(exchange.write(kept(record.payload)));
       case "end":
@@ -240,6 +242,12 @@ export class ForwardedExchange extends Forwarded {
         this.isAnswered = true;
         return exchange.refuse();
     }
+  }
+
+  #forward(payload: Uint8Array | undefined): void {
+    const { id } = this;
+    if (payload === undefined) this.channel.send({ scope: "stream", kind: "halfClose", id });
+    else this.channel.send({ scope: "stream", kind: "message", id, payload });
   }
 }
 

@@ -18,6 +18,7 @@ import {
 import { gzipCodec } from "@etcd-ts/wire/node";
 import { assert } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
+import { boundaryFor } from "../../http/streamed-requests.ts";
 import { collectGarbage } from "../../os/node-memory.ts";
 import { nextFreeId, noTimeout, type ThreadChannel, type ToThread } from "../protocol.ts";
 import { SharedState } from "../shared-state.ts";
@@ -94,7 +95,7 @@ export class ThreadServer {
     this.#connections.set(connection.peer, connection);
 
     const serve = (exchange: HttpExchange) => this.#onExchange(exchange);
-    this.#grpc.accept(connection, bodySizeMax === undefined ? undefined : { bodySizeMax, serve });
+    this.#grpc.accept(connection, bodySizeMax === undefined ? undefined : { bodySizeMax, boundaryFor, serve });
   }
 
   /** Shuts down gracefully, and then notifies the main thread. */
@@ -192,9 +193,9 @@ export class ThreadServer {
     const { head, body, peer } = exchange;
     const connection = this.#connectionOf(peer);
     const payload = body === "too large" ? noBytes : body;
-    const isTooLarge = Number(body === "too large");
+    const flags = { isTooLarge: Number(body === "too large"), hasMore: Number(exchange.read !== undefined) };
     connection.forward({ scope: "http2", kind: "head", id: connection.id, head });
-    connection.forward({ scope: "arrival", kind: "exchange", id, payload, connectionId: connection.id, isTooLarge });
+    connection.forward({ scope: "arrival", kind: "exchange", id, payload, connectionId: connection.id, ...flags });
   }
 
   /** Called once for every gRPC call, however it ends. */

@@ -3,7 +3,7 @@
  * yet attached. The buffer is bounded by count, and in size by the stream's receive window, which is not replenished
  * while messages are buffered.
  */
-import type { Http2Stream } from "../http2/index.ts";
+import type { Http2Stream } from "./stream.ts";
 
 /** Maximum number of buffered messages. Needed because empty messages use almost no flow-control window. */
 const heldCountMax = 16_384;
