@@ -124,6 +124,7 @@ export const programs = {
     soak: compiled("test/dist/soak/run.js"),
     traces: script("traces.mjs"),
     upgrade: compiled("test/dist/upgrade/run.js"),
+    upstream: compiled("test/dist/upstream/run.js"),
     witness: isolated("test/dist/witness/run.js"),
   },
 };

@@ -45,7 +45,7 @@ export interface AppenderParts {
   /** Returns the identity of the database instance in which this server last verified its history. */
   origin(): JournalOrigin | undefined;
   /** Returns whether the next batch must send a change hint to the other servers. */
-  sendsHint(): boolean;
+  sendsHint(hasOnlyResponses: boolean): boolean;
   /**
    * Called when an append has ended. `batch` is set if this attempt stored it; otherwise the caller must read the
    * journal.
@@ -63,6 +63,8 @@ export interface AppenderParts {
 interface Group {
   readonly records: readonly JournalRecord[];
   readonly submission?: Submission | undefined;
+  /** Whether the record is a message that responds to another server's. */
+  readonly isResponse?: boolean;
 }
 
 /** A batch that is being appended, with the groups of records from which it was built. */
@@ -94,10 +96,10 @@ export class Appender {
   }
 
   /** Queues records for the next batch, all or none. Returns false if the queue is full or the appender has stopped. */
-  add(records: readonly JournalRecord[], submission?: Submission): boolean {
+  add(group: Group): boolean {
     if (this.#isStopped || this.#queuedBytes >= batchBytesMax) return false;
-    this.#queue.push({ records, submission });
-    for (const { data } of records) this.#queuedBytes += data.length + recordOverheadBytes;
+    this.#queue.push(group);
+    for (const { data } of group.records) this.#queuedBytes += data.length + recordOverheadBytes;
     this.#schedule();
     return true;
   }
@@ -156,14 +158,14 @@ export class Appender {
     const { clusterId, writer, readIndex, sendsHint } = this.#parts;
     const claim = this.#claim;
     this.#claim = undefined;
-    const groups = claim === undefined ? this.#collect() : [{ records: [emptyEntry] }];
+    const groups: readonly Group[] = claim === undefined ? this.#collect() : [{ records: [emptyEntry] }];
     const records = groups.flatMap((group) => group.records);
     if (records.length === 0) return undefined;
 
     const sequence = ++this.#sequence;
     const content = this.#encode(records, sequence);
-    const request = { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies: sendsHint() };
-    return { groups, request };
+    const notifies = sendsHint(groups.every(({ isResponse }) => isResponse));
+    return { groups, request: { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies } };
   }
 
   #collect(): Group[] {

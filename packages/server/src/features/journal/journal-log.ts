@@ -71,6 +71,7 @@ export interface JournalLogParts {
   readonly survivedLosses: SurvivedLosses;
   /** Returns the other live servers. */
   others: PollScheduleParts["others"];
+  awaitsResponse: PollScheduleParts["awaitsResponse"];
   /** Sends a pulse. Returns undefined, and sends nothing, if this server needs separate heartbeats at the moment. */
   pulse(): Promise<Pulse> | undefined;
   /**
@@ -174,7 +175,7 @@ export class JournalLog implements ReplicatedLog {
       giveUpMs: requestTimeoutMs(options),
       readIndex: () => this.#tail.knownIndex,
       origin: () => this.#tail.origin,
-      sendsHint: () => this.#polls.sendsHint,
+      sendsHint: (isResponse) => this.#polls.sendsHint(isResponse),
       onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
       onAppended: (batch, tookMs) => {
         // Proposals that were dropped because the queue was full can be retried.
@@ -280,12 +281,12 @@ export class JournalLog implements ReplicatedLog {
   propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult {
     const kind = term === undefined ? recordKinds.entry : recordKinds.duty;
     const records = batch.map((data) => ({ kind, term: term ?? 0, data }));
-    return this.#appender.add(records, submission) ? "accepted" : "dropped";
+    return this.#appender.add({ records, submission }) ? "accepted" : "dropped";
   }
 
   /** Sends a message to all servers, including this one. Returns false if it was dropped; it can also be lost later. */
-  send(data: Uint8Array): boolean {
-    return this.#appender.add([{ kind: recordKinds.message, term: 0, data }]);
+  send(data: Uint8Array, isResponse: boolean): boolean {
+    return this.#appender.add({ records: [{ kind: recordKinds.message, term: 0, data }], isResponse });
   }
 
   /** Tries to begin the term after `afterTerm`. It has no effect if that term has begun already. */

@@ -69,6 +69,7 @@ export function journalReplication(resources: JournalResources): CreateReplicati
     const journal = new JournalLog({
       ...inputs,
       others: () => peers.servers.others,
+      awaitsResponse: () => peers.mailbox.awaitsResponse,
       pulse: () => peers.servers.pulse(),
       onMessage: (data) => peers.mailbox.receive(data),
     });
@@ -99,7 +100,7 @@ function createPeers(parts: JournalParts): Peers {
     clock,
     random,
     timeoutMs: livenessMs(options),
-    send: (data) => journal.send(data),
+    send: (data, isResponse) => journal.send(data, isResponse),
     onRequest: (request) => cluster.answer(request),
     onAnnouncement: (from, body) => servers.onAnnouncement(from, body),
   });

@@ -49,7 +49,7 @@ export interface ServerInfo {
   readonly extensions: readonly string[];
   /** Whether the server's release accepts an auth token whose login was recorded with only a digest of the token. */
   readonly knowsTokenDigests?: boolean;
-  /** Whether the server's release sends a change hint with every batch, unless the journal is busy. */
+  /** Whether the server's release sends change hints unless the journal is busy, and polls for its responses. */
   readonly hintsUnlessBusy?: boolean;
   readonly appliedIndex: number;
   readonly revision: number;

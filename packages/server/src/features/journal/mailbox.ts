@@ -21,7 +21,7 @@ export interface MailboxParts {
   readonly random: Random;
   readonly timeoutMs: number;
   /** Appends a message to the journal. Returns false if it was dropped. */
-  send(data: Uint8Array): boolean;
+  send(data: Uint8Array, isResponse: boolean): boolean;
   /** Handles a request from another server. The headers of the response are not sent. */
   onRequest(request: PeerRequest): Promise<PeerResponse>;
   onAnnouncement(from: bigint, body: Uint8Array): void;
@@ -50,6 +50,11 @@ export class Mailbox {
   constructor(parts: MailboxParts) {
     this.#parts = parts;
     this.#nextId = parts.random.uint64() >> 1n;
+  }
+
+  /** Whether a request of this server has no response yet. */
+  get awaitsResponse(): boolean {
+    return this.#pending.size > 0;
   }
 
   /** Resolves with the response of a server, whatever its status. Rejects if none arrives in time. */
@@ -115,6 +120,6 @@ export class Mailbox {
     view.setUint8(26, name.length);
     data.set(name, headerBytes);
     data.set(body, headerBytes + name.length);
-    return this.#parts.send(data);
+    return this.#parts.send(data, status !== 0);
   }
 }

@@ -7,7 +7,7 @@ const entry = { batchCount: 1, hasEntries: true };
 const message = { batchCount: 1, hasEntries: false };
 const burst = { batchCount: 100, hasEntries: true };
 
-function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = true } = {}) {
+function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = true, awaitsResponse = false } = {}) {
   const clock = new FakeClock();
   const others = new Map(Array.from({ length: serverCount - 1 }, (_, id) => [BigInt(id), { hintsUnlessBusy }]));
   const polledMs: number[] = [];
@@ -15,6 +15,7 @@ function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = tr
     clock,
     tickMs: 100,
     hasHints: () => hasHints,
+    awaitsResponse: () => awaitsResponse,
     others: () => others,
     poll: () => {
       polledMs.push(clock.nowMs());
@@ -35,7 +36,7 @@ function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = tr
 
 test("the only server on a journal neither polls for changes nor sends change hints", () => {
   const { schedule, pollsDuring } = scheduleOf(1, { hasHints: false });
-  assert.equal(schedule.sendsHint, false);
+  assert.equal(schedule.sendsHint(), false);
   schedule.onChanged(burst);
   assert.equal(pollsDuring(500), 0);
 });
@@ -44,7 +45,7 @@ test("with four busy servers, each sends hints, and polls only if it cannot rece
   for (const hasHints of [true, false]) {
     const { schedule, pollsDuring } = scheduleOf(4, { hasHints });
     schedule.onChanged(burst);
-    assert.equal(schedule.sendsHint, true);
+    assert.equal(schedule.sendsHint(), true);
     assert.equal(
       pollsDuring(500, () => schedule.onChanged(entry)),
       hasHints ? 0 : 100,
@@ -63,10 +64,10 @@ test("10, 50 or 100 busy servers poll the journal 2,000 times per second in tota
 test("with five servers, a burst switches from hints to polling, and hints resume before the polling ends", () => {
   const { schedule, pollsDuring, polledMs } = scheduleOf(5);
   schedule.onChanged(burst);
-  assert.equal(schedule.sendsHint, false);
+  assert.equal(schedule.sendsHint(), false);
 
   pollsDuring(700);
-  assert.equal(schedule.sendsHint, true);
+  assert.equal(schedule.sendsHint(), true);
   assert.ok(pollsDuring(800) >= 6);
   assert.equal(pollsDuring(500), 0);
 
@@ -80,7 +81,7 @@ test("ten servers that each renew a lease every three seconds send hints, and ad
     for (let renewal = 0; renewal < 100; renewal++) {
       schedule.onChanged(message);
       schedule.onChanged(message);
-      assert.deepEqual([schedule.sendsHint, pollsDuring(300)], [true, 0]);
+      assert.deepEqual([schedule.sendsHint(), pollsDuring(300)], [true, 0]);
     }
   }
 });
@@ -100,4 +101,19 @@ test("a server that can miss hints polls after an entry, less and less often, an
 test("beside earlier releases, hints are reliable only among up to four servers", () => {
   const misses = (count: number) => scheduleOf(count, { hintsUnlessBusy: false }).schedule.canMissHints;
   assert.deepEqual([misses(4), misses(5), scheduleOf(5).schedule.canMissHints], [false, true, false]);
+});
+
+test("a response sends a hint only among few servers, or if one of them would not poll for it", () => {
+  assert.equal(scheduleOf(4).schedule.sendsHint(true), true);
+  assert.equal(scheduleOf(5).schedule.sendsHint(true), false);
+  assert.equal(scheduleOf(5, { hintsUnlessBusy: false }).schedule.sendsHint(true), true);
+});
+
+test("a server polls for its response at once and then ever more rarely, however many servers it knows", () => {
+  for (const count of [2, 10]) {
+    const { schedule, pollsDuring } = scheduleOf(count, { awaitsResponse: true });
+    schedule.onChanged(message);
+    assert.equal(pollsDuring(5), 1);
+    assert.ok(pollsDuring(1000) < 20);
+  }
 });

@@ -5,6 +5,9 @@
  * read per commit and server. So while more than `hintedServersMax` servers share a busy journal, they poll instead, at
  * a bounded total rate. All servers see the same batches, and start to poll at half the rate at which hints stop.
  *
+ * Among that many servers, the response to a message sends no hint either, because only one server wants it. That one
+ * polls for it.
+ *
  * A server that can miss hints polls on every tick. It also polls after an entry, because a client may be waiting for
  * the next, but not after a message, such as the renewal of a lease. All polls back off while they find nothing.
  */
@@ -26,6 +29,8 @@ export interface PollScheduleParts {
   readonly tickMs: number;
   /** Returns whether this server receives hints. */
   hasHints(): boolean;
+  /** Returns whether this server waits for the response to a message. */
+  awaitsResponse(): boolean;
   /** Returns the other live servers. Releases without `hintsUnlessBusy` send no hint for 0.5 s after any batch. */
   others(): ReadonlyMap<bigint, { readonly hintsUnlessBusy?: boolean }>;
   poll(): void;
@@ -48,17 +53,20 @@ export class PollSchedule {
     this.#parts = parts;
   }
 
-  /** Whether the next append must send a change hint. */
-  get sendsHint(): boolean {
+  /** Returns whether the next append must send a change hint. `isResponse` says that it has only responses. */
+  sendsHint(isResponse = false): boolean {
     const count = this.#serverCount;
-    return count > 1 && (count <= hintedServersMax || this.#rate < rates.unhinted);
+    if (count <= hintedServersMax) return count > 1;
+    return this.#rate < rates.unhinted && (!isResponse || this.#hasOlderRelease);
   }
 
   /** Whether a batch can arrive without a hint although the journal is not busy. */
   get canMissHints(): boolean {
-    const { hasHints, others } = this.#parts;
-    if (!hasHints()) return true;
-    return this.#serverCount > hintedServersMax && [...others().values()].some((one) => one.hintsUnlessBusy !== true);
+    return !this.#parts.hasHints() || (this.#serverCount > hintedServersMax && this.#hasOlderRelease);
+  }
+
+  get #hasOlderRelease(): boolean {
+    return [...this.#parts.others().values()].some((one) => one.hintsUnlessBusy !== true);
   }
 
   get #serverCount(): number {
@@ -102,13 +110,14 @@ export class PollSchedule {
   }
 
   #delayMs(): number | undefined {
-    const { clock, hasHints, tickMs } = this.#parts;
+    const { clock, awaitsResponse, tickMs } = this.#parts;
     const count = this.#serverCount;
-    if (count === 1 || (hasHints() && count <= hintedServersMax)) return undefined;
+    if (count === 1) return undefined;
 
+    // A server polls for a response at any count, because the responder may already know of more servers.
     const isBusy = this.#rate >= rates.polled;
     const delayMs = Math.max(pollMsMin, (1000 * count) / pollsPerSecondMax, Math.min(tickMs, this.#quietMs / 2));
-    if (!this.canMissHints) return isBusy ? delayMs : undefined;
+    if (!this.canMissHints) return awaitsResponse() || (isBusy && count > hintedServersMax) ? delayMs : undefined;
 
     const followsEntry = clock.nowMs() - this.#entryMs < followUpMs;
     return (isBusy || followsEntry) && delayMs < tickMs ? delayMs : undefined;
