@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { allMethods, type MethodInfo, services, type V2Error, v2Errors } from "@etcd-ts/proto";
 import { clientRouteRules, legacyTraits, peerRouteRules } from "@etcd-ts/server/testing";
 import { readText, repositoryRoot } from "../tidy/index.ts";
+import { FieldTables } from "./v3-fields.ts";
 
 type Method = MethodInfo<unknown, unknown>;
 type Rows = readonly (readonly string[])[];
@@ -42,22 +43,34 @@ function checkTables(name: string, head: readonly string[], tables: readonly Row
   assert.deepEqual(readFileSync(path, "utf8").match(pattern), texts, "run this test with REWRITE_GOLDEN=1");
 }
 
-function rowOf({ path, kind, gatewayPaths, request }: Method): string[] {
+function rowOf({ path, kind, gatewayPaths, request, response }: Method): string[] {
   const quoted = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(", ");
   const name = quoted([path.split(".").at(-1)!]) + (kind === "unary" ? "" : " (stream)");
-  return [name, quoted(gatewayPaths) || "only gRPC", quoted(request.fields.map(({ protoName }) => protoName))];
+  const messages = [request, response].map(({ typeName, fields }) =>
+    fields.every(({ protoName }) => protoName === "header") ? "" : typeName.split(".").at(-1)!,
+  );
+  return [name, quoted(gatewayPaths) || "only gRPC", ...messages];
 }
 
 test("the v3 reference lists every method, and has an example for each that the gateway serves", () => {
   const own = sections.map((name) => Object.values<Method>(services[name]));
   const others = allMethods.filter((method) => !own.flat().includes(method));
   const tables = [...own, others].map((methods) => methods.map(rowOf));
-  checkTables("v3-reference.md", ["method", "gateway path", "request fields"], tables);
+  checkTables("v3-reference.md", ["method", "gateway path", "request", "response"], tables);
 
   const page = readText("docs/v3-reference.md")!;
   const paths = allMethods.flatMap(({ gatewayPaths }) => gatewayPaths.slice(0, 1));
   const lacking = paths.filter((path) => !new RegExp(`(v3|first \\d) ${path.slice("/v3/".length)}\\s`).test(page));
   assert.deepEqual(lacking, []);
+});
+
+test("the v3 reference explains every field and enum value of its sections' methods", () => {
+  const typeNames = sections.map((name) =>
+    Object.values<Method>(services[name]).flatMap(({ request, response }) => [request.typeName, response.typeName]),
+  );
+  const fields = new FieldTables();
+  const tables = [["etcdserverpb.ResponseHeader"], ...typeNames].map((names) => fields.rowsOf(names));
+  checkTables("v3-reference.md", ["message", "field", "type", "meaning"], tables);
 });
 
 test("the v2 reference has the server's error codes, and the differences between its 0.x dialects", () => {
