@@ -10,7 +10,7 @@ export function MemberTable({ cluster }: { readonly cluster: ClusterReport }) {
     { name: "Member", show: (member) => <Name member={member} self={cluster.self} /> },
     { name: "Address", show: (member) => <Addresses member={member} /> },
     { name: "Health", show: (member) => <Reached member={member} now={cluster.now} /> },
-    { name: "Role", show: ({ role }) => <span class={role === "leader" ? "leader" : undefined}>{role}</span> },
+    { name: "Role", show: (member) => <Role member={member} /> },
     { name: "Version", show: (member) => <Version member={member} /> },
     { name: "Raft index", isFigure: true, show: ({ raftIndex }) => formatCount(raftIndex) },
     { name: "Lag", isFigure: true, show: ({ lag }) => formatCount(lag) },
@@ -49,6 +49,12 @@ function Addresses({ member: { clientUrls, peerUrls } }: { readonly member: Memb
       ))}
     </div>
   );
+}
+
+/** Shows a member's role. Of an unreachable member, only its right to vote is known. */
+function Role({ member: { role, isReachable } }: { readonly member: MemberSummary }) {
+  if (role === "follower" && !isReachable) return <span>voter</span>;
+  return <span class={role === "leader" ? "leader" : undefined}>{role}</span>;
 }
 
 function Reached({ member, now }: { readonly member: MemberSummary; readonly now: number }) {

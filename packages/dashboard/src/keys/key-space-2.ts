@@ -104,7 +104,8 @@ function lifeOf(lifetime: Lifetime, seen: Entry | undefined): { readonly ttl?: n
   return { ttl: Math.max(1, Math.ceil((seen.expiresMs - nowMs()) / 1000)) };
 }
 
-function childrenOf(nodes: readonly Node[], prefix: ByteString): Child[] {
+function childrenOf(nodes: readonly Node[], typed: ByteString): Child[] {
+  const prefix = cleanKey(typed);
   const children = nodes.flatMap(({ key = "", dir = false }) => {
     const path = utf8Bytes(key) + (dir ? "/" : "");
     return path.startsWith(prefix) ? [{ name: path.slice(prefix.length), count: undefined, isFolder: dir }] : [];
@@ -112,8 +113,18 @@ function childrenOf(nodes: readonly Node[], prefix: ByteString): Child[] {
   return children.sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
+/** Returns a key as v2 stores it: with a slash in front, and never two in a row. */
+function cleanKey(key: ByteString): ByteString {
+  return `/${key}`.replace(/\/+/g, "/");
+}
+
 function pathOf(key: ByteString): string {
-  const names = key.split("/").map((name) => encodeURIComponent(utf8Text(name) ?? name));
+  // The browser would resolve these names, and so request another key or no key at all.
+  if (/\/\.\.?(\/|$)/.test(cleanKey(key))) throw new TypeError('A v2 key cannot have "." or ".." between its slashes.');
+
+  const names = cleanKey(key)
+    .split("/")
+    .map((name) => encodeURIComponent(utf8Text(name) ?? name));
   return `api/v2/keys${names.join("/")}`;
 }
 

@@ -167,3 +167,17 @@ test("the v2 key space rejects binary values before sending them", async () => {
     /only UTF-8 text/,
   );
 });
+
+test("the v2 key space accepts a slash too few or too many, and refuses a name that is only dots", async () => {
+  const { connection, requests } = memberWith({ "/": { json: { node: { nodes: [{ key: "/app/color" }] } } } });
+  const { load, read } = keySpace2(connection, undefined);
+
+  const { children } = await load({ prefix: "//app/c", after: undefined, offset: undefined, limit: 10 });
+  assert.deepEqual(children, [{ name: "olor", count: undefined, isFolder: false }]);
+  await read("message/");
+  await assert.rejects(read("/app/../a"), /cannot have "\."/);
+  assert.deepEqual(
+    requests.map(({ path }) => path),
+    ["api/v2/keys/app/?sorted=true", "api/v2/keys/message/"],
+  );
+});
