@@ -1,13 +1,14 @@
 /**
- * Reports what a recovery can lose, and the verdict of `decide.ts` on it. Both `etcdutl` and a starting member
+ * Decides what a recovery can lose, and adds the verdict of `decide.ts` on it. Both `etcdutl` and a starting member
  * use it.
  *
  * Invariant: the loss is `none` only with proof that the survivor was part of every commit quorum.
  */
 
-import { type BackupFinding, isBackupAhead, type lossLevels, type Survivor, stateOf } from "../../recovery/index.ts";
+import { isBackupAhead, type lossLevels, type Survivor } from "../../recovery/index.ts";
 import { decide } from "../decide/decide.ts";
-import { describeRunning, type Findings, nameOf, overruledText, rivalOf } from "../decide/plan-rules.ts";
+import type { Findings } from "../decide/plan-rules.ts";
+import { reportPlan } from "./plan-report.ts";
 
 /** The consequences of a quorum recovery from the state of one surviving member. */
 export interface RecoveryPlan {
@@ -40,35 +41,9 @@ export function raisesRevision(
 
 /** Returns the plan of a recovery from this survivor. */
 export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPlan {
-  const { index, term, commit, revision, membership, memberId } = survivor;
+  const { index, term, commit } = survivor;
   const loss = lossOf(survivor, findings);
-  const others = membership.members.filter(({ id }) => id !== memberId).map(({ id }) => nameOf(survivor, id));
-
-  const missing = `the writes after revision ${revision} that this member has not received`;
-  const lossTexts = {
-    none: "none. This member has confirmed every write, unless its disk was reverted.",
-    possible: `any write that the cluster acknowledged after revision ${revision}, unless this member has it.`,
-    likely: `${missing}. The cluster went on without this data.`,
-  };
-  const lines = [
-    `Survivor: ${stateOf(survivor)}, committed up to index ${commit}.`,
-    `Removes: ${others.join(", ") || "no member"}.`,
-    `Loses: ${lossTexts[loss]}`,
-  ];
-  if (findings.acceptsLoss && !findings.isDrill && others.length > 0)
-    lines.push("With --accept-data-loss, other members also discard the writes that they accept from now on.");
-  if (survivor.isWaiting)
-    lines.push(
-      "This member waits for an operator, so its cluster may have gone on with another timeline. " +
-        "If a witness was the cause, writes are paused until the recovered cluster can use that witness, " +
-        "and --accept-data-loss then STOPS the other cluster.",
-    );
-  else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)
-    lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
-  if (survivor.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings)}`);
-  for (const { cause } of findings.isDrill ? [] : findings.superseded)
-    lines.push(`Old witness: ${cause}. The recovery STOPS that cluster, and gives up its writes.`);
-  lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
+  const lines = reportPlan(survivor, findings, loss);
 
   return { index, term, commit, loss, lines, ...decide("plan", { ...findings, survivor }) };
 }
@@ -84,59 +59,4 @@ function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Fi
   // witness epoch proves that the change was applied.
   const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;
   return areVotersInForce ? "none" : "possible";
-}
-
-function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): string {
-  if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
-  if (witness instanceof Error)
-    return (
-      `cannot be read (${witness.message}). Make sure that no other member is running. ` +
-      "The recovered cluster keeps trying to fence it."
-    );
-  if (witness.isOverruled) return `${overruledText}. The recovery STOPS that cluster, and gives up its writes.`;
-  if (witness.rivalId !== undefined)
-    return (
-      `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, ` +
-      "and lose its writes since then. If a majority waits as fenced, " +
-      "etcdutl recover --keep this on each member keeps its timeline without a recovery."
-    );
-
-  const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
-  const fate = `${copy} The recovery fences the witness`;
-  if (witness.mayBeServing) return `${describeRunning(survivor, witness)}.${fate}, which STOPS that cluster.`;
-
-  const quietFate = `${fate}, so for a drill on a copy, use etcdutl recover --as-copy.`;
-  if (witness.holderId === undefined) return `no other member holds it.${quietFate}`;
-  return (
-    `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness, ` +
-    `unless that is full.${quietFate}`
-  );
-}
-
-function describeBackup({ index, commit }: Survivor, backup: BackupFinding | undefined): string {
-  if (backup === undefined) return "none.";
-  if (backup instanceof Error) return `may have more, but was not checked (${backup.message}).`;
-
-  const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
-  if (backup.otherHistory !== undefined) {
-    const { timeline, revision } = backup.otherHistory;
-    return (
-      `HAS ANOTHER TIMELINE, up to revision ${revision}, beside which this cluster began empty. ` +
-      `To keep that, use etcdutl recover --keep backup --timeline ${timeline} instead.`
-    );
-  }
-  if (backup.successor?.differs === true)
-    return (
-      `HAS OTHER WRITES on timeline ${backup.successor.timeline}, which was restored at this cluster's addresses ` +
-      "after this member had stopped. To keep those, use etcdutl recover --keep backup instead."
-    );
-  if (backup.index > index)
-    return `HAS MORE, up to ${end}. To keep those writes, use etcdutl recover --keep backup instead.`;
-  if (backup.laterTimeline !== undefined)
-    return (
-      `may have more on timeline ${backup.laterTimeline}, which ends later. ` + `This member's timeline ends at ${end}.`
-    );
-  if (backup.index > commit)
-    return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
-  return `has nothing more. It ends at ${end}.`;
 }
