@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -40,4 +41,14 @@ test("etcdutl export --snapshot of a killed member includes the writes that are 
   rmSync(join(dataDir, "member/wal"), { recursive: true });
   await assert.rejects(save(), /WAL is not in/);
   assert.equal((await save("--skip-wal")).totalKey, 0, "the member's own store is unchanged");
+});
+
+test("etcdutl refuses a pipe as a snapshot, without waiting for its writer", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-export-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const pipe = join(folder, "pipe");
+  execFileSync("mkfifo", [pipe]);
+
+  await assert.rejects(etcdutl.output("snapshot", "status", pipe), /is a pipe/);
+  await assert.rejects(etcdutl.output("snapshot", "restore", pipe, "--data-dir", join(folder, "data")), /is a pipe/);
 });

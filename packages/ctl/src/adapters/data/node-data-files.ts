@@ -32,6 +32,11 @@ export const nodeDataFiles: DataFiles = {
   guardingOwners,
 
   async open(path) {
+    // A snapshot is read in any order, and opening a pipe would wait for its writer.
+    const stats = await stat(path).catch(() => undefined);
+    if (stats?.isFIFO() || stats?.isSocket() || stats?.isCharacterDevice())
+      throw new Error(`${path} is a pipe or a device: save its content to a regular file first`);
+
     const opened = await open(path, "r");
     if ((await opened.stat()).isDirectory()) {
       await opened.close();
