@@ -17,7 +17,7 @@ export class LaterMessages {
     this.gate.onEnd(() => this.#end());
   }
 
-  /** Implements `HttpExchange.read`. */
+  /** Resolves with the next message, or with undefined once the request has ended. */
   readonly read = (): Promise<Uint8Array | undefined> =>
     new Promise((resolve) => {
       this.#reader = resolve;

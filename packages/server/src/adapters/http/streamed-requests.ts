@@ -5,7 +5,7 @@ import type { HttpHead, MessageBoundary } from "@etcd-ts/wire";
 const streamedPaths = new Set(allMethods.flatMap(({ kind, gatewayPaths }) => (kind === "bidi" ? gatewayPaths : [])));
 const [quote, backslash, openBrace, openBracket, closeBrace, closeBracket] = new TextEncoder().encode('"\\{[}]');
 
-/** Implements `HttpService.boundaryFor`. */
+/** Returns how to split the body of such a request into messages, or undefined for any other request. */
 export function boundaryFor({ method, target }: HttpHead): MessageBoundary | undefined {
   const path = target.replace(/\?.*/s, "").replace(/^\/v3beta\//, "/v3/");
   return method === "POST" && streamedPaths.has(path) ? jsonBoundary() : undefined;
