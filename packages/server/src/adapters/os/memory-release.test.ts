@@ -2,34 +2,52 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
+import type { CollectionListener } from "./garbage-collections.ts";
 import { type MemoryReleaseParts, releaseMemoryByLoad } from "./memory-release.ts";
 
 const mebibyte = 1024 * 1024;
 
-/**
- * Returns a function that simulates one second with the given memory use and CPU load (as a fraction of a core). That
- * function resolves to the number of garbage collections so far.
- */
+interface Second {
+  readonly mebibytes: number;
+  /** The CPU load, as a fraction of a core. */
+  readonly load: number;
+  /** The MiB of buffers. */
+  readonly buffers?: number;
+  /** What V8 collects by itself as the second ends. */
+  readonly collected?: "young" | "all";
+}
+
+/** Returns a function that simulates one second, and resolves to the number of requested collections so far. */
 function watchedProcess(spies: Pick<MemoryReleaseParts["memory"], "limitYoung" | "trim"> = {}) {
   const clock = new FakeClock();
   let anonymousBytes = 60 * mebibyte;
+  let bufferBytes = 0;
   let workedMs = 0;
   let collections = 0;
+  let onCollection: CollectionListener = () => {};
   releaseMemoryByLoad({
     clock,
+    onCollections: (listener) => {
+      onCollection = listener;
+    },
     activeMs: () => workedMs,
     cpuMs: () => workedMs,
     memory: {
-      measure: () => ({ anonymousBytes, mappedBytes: 0, bufferBytes: 0, heapShare: 0 }),
+      measure: () => ({ anonymousBytes, mappedBytes: 0, bufferBytes, heapShare: 0 }),
       ...spies,
-      collectIncrementally: () => Promise.resolve(void collections++),
+      collectIncrementally: async () => {
+        collections++;
+        onCollection("all", clock.nowMs());
+      },
     },
   });
 
-  return async ({ mebibytes, load }: { mebibytes: number; load: number }): Promise<number> => {
+  return async ({ mebibytes, load, buffers = 0, collected = "young" }: Second) => {
     anonymousBytes = mebibytes * mebibyte;
+    bufferBytes = buffers * mebibyte;
     workedMs += 1000 * load;
     clock.advance(1000);
+    onCollection(collected, clock.nowMs());
     await Promise.resolve();
     return collections;
   };
@@ -43,6 +61,22 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
+});
+
+test("a busy process collects when its buffers have grown by 20 MiB, and the larger it is, the more rarely", async () => {
+  const collectionsAfter = watchedProcess();
+  const busy = (buffers: number) => collectionsAfter({ mebibytes: 400, load: 1, buffers });
+
+  assert.deepEqual([await busy(0), await busy(19), await busy(20)], [0, 0, 1]);
+  assert.deepEqual([await busy(60), await busy(5), await busy(24), await busy(25)], [1, 1, 1, 2]);
+});
+
+test("a busy process leaves its buffers to V8 while that runs full collections often", async () => {
+  const collectionsAfter = watchedProcess();
+  const second = { mebibytes: 400, load: 1, buffers: 60 };
+
+  await collectionsAfter({ ...second, collected: "all" });
+  assert.deepEqual([await collectionsAfter(second), await collectionsAfter(second)], [0, 1]);
 });
 
 test("the young generation is limited every second in which the process has not been busy for 30 s", async () => {

@@ -1,7 +1,10 @@
 /**
- * Returns memory to the operating system unless the process is busy. V8 frees unreachable buffers only after another
- * 64 MB have been allocated, and glibc retains freed memory. Without this module, a lightly loaded process would grow
- * as large as a saturated one, and never shrink.
+ * Returns memory to the operating system. V8 frees unreachable buffers only after another 64 MB have been allocated,
+ * and glibc retains freed memory. Without this module, a lightly loaded process would grow as large as a saturated one,
+ * and never shrink.
+ *
+ * A busy process releases only buffers. Those of a write live in caches and until the store has committed them, which
+ * is long enough to reach the old generation.
  *
  * A full collection delays requests, so it must be rare. Most growth is garbage in the young generation, which V8
  * leaves there until that is full. Collecting it early takes a millisecond, and also lets V8 shrink it. Other
@@ -9,12 +12,15 @@
  */
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../../ports/index.ts";
+import { type CollectionListener, watchCollections } from "./garbage-collections.ts";
 import type { NodeMemory } from "./node-memory.ts";
 
 const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
 /** Minimum growth of memory use, in bytes, since memory was last released, before another full collection runs. */
 const growthBytesMin = 8 * mebibyte;
+/** Likewise for a busy process, whose buffers alone must have grown by this much. */
+const busyGrowthBytesMin = 20 * mebibyte;
 /**
  * Minimum growth of memory use, since the C heap was last trimmed, before it is trimmed again. It is a share of the
  * memory use, because trimming a larger heap takes longer.
@@ -33,16 +39,16 @@ const lullMs = 30_000;
  */
 const idleShareMax = 0.05;
 /**
- * CPU usage, as a share of one core, at which the process counts as busy. A busy process does not release memory,
- * because it would reuse the memory immediately, and V8 already collects often enough. Three saturated members that
- * share two cores each get less than half of one.
+ * CPU usage, as a share of one core, at which the process counts as busy. Three saturated members that share two cores
+ * each get less than half of one.
  */
-export const busyShareMin = 0.25;
+const busyShareMin = 0.25;
 /**
  * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB,
- * so collecting takes at most 1 % of the time.
+ * so collecting takes at most 1 % of the time, or a tenth of a busy process's. There the pause also follows V8's own
+ * collections, which large values make frequent enough.
  */
-const pauseMsPerMebibyte = 50;
+const pauseMsPerMebibyte = { light: 50, busy: 5 } as const;
 
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */
 export interface MemoryReleaseParts {
@@ -55,19 +61,25 @@ export interface MemoryReleaseParts {
   readonly activeMs?: () => number;
   /** Returns the CPU time of all threads so far. Default: that of this process. */
   readonly cpuMs?: () => number;
+  /** Subscribes to garbage collections. Default: those of this thread. */
+  readonly onCollections?: (listener: CollectionListener) => void;
 }
 
-/** Collects garbage and trims the C heap whenever the process has grown and is not busy, until the process exits. */
+/** Collects garbage and trims the C heap whenever the process has grown, until the process exits. */
 export function releaseMemoryByLoad({
   clock,
   memory,
   activeMs = ownActiveMs,
   cpuMs = ownCpuMs,
+  onCollections = watchCollections,
 }: MemoryReleaseParts): void {
-  let lowBytes = memory.measure().anonymousBytes;
+  let { anonymousBytes: lowBytes, bufferBytes: lowBufferBytes } = memory.measure();
   let trimmedBytes = lowBytes;
+  let collectedMs = 0;
   let pauseEndMs = 0;
   let lullEndMs = 0;
+  let isBusy = false;
+  let isReleasing = false;
 
   const trim = (): void => {
     memory.trim?.();
@@ -75,11 +87,33 @@ export function releaseMemoryByLoad({
   };
 
   const release = async (): Promise<void> => {
+    isReleasing = true;
     await memory.collectIncrementally();
-    lowBytes = memory.measure().anonymousBytes;
+    isReleasing = false;
+
+    ({ anonymousBytes: lowBytes, bufferBytes: lowBufferBytes } = memory.measure());
     trimmedBytes = lowBytes;
-    pauseEndMs = clock.nowMs() + (pauseMsPerMebibyte * lowBytes) / mebibyte;
-    checkLater();
+    pauseEndMs = clock.nowMs() + (pauseMsPerMebibyte.light * lowBytes) / mebibyte;
+  };
+
+  const checkBuffers = (): void => {
+    const { anonymousBytes, bufferBytes } = memory.measure();
+    lowBufferBytes = Math.min(lowBufferBytes, bufferBytes);
+
+    const isPaused = clock.nowMs() - collectedMs < (pauseMsPerMebibyte.busy * anonymousBytes) / mebibyte;
+    if (!isPaused && bufferBytes - lowBufferBytes >= busyGrowthBytesMin) void release();
+  };
+
+  const checkAll = (isIdle: boolean): void => {
+    if (clock.nowMs() >= lullEndMs) memory.limitYoung?.(youngBytesMax);
+    if (!isIdle && clock.nowMs() < pauseEndMs) return;
+
+    const { anonymousBytes } = memory.measure();
+    lowBytes = Math.min(lowBytes, anonymousBytes);
+    if (anonymousBytes - lowBytes >= growthBytesMin) return void release();
+
+    trimmedBytes = Math.min(trimmedBytes, anonymousBytes);
+    if (anonymousBytes - trimmedBytes >= trimGrowthShareMin * trimmedBytes) trim();
   };
 
   const checkLater = (): void => {
@@ -87,27 +121,18 @@ export function releaseMemoryByLoad({
     const cpuBeforeMs = cpuMs();
 
     clock.setTimer(intervalMs, () => {
-      const isIdle = activeMs() - activeBeforeMs <= idleShareMax * intervalMs;
-      const isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
-      if (isBusy) {
-        lullEndMs = clock.nowMs() + lullMs;
-        return checkLater();
-      }
-
-      if (clock.nowMs() >= lullEndMs) memory.limitYoung?.(youngBytesMax);
-      if (!isIdle && clock.nowMs() < pauseEndMs) return checkLater();
-
-      const { anonymousBytes } = memory.measure();
-      lowBytes = Math.min(lowBytes, anonymousBytes);
-      if (anonymousBytes - lowBytes >= growthBytesMin) return void release();
-
-      trimmedBytes = Math.min(trimmedBytes, anonymousBytes);
-      if (anonymousBytes - trimmedBytes >= trimGrowthShareMin * trimmedBytes) trim();
+      isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
+      if (isBusy) lullEndMs = clock.nowMs() + lullMs;
+      else if (!isReleasing) checkAll(activeMs() - activeBeforeMs <= idleShareMax * intervalMs);
       checkLater();
     });
   };
 
   checkLater();
+  onCollections((generation) => {
+    if (generation === "all") collectedMs = clock.nowMs();
+    else if (isBusy && !isReleasing) checkBuffers();
+  });
 }
 
 /** @deprecated The earlier name of `releaseMemoryByLoad`. */
@@ -117,8 +142,7 @@ function ownActiveMs(): number {
   return performance.eventLoopUtilization().active;
 }
 
-/** Returns the CPU time that all threads of this process have used. */
-export function ownCpuMs(): number {
+function ownCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { youngGenerationSizer } from "./young-generation.ts";
 
-test("the young generation may grow only while it is collected at least twice per second", () => {
+test("the young generation may grow only while it is collected at least every 150 ms", () => {
   const decisions: boolean[] = [];
   let nowMs = 0;
   const onCollection = youngGenerationSizer({ allowYoungGrowth: (wanted) => void decisions.push(wanted) });
@@ -15,8 +15,8 @@ test("the young generation may grow only while it is collected at least twice pe
     return decisions.at(-1);
   };
 
-  assert.equal(isAllowedAfter(20, 600), false);
-  assert.equal(isAllowedAfter(4, 500), true);
+  assert.equal(isAllowedAfter(20, 160), false);
+  assert.equal(isAllowedAfter(4, 150), true);
   assert.equal(isAllowedAfter(1, 5_000), false);
   assert.equal(isAllowedAfter(3, 10), false);
   assert.equal(isAllowedAfter(1, 10), true);
@@ -41,13 +41,4 @@ test("V8's young generation stays small after allowYoungGrowth(false), and grows
   assert.equal(stderr, "");
   const [heldBytes, grownBytes] = JSON.parse(stdout) as [number, number];
   assert.ok(grownBytes >= 2 * heldBytes, `${heldBytes} bytes while held, ${grownBytes} afterwards`);
-});
-
-test("the young generation of a busy process may grow even if collections are a second apart", () => {
-  const allowed: boolean[] = [];
-  const onCollection = youngGenerationSizer({ allowYoungGrowth: (isAllowed) => void allowed.push(isAllowed) });
-
-  for (const [second, cpuMs] of [0, 150, 550, 700].entries()) onCollection(1_000 * second, cpuMs);
-
-  assert.deepEqual(allowed, [false, false, true, false]);
 });

@@ -1,37 +1,26 @@
 /**
  * Sizes V8's young generation by load. V8 doubles the young generation whenever the bytes that have survived
  * collections reach its size, however long that took, so any steady load would grow it to its maximum. A larger size
- * saves time only if collections are frequent or the process is busy, so growth is allowed only then. V8 shrinks the
- * young generation again when the process allocates less than about 1 MB per second.
+ * saves time only while collections are so frequent that a write's objects survive two of them, so growth is allowed
+ * only then. V8 shrinks the young generation again when the process allocates less than about 1 MB per second.
  */
-import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
-import { busyShareMin, ownCpuMs } from "./memory-release.ts";
+import { watchCollections } from "./garbage-collections.ts";
 import type { NodeMemory } from "./node-memory.ts";
 
 /** Minimum number of young-generation collections within `windowMs` for the young generation to be allowed to grow. */
 const collectionCount = 5;
-const windowMs = 2_000;
+const windowMs = 600;
 
 /**
- * Returns a function to call with the time of each young-generation collection, and the CPU time of the process so far.
- * That function lets the young generation grow only while collections are frequent, or if the process has been busy
- * since the previous one.
+ * Returns a function to call with the time of each young-generation collection. That function lets the young generation
+ * grow only while collections are frequent.
  */
-export function youngGenerationSizer(
-  memory: Pick<NodeMemory, "allowYoungGrowth">,
-): (collectedMs: number, cpuMs?: number) => void {
+export function youngGenerationSizer(memory: Pick<NodeMemory, "allowYoungGrowth">): (collectedMs: number) => void {
   const recentMs: number[] = [];
-  let previousCpuMs = 0;
 
-  return (collectedMs, cpuMs = 0) => {
-    const previousMs = recentMs.at(-1);
-    const isBusy = previousMs !== undefined && cpuMs - previousCpuMs > busyShareMin * (collectedMs - previousMs);
-    previousCpuMs = cpuMs;
-
+  return (collectedMs) => {
     if (recentMs.push(collectedMs) > collectionCount) recentMs.shift();
-    const isFrequent = recentMs.filter((ms) => collectedMs - ms <= windowMs).length === collectionCount;
-
-    memory.allowYoungGrowth(isFrequent || isBusy);
+    memory.allowYoungGrowth(recentMs.filter((ms) => collectedMs - ms <= windowMs).length === collectionCount);
   };
 }
 
@@ -39,11 +28,7 @@ export function youngGenerationSizer(
 export function sizeYoungGenerationByLoad(memory: Pick<NodeMemory, "allowYoungGrowth">): void {
   const onCollection = youngGenerationSizer(memory);
 
-  const observer = new PerformanceObserver((list) => {
-    for (const entry of list.getEntries()) {
-      const { kind } = (entry as unknown as { detail: NodeGCPerformanceDetail }).detail;
-      if (kind === constants.NODE_PERFORMANCE_GC_MINOR) onCollection(entry.startTime, ownCpuMs());
-    }
+  watchCollections((generation, startedMs) => {
+    if (generation === "young") onCollection(startedMs);
   });
-  observer.observe({ entryTypes: ["gc"] });
 }

@@ -44,8 +44,11 @@ export function limitPendingWrites(
 class ProposalBudget {
   readonly #memory: MemoryGuard;
   readonly #proposals: { readonly count: number };
-  /** Map from each admitted write above `smallBytes` that has no response yet to the bytes of memory that it holds. */
-  readonly #pending = new Map<ClientRequest, number>();
+  /**
+   * Map from each admitted write above `smallBytes` that has no response yet to the bytes of memory that it holds. It
+   * is weak, because the discarded tables of a `Map` would keep each write alive until a full collection.
+   */
+  readonly #pending = new WeakMap<ClientRequest, number>();
   #pendingBytes = 0;
 
   constructor(memory: MemoryGuard, proposals: { readonly count: number }) {
@@ -67,7 +70,7 @@ class ProposalBudget {
 
   /** A `RequestObserver`: releases the bytes that a finished write had reserved in the budget. */
   readonly observe = (request: ClientRequest): void => {
-    if (this.#pending.size === 0) return;
+    if (this.#pendingBytes === 0) return;
     this.#pendingBytes -= this.#pending.get(request) ?? 0;
     this.#pending.delete(request);
   };

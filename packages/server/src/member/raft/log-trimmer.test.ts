@@ -29,12 +29,25 @@ function fixture() {
   return { raftLog, member, apply };
 }
 
-test("the log keeps 8 MiB of applied entries, and a snapshot covers the trimmed entries", () => {
+test("the log keeps 8 MiB of large applied entries, and a snapshot covers the trimmed entries", () => {
   const { raftLog, apply } = fixture();
   assert.equal(apply(100), 8);
   const snapshot = raftLog.snapshot();
   assert.ok(typeof snapshot !== "string" && snapshot.metadata.index >= raftLog.firstIndex() - 1);
   assert.equal(snapshot.data.length, 0);
+});
+
+test("the log keeps about 1 MiB of small applied entries", () => {
+  const raftLog = new MemoryStorage();
+  const trimmer = new LogTrimmer({ raftLog, isSnapshotting: () => false });
+  for (let index = 1; index <= 4_000; index++) {
+    raftLog.append([{ type: EntryType.normal, term: 1, index, data: new Uint8Array(2_048) }]);
+    trimmer.applied(index);
+    trimmer.trim();
+  }
+
+  const keptCount = raftLog.lastIndex() + 1 - raftLog.firstIndex();
+  assert.ok(keptCount > 450 && keptCount < 750, `${keptCount} entries`);
 });
 
 test("the log is not trimmed while a snapshot is in progress", () => {
