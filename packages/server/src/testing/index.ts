@@ -17,7 +17,7 @@ export {
   runServer,
   startServer,
 } from "../composition/index.ts";
-export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
+export { type FlagRow, flagRows, parseConfig, reportedVersions, type ServerConfig } from "../config/index.ts";
 export {
   ArchiveError,
   ArchiveGapError,
