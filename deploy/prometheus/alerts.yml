@@ -147,7 +147,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: An etcd replica cannot follow its primary.
-          description: Run etcdctl replica status for the reason, and see docs/disaster-recovery.md#replica-clusters.
+          description: Run etcdctl replica status for the reason, and see docs/replicas.md.
       - alert: EtcdWitnessFailing
         expr: 'etcd_witness_failing == 1'
         for: 2m

@@ -105,8 +105,7 @@ const keywords = {
   "docs/data-tools.md#undo-a-delete-or-a-wrong-write": "deleted keys, recover, get back, overwritten",
   "docs/disaster-recovery.md#recover-from-quorum-loss":
     "majority down, no leader, two of three machines lost, force new cluster, last node",
-  "docs/disaster-recovery.md#replica-clusters":
-    "standby, dr, multi-region, second data center, geo, asynchronous replication",
+  "docs/replicas.md": "standby, dr, multi-region, second data center, geo, asynchronous replication",
   "docs/migration.md#migrate-from-go-etcd-34-to-37": "move, replace, existing cluster, 3.5, 3.6",
   "docs/upgrade.md#rolling-upgrade": "update, new version, latest, zero downtime",
   "docs/upgrade.md#roll-back-to-the-previous-release": "downgrade, previous or older version, undo an upgrade",

@@ -57,7 +57,7 @@ test("the runbooks for rollback and failover print the documented output, and a 
   const events = (await fetch(`http://${replica.endpoint}/v3/watch`, { method: "POST", body })).body!.getReader();
   const nextEvent = async () => Buffer.from((await events.read()).value!).toString();
   assert.match(await nextEvent(), /"created":true/);
-  await runPage("disaster-recovery.md", { heading: "Fail over", ...at(replica) });
+  await runPage("replicas.md", { heading: "Fail over", ...at(replica) });
   assert.match(await nextEvent(), /"compact_revision":"1000000007"/);
   await events.cancel();
 

@@ -7,7 +7,7 @@ import { type CopyWay, copyWays, leftOutBy, type StateKind, stateNames } from "@
 const headings: Record<CopyWay, string> = {
   peer: "new or rebuilt member",
   backup: "continuous backup",
-  replica: "[replica](disaster-recovery.md#replica-clusters)",
+  replica: "[replica](replicas.md)",
   snapshot: "snapshot file",
   goExportWithV2: "[export for Go](migration.md#go-back-to-gos-etcd) 3.4, 3.5",
   goExport: "export for Go 3.6+",
