@@ -4,11 +4,14 @@
 export type Reasons = Readonly<Record<string, string>>;
 
 const bbolt = "It opens or edits a member's store as a bbolt file. Ours is an LMDB database.";
+const http2Log = "It reads the requests' headers from the debug log of Go's HTTP/2 library.";
 const tlsAlert =
   "It waits without a deadline for Go's words for a TLS alert. Node refuses the peer after the handshake.";
 
 /** The expected failures, by suite. Any other failure fails the suite, and so does a pass of one of these. */
 export const expectedFailures: Readonly<Record<string, Reasons>> = {
+  common: { TestAuthority: http2Log },
+  "our etcdctl": { TestAuthority: http2Log },
   e2e: {
     TestBreakConsistentIndexNewerThanSnapshot: bbolt,
     TestCompactHashCheckDetectCorruption: bbolt,
