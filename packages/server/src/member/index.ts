@@ -53,6 +53,7 @@ export {
   type RestoreRecovery,
   restoreMember,
 } from "./offline/restore-member.ts";
+export { WalFeed } from "./raft/wal-feed.ts";
 export type { WitnessLink } from "./raft/witness-link.ts";
 export { recordAction } from "./record-action.ts";
 export type { LeaderView, LogConsumer, ReplicatedLog, Submission } from "./replicated-log.ts";

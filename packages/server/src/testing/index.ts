@@ -66,7 +66,7 @@ export {
   OfflineHost,
 } from "../features/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";
-export { MemberCluster, memberPaths, restoreMember } from "../member/index.ts";
+export { MemberCluster, memberPaths, restoreMember, WalFeed } from "../member/index.ts";
 export { baseOptions } from "../member/testing/index.ts";
 export { guardRefusal, PeerTransport, requestHeaders } from "../peer/index.ts";
 export { WireLinks } from "../peer/testing/index.ts";
@@ -82,6 +82,7 @@ export type {
   StreamEvents,
 } from "../ports/index.ts";
 export {
+  buckets,
   DiskError,
   forwardTypes,
   isForward,
@@ -106,7 +107,7 @@ export {
 export { fromHex, recordedEntries, toHex } from "../state/apply/testing/index.ts";
 export { nobody } from "../state/auth/index.ts";
 export { formatId } from "../state/membership/index.ts";
-export { isFailure } from "../state/mvcc/index.ts";
+export { decodeRevisionKey, isFailure } from "../state/mvcc/index.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "../storage/backend/testing/index.ts";
-export { ShortWalError, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
+export { CommittedCursor, ShortWalError, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
 export { type DurableLog, DurableWal } from "../storage/wal/testing/index.ts";

@@ -5,6 +5,7 @@ import { type FakeDisk, MemberCluster } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 import type { AnyCall } from "../v3/history.ts";
 import { checkAtMostOnce } from "./at-most-once.ts";
+import { checkCompactions } from "./compaction-checks.ts";
 import { Histories, type Origin } from "./histories.ts";
 import type { WitnessSupport } from "./leadership.ts";
 import { LeasePromises } from "./lease-promises.ts";
@@ -45,18 +46,20 @@ export class ClusterInvariants {
     this.#histories = new Histories(() => new RaftInvariants((leader) => this.witnessSupports(leader), this.#complain));
   }
 
-  /** Starts checking a member. Returns undefined on a journal, where only leases and proposals are checked. */
+  /** Starts checking a member. Returns undefined on a journal, where Raft and the WAL are not checked. */
   started(member: Member, { disk, origin }: { disk: FakeDisk; origin: Origin }): Observation | undefined {
     // A forced start may discard entries that other members have committed, and renewals with them.
     if (member.options.forceNewCluster === true) this.#leases = new LeasePromises(this.#complain);
     this.#leases.follow(member);
     checkAtMostOnce(member, this.#complain);
+    checkCompactions(member, this.#complain);
     if (!(member.cluster instanceof MemberCluster)) return undefined;
 
     const observed = new ObservedMember(member, disk);
     const storage = new StorageChecks(observed, disk, this.#complain);
     const raft = this.#histories.of(member, origin);
     raft.started(observed);
+    storage.onSegmentBegun = () => raft.checkWal(observed, disk);
 
     const check = () => {
       raft.afterEvent(observed);
@@ -70,6 +73,7 @@ export class ClusterInvariants {
       isAheadOfDisk: () => storage.isAheadOfDisk,
       end: () => {
         check();
+        raft.checkWal(observed, disk);
         this.#afterEvent.delete(check);
         observed.endProcess();
       },

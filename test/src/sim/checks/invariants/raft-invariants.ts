@@ -4,12 +4,14 @@
  * is reported where it happens, even if no crash follows that would show it to a client.
  */
 import { decodeWitnessRecord, type Entry, EntryType, type Message, MessageType, Role } from "@etcd-ts/raft";
+import type { FakeDisk } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 import type { WitnessSupport } from "./leadership.ts";
 import { MessageChecks } from "./message-checks.ts";
 import type { ObservedMember } from "./observed-member.ts";
 import { RaftHistory } from "./raft-history.ts";
 import { ReadChecks } from "./read-checks.ts";
+import { checkWalReads } from "./wal-reads.ts";
 
 const bootstrapTerm = 1;
 
@@ -66,6 +68,16 @@ export class RaftInvariants {
   afterEvent(observed: ObservedMember): void {
     this.#observe(observed);
     observed.endEvent();
+  }
+
+  /** Checks, within the current event, the entries that a member's WAL would hand on. */
+  checkWal(observed: ObservedMember, disk: FakeDisk): void {
+    this.#observe(observed);
+    if (this.#history.isForked) return;
+
+    checkWalReads(observed, disk, this.#history).catch((error: unknown) =>
+      this.#complain(`${observed.name}: ${error}`),
+    );
   }
 
   /** Records the elections and commits that a member's status shows. */

@@ -12,6 +12,8 @@ const firstIndexOf = (segment: string) => Number.parseInt(segment.slice(17, 33),
 
 /** The checks of the WAL, the snapshot files and the store of one run of a member. */
 export class StorageChecks {
+  /** Called when a segment is complete, because the next one begins. */
+  onSegmentBegun = () => {};
   readonly #observed: ObservedMember;
   readonly #disk: FakeDisk;
   readonly #paths: ReturnType<typeof memberPaths>;
@@ -111,6 +113,8 @@ export class StorageChecks {
 
     this.#requireSyncedTail("begins a WAL segment");
     this.#checkRecords();
+    this.onSegmentBegun();
+
     const { last } = this.#observed.disk;
     if (firstIndexOf(to.slice(to.lastIndexOf("/") + 1)) <= last.index)
       this.#complain(`begins the segment ${to}, although an earlier one has entry ${last.index}`);
