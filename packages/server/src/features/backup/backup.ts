@@ -56,7 +56,7 @@ export class Backup implements Service {
     const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
     const timeMs = Math.floor(ports.clock.wallMs());
     this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
-    if (!this.#member.isReadOnly) this.#machine.lag.applied(entries[0]!.index, index);
+    if (!this.#member.isReadOnly) this.#machine.lag.applied(index + 1 - entries.length, index);
 
     // Start an upload early if the buffer is half full. Entries that the buffer drops have to be read from the log,
     // which costs far more.

@@ -106,10 +106,11 @@ export class ChainCheck {
     if (checkpoint === undefined) this.#base = undefined;
     if (checkpoint === undefined) return undefined;
 
-    const isNew = checkpoint.name !== this.#base?.checkpoint.name;
-    const base: Base = isNew
-      ? { checkpoint, partCount: 0, fingerprint: "", next: 0, damage: undefined, compared: new Set() }
-      : this.#base!;
+    const base: Base =
+      this.#base?.checkpoint.name === checkpoint.name
+        ? this.#base
+        : { checkpoint, partCount: 0, fingerprint: "", next: 0, damage: undefined, compared: new Set() };
+    const isNew = base !== this.#base;
     try {
       if (isNew || nowMs >= this.#listAtMs) {
         await this.#checkCheckpoint(base);
@@ -152,7 +153,7 @@ export class ChainCheck {
   async #checkCheckpoint(base: Base): Promise<void> {
     const { timeline, checkpoints } = this.#progress;
     const { name, index } = base.checkpoint;
-    await timeline.manifest(checkpoints[0]!).catch((error: unknown) => {
+    await timeline.manifest(checkpoints[0] ?? base.checkpoint).catch((error: unknown) => {
       if (!isArchiveDamage(error) || (error instanceof ObjectStoreError && error.failure === "wrongKey")) throw error;
     });
 

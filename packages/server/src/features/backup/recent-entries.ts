@@ -8,7 +8,7 @@
  */
 
 import type { Entry } from "@etcd-ts/raft";
-import { required } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import { type EntryBuffer, entryHeaderBytes, readEntries, type Stamp, writeEntry } from "./archive/index.ts";
 
 /** Limits of `RecentEntries`; simulations use small ones. */
@@ -70,10 +70,13 @@ export class RecentEntries {
    * are dropped.
    */
   add(entries: readonly Entry[], stamp: Stamp): void {
-    if (entries[0]!.index !== this.#lastIndex + 1) {
+    const firstIndex = stamp.index + 1 - entries.length;
+    assert(entries[0]?.index === firstIndex, "a batch is consecutive, and ends at its stamp");
+
+    if (firstIndex !== this.#lastIndex + 1) {
       while (this.#blocks.length > 0) this.#dropBlock();
       this.#isComplete = false;
-      if (this.#lastIndex > 0) this.#lastSkippedIndex = entries[0]!.index - 1;
+      if (this.#lastIndex > 0) this.#lastSkippedIndex = firstIndex - 1;
     }
 
     for (const entry of entries) {
@@ -99,9 +102,9 @@ export class RecentEntries {
 
   /** Removes the timestamps before `index`, and the blocks that end before it. */
   dropBefore(index: number): void {
-    while (this.#blocks.length > 1 && this.#blocks[1]!.firstIndex <= index) this.#dropBlock();
-    const dropped = this.#stamps.splice(0, Math.min(this.#stampPosition(index), this.#stamps.length - 1));
-    if (dropped.length > 0) this.#stampedFrom = dropped.at(-1)!.index + 1;
+    while ((this.#blocks[1]?.firstIndex ?? Number.POSITIVE_INFINITY) <= index) this.#dropBlock();
+    const lastDropped = this.#stamps.splice(0, Math.min(this.#stampPosition(index), this.#stamps.length - 1)).at(-1);
+    if (lastDropped !== undefined) this.#stampedFrom = lastDropped.index + 1;
   }
 
   /**
@@ -133,8 +136,10 @@ export class RecentEntries {
   /** Returns the timestamps of a range of applied entries. The last timestamp has the index `lastIndex`. */
   stampsOf(firstIndex: number, lastIndex: number): Stamp[] {
     const stamps = this.#stamps.slice(this.#stampPosition(firstIndex), this.#stampPosition(lastIndex) + 1);
-    if (firstIndex < this.#stampedFrom) stamps[0] = { ...stamps[0]!, isLate: true };
-    const last = stamps.at(-1)!;
+    const first = required(stamps[0], "every applied entry has a stamp");
+    if (firstIndex < this.#stampedFrom) stamps[0] = { ...first, isLate: true };
+
+    const last = stamps.at(-1) ?? first;
     return last.index === lastIndex ? stamps : stamps.with(-1, { ...last, index: lastIndex, revision: 0 });
   }
 
@@ -166,7 +171,7 @@ export class RecentEntries {
   }
 
   #dropBlock(): void {
-    this.#bytes -= this.#blocks.shift()!.bytes.length;
+    this.#bytes -= required(this.#blocks.shift(), "the counted bytes belong to blocks").bytes.length;
   }
 
   /** Merges the older half of the timestamps in pairs. Their entries then have only an upper bound for their time. */

@@ -1,7 +1,7 @@
 /** Restores one point of an archive into a store, and prepares that store for a new cluster. */
 
 import { Request } from "@etcd-ts/proto";
-import { required } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import { forgetRefused } from "../../member/index.ts";
 import { buckets, ObjectStoreError } from "../../ports/index.ts";
@@ -223,9 +223,10 @@ async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded
   const { loaded, damage } = await loadFirstUsable(plan.chosen, plan.checkpoints, load);
   if (loaded !== undefined) return { ...loaded, damage };
 
+  assert(damage !== undefined, "a plan has a checkpoint, which either loads or is damaged");
   const isKey = damage instanceof ObjectStoreError && damage.failure === "wrongKey";
   throw new ArchiveError(
-    `${damage!.message}. No point ${isKey ? "can be restored this way" : "up to the target can be restored"}`,
+    `${damage.message}. No point ${isKey ? "can be restored this way" : "up to the target can be restored"}`,
   );
 }
 

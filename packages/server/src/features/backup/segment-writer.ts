@@ -135,13 +135,13 @@ export class SegmentWriter {
       if (nextIndex() > firstIndex) continue;
 
       const resumed = recent.from(recent.firstIndex, segmentBytesMax);
-      if (resumed.length === 0) return;
+      if (resumed[0] === undefined) return;
 
       await this.#append(resumed);
       counters.gaps.inc();
       ports.log.warn("the backup has a gap, because the log no longer has the entries; uploading a new snapshot", {
         "first-missing-index": firstIndex,
-        "last-missing-index": resumed[0]!.index - 1,
+        "last-missing-index": resumed[0].index - 1,
       });
     }
   }
@@ -175,9 +175,10 @@ export class SegmentWriter {
     const { ports } = member;
     const progress = this.#progress;
     const hash = (password: string) => ports.passwords?.hash(password) ?? Promise.resolve("");
-    const first = entries[0]!;
-    const last = entries.at(-1)!;
+    const [first, last] = [entries[0], entries.at(-1)];
+    assert(first !== undefined && last !== undefined, "a segment has entries");
     assert(last.index - first.index + 1 === entries.length, "a segment holds consecutive entries");
+    assert(last.index <= recent.lastIndex, "only applied entries are archived");
 
     const stamps = recent.stampsOf(first.index, last.index);
     const previous = progress.tail?.index === first.index - 1 && this.isAtTail ? this.#link : undefined;

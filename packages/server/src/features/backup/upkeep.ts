@@ -3,6 +3,7 @@
  * wait only for a snapshot to open its view of the store.
  */
 
+import { required } from "../../lib/assert.ts";
 import { encodePairs } from "../../member/index.ts";
 import type { BackendPair } from "../../ports/index.ts";
 import {
@@ -157,7 +158,9 @@ export class Upkeep {
     const { checkpoints, isBroken } = this.#target.progress;
     const newest = checkpoints.at(-1);
     if (newest === undefined || isBroken || this.#isRequested) return true;
-    const ageMs = this.#observations.get(newest.name)!.ageMs + this.#knownForMs(newest);
+
+    const observation = required(this.#observations.get(newest.name), "the checkpoints are noted first");
+    const ageMs = observation.ageMs + this.#knownForMs(newest);
     return state.store.appliedIndex > newest.index && ageMs >= options.snapshotIntervalMs;
   }
 

@@ -99,8 +99,9 @@ export async function verifyTimeline(
   const gaps = results.flatMap(({ gap }) => gap ?? []);
   faults.push(...results.flatMap((result) => result.faults));
   const reached = results.findLast((result) => result.reached !== undefined)?.reached;
-  if (checkpoints.length === 0) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
-  if (faults.length > 0 || gaps.length > 0 || reached === undefined) {
+  const [oldest] = checkpoints;
+  if (oldest === undefined) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
+  if (faults.length > 0 || gaps.length > 0 || reached === undefined || oldest === undefined) {
     const outlook = await describeNewest(parts, { ...overview, checkpoints }, reached);
     const message = [...gaps, ...faults, outlook].join("\n");
     throw faults.length > 0 ? new ArchiveError(message) : new ArchiveGapError(message);
@@ -108,7 +109,7 @@ export async function verifyTimeline(
 
   const { hash, compactRevision } = reached.hashes;
   const counts = { snapshotCount: results.length, comparedCount: results.filter((one) => one.isCompared).length };
-  return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
+  return { timeline: timeline.path, oldest, newest: reached.point, ...counts, hash, compactRevision };
 }
 
 /**
@@ -168,10 +169,11 @@ async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
       throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
   } catch (error) {
     if (!isArchiveDamage(error)) throw error;
-    if (!(error instanceof ArchiveGapError) || next === undefined) result.faults.push(error.message);
+    if (!(error instanceof ArchiveGapError) || next === undefined || replay === undefined)
+      result.faults.push(error.message);
     else
       result.gap =
-        `nothing between ${describePoint(replay!.point)} ` +
+        `nothing between ${describePoint(replay.point)} ` +
         `and ${describePoint(next)} can be restored: ${error.message}`;
   } finally {
     if (replay !== undefined) result.reached = await finish(replay);
@@ -235,7 +237,7 @@ async function describeNewest(
   if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
     const stretch = { source: overview, checkpoint: base, next: undefined, end: overview.end, before: undefined };
     const past = (await parts.withStore((backend) => check({ ...parts, backend }, stretch))).reached?.point;
-    if (past !== undefined && past.index > newest!.index) newest = past;
+    if (past !== undefined && past.index > (newest?.index ?? 0)) newest = past;
   }
 
   return newest === undefined ? "No point can be restored" : `The newest restorable point is ${describePoint(newest)}`;

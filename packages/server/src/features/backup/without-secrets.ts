@@ -46,7 +46,9 @@ function clean(data: Uint8Array, hash: Passwords["hash"]): Promise<Uint8Array> |
   if ("request" in request) return undefined;
 
   const { id: headerId, field, username, authRevision } = request;
-  const wrap = (raw: Uint8Array) => wrapInternalRequest({ headerId, username, authRevision, field: field!, raw });
+  if (field === undefined) return undefined;
+
+  const wrap = (raw: Uint8Array) => wrapInternalRequest({ headerId, username, authRevision, field, raw });
   if (field === "authenticate") {
     const { name } = etcdserverpb.InternalAuthenticateRequest.decode(request.raw);
     return wrap(etcdserverpb.InternalAuthenticateRequest.encode({ name, password: "", simpleToken: "" }));

@@ -5,8 +5,10 @@
  * The record is a node of the v2 tree, so it reaches every member that joins. A recovery that keeps its cluster ID is
  * told from the history that it replaces by its generation.
  */
+
 import { Request } from "@etcd-ts/proto";
 import * as v from "valibot";
+import { assert } from "../../lib/assert.ts";
 import { fieldsOf, listOf, text } from "../../lib/json-schema.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { bumpedRevisionMax } from "../../state/mvcc/index.ts";
@@ -58,6 +60,7 @@ export function recordRecovery(v2: V2Store, { from, revision, restored }: Recove
   // A snapshot file without v2 data has lost its index, so the revision is a floor too.
   const index = Math.max(v2.index + revision - from, revision);
   v2.skipTo(index, Request.create({ method: "PUT", path: recordPath, val }));
+  assert(v2.index >= revision, "a recovery raises the v2 index at least to the revision");
 }
 
 /** Returns the IDs of the clusters and members that restores have replaced with this cluster. */

@@ -5,8 +5,10 @@
  *
  * A start that accepts such a loss leaves a request in `member/revision-bump.json`, until the cluster has applied it.
  */
+
 import { CompactionRequest, etcdError } from "@etcd-ts/proto";
 import * as v from "valibot";
+import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
 import { count, fieldsOf, flag } from "../../lib/json-schema.ts";
 import { type Member, memberPaths, type Service } from "../../member/index.ts";
@@ -78,6 +80,8 @@ function applyBump({ store, v2, watchHub, log }: CoreState, kind: string, payloa
   log.warn("raised the revision, because acknowledged writes may be lost", { from, revision });
   watchHub.flush();
   store.bumpRevision(revision - from, { isMarked: kind === recoveryKind });
+  assert(store.currentRevision === revision, "a bump reaches the revision that its entry names");
+  assert(store.compactRevision === revision, "a raised revision is compacted, so that every watcher reloads");
   watchHub.restored();
   if (kind === recoveryKind) recordRecovery(v2, { from, revision });
 }

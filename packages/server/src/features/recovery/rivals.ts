@@ -3,6 +3,7 @@
  *
  * Invariant: a witness that has shown another cluster is not forgotten just because it cannot be read now.
  */
+import { assert } from "../../lib/assert.ts";
 import { memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -58,7 +59,11 @@ export async function rivalsOfStart(
 
   const remembered = failure && (await rememberedRival(disk, survivor));
   const stoppedBy = witnessId !== undefined && fence !== undefined && { [witnessId]: fence };
-  return { ...remembered, ...stoppedBy, ...rivalsOfRequest({ ...sightings, witness: failure }) };
+  const rivals: Rivals = { ...remembered, ...stoppedBy, ...rivalsOfRequest({ ...sightings, witness: failure }) };
+
+  const isKept = Object.keys(sightings.requested ?? {}).every((id) => id in rivals);
+  assert(isKept, "a start forgets no rival of its request");
+  return rivals;
 }
 
 /** Returns the last fence that the member has read in its current witness, unless that is void. */

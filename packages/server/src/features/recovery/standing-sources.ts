@@ -85,7 +85,8 @@ async function findUnfollowedWrites({ own, primary, timeline, addresses }: Repli
     all.some((other) => isPromotion(other) && ancestryOf(one, all).includes(other.timeline.path));
 
   // The timeline of the promotion may have been pruned.
-  const spent = ownCurrent.filter((one) => wasPromoted(one) || one.checkpoints[0]!.timeMs > source.completeAtMs);
+  const beganLater = ({ checkpoints: [first] }: TimelineOverview) => (first?.timeMs ?? 0) > source.completeAtMs;
+  const spent = ownCurrent.filter((one) => wasPromoted(one) || beganLater(one));
   return [...(await findLaterWrites(source, all)), ...spent].findLast(isUnfollowed);
 }
 

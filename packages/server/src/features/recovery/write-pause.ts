@@ -5,7 +5,9 @@
  * Invariants: a member is paused while its data directory or its cluster has a takeover, unless a member has seen that
  * through. The data directory forgets a takeover only when the cluster has it, or it is over.
  */
+
 import type { doctorpb } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, memberPaths, type Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
 import { changeUnlessDegraded, type FenceAddress, removeTakeovers, signOfLifeMs } from "../witness/index.ts";
@@ -117,6 +119,7 @@ export class WritePause implements Service {
 
   #removeFile(): void {
     const { ports, options } = this.#member;
+    assert(this.#own.length === 0, "a data directory forgets only takeovers that are recorded or over");
     this.#hasFile = false;
 
     removeTakeovers({ disk: ports.disk, memberDir: memberPaths(options).member }).catch((error: Error) =>

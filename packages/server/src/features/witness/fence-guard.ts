@@ -7,6 +7,7 @@
  */
 
 import { decodeWitnessRecord, type Message } from "@etcd-ts/raft";
+import { required } from "../../lib/assert.ts";
 import { catchUp, type Member } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
@@ -80,14 +81,14 @@ export class FenceGuard {
     const fence = member.lifetime.isOver ? undefined : this.#fence();
     if (fence === undefined) return;
 
-    const survivor = survivorName(member, decodeWitnessRecord(fence)!);
+    const survivor = survivorName(member, required(decodeWitnessRecord(fence), "only a decoded fence is remembered"));
     member.events.superseded.emit({
       code: "fenced",
       reason: `a quorum recovery on ${survivor} has fenced the witness, so the recovered cluster may be serving`,
       loses: "the writes that the recovered member lacks, which are set aside in this data directory",
       mayKeepData: true,
       fence: fenceText(fence),
-      witnessId: formatId(this.#monitor()!.setting.id),
+      witnessId: formatId(required(this.#monitor(), "a fence is known only through a monitor").setting.id),
     });
   }
 

@@ -5,6 +5,7 @@
  * Invariants: the fence replaces only the record that was consulted, and only the data directory that wrote a fence
  * takes it for its own.
  */
+
 import {
   decodeWitnessRecord,
   fenceWitness,
@@ -12,6 +13,7 @@ import {
   mayLackCommits,
   type WitnessRecord as State,
 } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Member } from "../../member/index.ts";
 import { DiskError } from "../../ports/index.ts";
@@ -130,7 +132,11 @@ export function nextFence(
   record: State,
   { survivorId, nonce, mayLack }: FenceOwner & { readonly mayLack: boolean },
 ): Uint8Array {
-  return fenceWitness(record, { from: survivorId, mayLack, nonce: fenceCount(record) * nonceLimit + nonce });
+  const payload = fenceWitness(record, { from: survivorId, mayLack, nonce: fenceCount(record) * nonceLimit + nonce });
+
+  const fence = decodeWitnessRecord(payload);
+  assert(fence !== undefined && isFenced(fence), "a fence makes the witness refuse every request");
+  return payload;
 }
 
 /** Returns how many fences a witness has had, including the one in this record. */

@@ -1,6 +1,8 @@
 /** A leader's state for one follower that needs, or has recently needed, entries from before the in-memory log. */
+
 import type { EarlierLog, EarlierRequest, Storage } from "@etcd-ts/raft";
 import { asError } from "../../lib/as-error.ts";
+import { assert } from "../../lib/assert.ts";
 import { type Clock, DiskError, type Logger } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { type FollowerGap, snapshotReason } from "./log-or-snapshot.ts";
@@ -124,6 +126,7 @@ export class LaggingFollower {
 
   async #load(gap: FollowerGap, isProbing: boolean): Promise<void> {
     const { index } = gap;
+    assert(!this.#isLoading, "a follower has one read of the WAL at a time");
     this.#isLoading = true;
     const reason = (await this.#feed.load(index + 1)) ?? (await this.#judgeLoaded(gap, isProbing));
     this.#isLoading = false;

@@ -3,6 +3,7 @@
  * connected follower whose catch-up makes progress, as long as the disk has room for them. If a defragmentation needs
  * the room, everything before the last Raft snapshot can go.
  */
+import { assert } from "../../lib/assert.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
 import type { SpareLog } from "../replication.ts";
@@ -47,7 +48,9 @@ export class WalRetention {
 
   /** Releases the segments before a durable snapshot, except those that are held back. Rejects as `Wal.release`. */
   async release(snapshotIndex: number): Promise<void> {
+    assert(snapshotIndex >= this.#snapshotIndex, "snapshots only move forward");
     this.#snapshotIndex = snapshotIndex;
+
     let index = snapshotIndex;
     for (const follower of this.#parts.followers()) {
       const { neededIndex = snapshotIndex } = follower;
@@ -58,6 +61,7 @@ export class WalRetention {
       else follower.report(obstacle);
     }
 
+    assert(index <= snapshotIndex, "the WAL keeps the entries after the last snapshot");
     this.#postponedIndex = index < snapshotIndex ? snapshotIndex : undefined;
     await this.#parts.wal.release(index);
   }

@@ -3,7 +3,9 @@
  * state record, or a local snapshot, covers it. Until then, a new leader can overwrite the entry, or replace the whole
  * log with a snapshot, which leaves a gap.
  */
+
 import { raftpb, type walpb } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
 import { RecordDecoder } from "./record-decoder.ts";
 import { TermRuns } from "./term-runs.ts";
 
@@ -31,6 +33,7 @@ export class CommittedCollector extends RecordDecoder {
 
   /** Drops the entries before `index`, which must not be below `nextIndex`. */
   skipTo(index: number): void {
+    assert(index >= this.nextIndex, "a scan of the WAL only moves forward");
     this.#entries.splice(0, index - this.nextIndex);
     this.nextIndex = index;
   }
@@ -38,7 +41,7 @@ export class CommittedCollector extends RecordDecoder {
   /** Removes and returns the committed entries. */
   take(): raftpb.Entry[] {
     const entries = this.#entries.splice(0, this.count);
-    this.nextIndex += entries.length;
+    for (const { index } of entries) assert(index === this.nextIndex++, "the collected entries are consecutive");
     return entries;
   }
 

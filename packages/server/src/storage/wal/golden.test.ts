@@ -50,8 +50,8 @@ test("a snapshot is saved to its file, then recorded in the WAL, and then old se
   await fakes.disk.mkdir("member/snap");
   const wal = await createWal(fakes, tuning);
   const files = new SnapshotFiles(fakes, { dir: "member/snap" });
-  const hardState = { term: 1, vote: 1n, commit: 9 };
-  for (let index = 1; index <= 9; index++) await appended(wal, { entries: [large(index)], hardState });
+  for (let index = 1; index <= 9; index++)
+    await appended(wal, { entries: [large(index)], hardState: { term: 1, vote: 1n, commit: index } });
   const act = async () => {
     await files.save({ data: Uint8Array.of(1), metadata: { confState, index: 9, term: 1 } });
     await wal.saveSnapshot({ index: 9, term: 1, confState });

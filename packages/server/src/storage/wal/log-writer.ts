@@ -9,6 +9,7 @@
  * are unknown, and a successful retry proves nothing, because Linux reports the error once and drops the dirty pages.
  * Failing to create a new segment is not fatal: the current one keeps growing, and the cut is retried later.
  */
+
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
@@ -20,6 +21,7 @@ import {
   diskErrorCodes,
   type Logger,
 } from "../../ports/index.ts";
+import { AppendOrder } from "./append-order.ts";
 import { RecentSyncs } from "./recent-syncs.ts";
 import { RecordEncoder } from "./record-encoder.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
@@ -103,6 +105,7 @@ export class LogWriter {
   readonly #supply: SegmentSupply;
   readonly #zeroed: ZeroedSpace;
   readonly #mark: SyncMark;
+  readonly #order = new AppendOrder();
   /** The open segments, oldest first. The last one is being written. */
   protected readonly segments: Segment[];
   /** Whether the WAL is closed to further appends. */
@@ -154,6 +157,9 @@ export class LogWriter {
   append(batch: WalBatch, done: (error?: Error) => void): void {
     assert(!this.isClosed, "append to a closed log");
     const { hardState, entries, mustSync, mustWrite } = batch;
+    this.#order.entries(entries);
+    if (hardState !== undefined) this.#order.hardState(hardState);
+
     // Normalize to one object shape, so that property reads stay monomorphic.
     this.#enqueue({ hardState, entries, snapshot: undefined, mustSync, mustWrite, done });
   }
@@ -168,6 +174,7 @@ export class LogWriter {
   saveSnapshot(snapshot: walpb.Snapshot): Promise<void> {
     assert(!this.isClosed, "append to a closed log");
     assert(snapshot.confState !== undefined || snapshot.index === 0, "a snapshot is recorded with its members");
+    this.#order.snapshot(snapshot.index);
     return this.#synced(snapshot);
   }
 
@@ -271,6 +278,7 @@ export class LogWriter {
 
   /** Writes a group of batches, and then runs its fsync in the thread pool. */
   #writeAndSync(group: Group, done: (error?: Error) => void): void {
+    assert(this.#failure === undefined && !this.#isPaused, "nothing is written after a failure or during a pause");
     const { clock } = this.#deps;
     const { file } = this.#tail;
     const startMs = clock.nowMs();
@@ -307,6 +315,7 @@ export class LogWriter {
       return;
     }
 
+    assert(this.#encoder.length === group.bytes, "no record is encoded while a group is being written");
     this.#offset += group.bytes;
     this.#encoder.clear();
     this.#unsynced = !group.mustSync;
@@ -326,7 +335,10 @@ export class LogWriter {
     if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
 
     const sizeBytes = mustSync ? this.#zeroed.afterSync(this.#offset, bytes) : undefined;
-    if (sizeBytes !== undefined) this.#pauseFor(this.#zeroUpTo(sizeBytes));
+    if (sizeBytes === undefined) return;
+
+    assert(!this.#unsynced, "the tail is zeroed only when its records are synced");
+    this.#pauseFor(this.#zeroUpTo(sizeBytes));
   }
 
   /**

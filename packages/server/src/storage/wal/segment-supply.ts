@@ -3,6 +3,7 @@
  * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
  * overwritten. The caller must rename a file before its temporary name is reused. At most one spare file exists.
  */
+import { required } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { Segment } from "./segment.ts";
@@ -48,9 +49,9 @@ export class SegmentSupply {
    */
   async take(): Promise<SpareSegment> {
     this.prepare();
-    const next = this.#next;
+    const next = required(this.#next, "a segment is being prepared");
     this.#next = undefined;
-    return (await next)!;
+    return await next;
   }
 
   /** Durably renames a prepared file to its segment name. */

@@ -15,7 +15,7 @@ export class TermRuns {
   add({ index, term }: SnapshotPoint): void {
     const starts = this.#starts;
     if (index > this.#lastIndex + 1) starts.length = 0;
-    while (starts.length > 0 && starts.at(-1)!.index >= index) starts.pop();
+    while ((starts.at(-1)?.index ?? -1) >= index) starts.pop();
 
     if (starts.at(-1)?.term !== term) starts.push({ index, term });
     this.#lastIndex = index;

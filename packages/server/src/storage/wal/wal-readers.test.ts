@@ -2,9 +2,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfState } from "@etcd-ts/raft";
+import type { FakeDisk } from "../../ports/testing/index.ts";
 import { readCommittedEntries } from "./committed-entries.ts";
 import { parseSegmentName, segmentsFrom } from "./segment-name.ts";
-import { appended, createWal, entryOf, segmentNames, walDir, walFakes, walMetadata } from "./testing/wal-fixture.ts";
+import {
+  appended,
+  createWal,
+  entryOf,
+  openWal,
+  segmentNames,
+  walDir,
+  walFakes,
+  walMetadata,
+} from "./testing/wal-fixture.ts";
 import { Wal } from "./wal.ts";
 
 const committed = (commit: number, term = 1) => ({ term, vote: 1n, commit });
@@ -191,9 +201,15 @@ test("committed entries are passed on while the log is read, and no segment beyo
   assert.deepEqual([batches.flat(), batches.length > 1], [[1, 2, 3, 4, 5], true]);
 });
 
+/** Returns the WAL as a new process has it, which may append what one process would refuse. */
+async function reopened({ disk, wal }: { disk: FakeDisk; wal: Wal }): Promise<Wal> {
+  await wal.close();
+  return (await openWal({ ...walFakes(), disk })).wal;
+}
+
 test("a gap in the entries, or a leader's snapshot at the first wanted index, ends the reading", async () => {
   const gap = await filled();
-  await appended(gap.wal, { entries: [entryOf(8)], hardState: committed(8) });
+  await appended(await reopened(gap), { entries: [entryOf(8)], hardState: committed(8) });
   assert.equal(await gap.read(5, 9), "5/1");
 
   const replaced = await filled();
@@ -203,7 +219,7 @@ test("a gap in the entries, or a leader's snapshot at the first wanted index, en
 
 test("an inspection refuses a log that lacks committed entries, or the record of any snapshot", async () => {
   const { disk, wal } = await filled();
-  await appended(wal, { hardState: committed(9) });
+  await appended(await reopened({ disk, wal }), { hardState: committed(9) });
   await assert.rejects(Wal.read({ disk }, { dir: walDir }), { expected: "entries up to the committed index 9" });
 
   await disk.remove(`${walDir}/${(await segmentNames(disk))[0]}`);

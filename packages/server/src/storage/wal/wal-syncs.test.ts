@@ -135,7 +135,7 @@ test("the next segment is named after the last entry, or after a later snapshot 
     const wal = await createWal(fakes, { segmentSizeBytes: 512 });
     await appended(wal, { entries: [entryOf(1), entryOf(2)] });
     await wal.saveSnapshot({ index: snapshotIndex, term: 1, confState });
-    for (let commit = 0; commit < 20; commit++) await appended(wal, { hardState: { term: 1, vote: 0n, commit } });
+    for (let term = 1; term <= 20; term++) await appended(wal, { hardState: { term, vote: 0n, commit: 1 } });
 
     assert.equal((await segmentNames(fakes.disk))[1], name);
   }

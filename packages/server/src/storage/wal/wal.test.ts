@@ -118,7 +118,7 @@ test("open() rejects a snapshot that the log does not record, or records with an
 test("open() refuses a log that lacks committed entries, which happens if the disk loses syncs (etcd-io/etcd#14102)", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
-  await appended(wal, { entries: [entryOf(1)], hardState: state(2) });
+  await appended(wal, { hardState: state(2) });
   await wal.close();
   await assert.rejects(openWal(fakes), { name: "WalCorruptionError", expected: /committed index 2/ });
 });

@@ -6,22 +6,16 @@
  * An acknowledged `mustSync` batch is durable. After a failed write or fsync of the current segment every append fails
  * with `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
  */
+
 import type { raftpb, walpb } from "@etcd-ts/proto";
-import { assert } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import { type Clock, type Disk, DiskError, diskErrorCodes, type Logger, type Metrics } from "../../ports/index.ts";
 import { LogCollector, SnapshotCollector, type SnapshotPoint } from "./log-collector.ts";
 import { LogWriter, type LogWriterDeps, type LogWriterState } from "./log-writer.ts";
 import { RecordEncoder } from "./record-encoder.ts";
 import { RecordReader, type SegmentEnd } from "./record-reader.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
-import {
-  formatSegmentName,
-  listSegments,
-  parseSegmentName,
-  type SegmentName,
-  segmentsBytes,
-  segmentsFrom,
-} from "./segment-name.ts";
+import { formatSegmentName, listSegments, type SegmentName, segmentsBytes, segmentsFrom } from "./segment-name.ts";
 import { createSegmentFile, lockSegment } from "./segment-supply.ts";
 import { readSyncMark, removeSyncMark } from "./sync-mark.ts";
 import { throwWithRepair, type WalCorruptionError } from "./wal-errors.ts";
@@ -116,7 +110,7 @@ export class Wal extends LogWriter {
     if (await Wal.exists(disk, dir)) throw new DiskError(diskErrorCodes.exists, { operation: "create", path: dir });
     await disk.mkdir(dir);
     await removeSyncMark(disk, dir);
-    const name = parseSegmentName(formatSegmentName(0, 0))!;
+    const name = { name: formatSegmentName(0, 0), sequence: 0, firstIndex: 0 };
     const path = `${dir}/${name.name}`;
     const fileBytes = zeroingStepOf(options.segmentSizeBytes ?? defaultSegmentSizeBytes);
     const file = await createSegmentFile(disk, `${path}.tmp`, fileBytes);
@@ -151,7 +145,7 @@ export class Wal extends LogWriter {
     const { metadata, hardState } = content;
     try {
       const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
-      const tail = segments.at(-1)!;
+      const tail = tailOf(segments);
       const fileBytes = await makeWritable(deps, { ...options, tail, metadata, end, segmentSizeBytes });
 
       // The previous process may have ended between the rename of the last segment and the fsync of its name.
@@ -194,7 +188,7 @@ export class Wal extends LogWriter {
     const { dir } = options;
     const { segments, end, metadata, hardState, entries } = await readSegments(disk, options, "read");
     try {
-      const loss = await findLoss(await readSyncMark(disk, { dir, metadata }), { dir, tail: segments.at(-1)!, end });
+      const loss = await findLoss(await readSyncMark(disk, { dir, metadata }), { dir, tail: tailOf(segments), end });
       return { metadata, hardState, entries, loss };
     } finally {
       await closeAll(segments);
@@ -248,7 +242,7 @@ export class Wal extends LogWriter {
   async #removable(index: number, segmentsKept: number): Promise<SegmentName[]> {
     // Also count the older segments on disk that this process did not open.
     const listed = await listSegments(this.#deps.disk, this.#dir);
-    const present = listed.filter(({ sequence }) => sequence <= this.segments.at(-1)!.name.sequence);
+    const present = listed.filter(({ sequence }) => sequence <= tailOf(this.segments).name.sequence);
     const firstNeeded = present.findLastIndex(({ firstIndex }) => firstIndex <= index);
     return present.slice(0, Math.max(0, Math.min(firstNeeded, present.length - segmentsKept)));
   }
@@ -258,7 +252,8 @@ export class Wal extends LogWriter {
     const { disk, log } = this.#deps;
     const removable = await this.#removable(index, segmentsKept);
     for (const { name, sequence } of removable) {
-      while (segments[0]!.name.sequence <= sequence) await segments.shift()!.file.close();
+      assert(sequence < tailOf(segments).name.sequence, "the segment that is being written is never removed");
+      await closeAll(segments.splice(0, segments.filter((open) => open.name.sequence <= sequence).length));
       await disk.remove(`${this.#dir}/${name}`);
       log.info("removed a WAL segment", { path: `${this.#dir}/${name}` });
     }
@@ -285,7 +280,8 @@ async function readSegments(disk: Disk, options: OpenOptions, mode: "read" | "wr
     collector.assertComplete(dir);
 
     const { hardState, entries, lastIndex } = collector;
-    return { segments, end, crc: reader.crc, metadata: collector.metadata!, hardState, entries, lastIndex };
+    const metadata = required(collector.metadata, "a complete WAL has metadata");
+    return { segments, end, crc: reader.crc, metadata, hardState, entries, lastIndex };
   } catch (error) {
     await closeAll(segments);
     throw error;
@@ -296,6 +292,10 @@ async function readSegments(disk: Disk, options: OpenOptions, mode: "read" | "wr
 function unbroken(names: readonly SegmentName[]): readonly SegmentName[] {
   const gap = names.findLastIndex((name, i) => i > 0 && name.sequence !== names[i - 1]!.sequence + 1);
   return gap < 0 ? names : names.slice(gap);
+}
+
+function tailOf(segments: readonly Segment[]): Segment {
+  return required(segments.at(-1), "an open WAL has at least one segment");
 }
 
 async function closeAll(segments: readonly Segment[]): Promise<void> {

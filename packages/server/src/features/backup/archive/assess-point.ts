@@ -14,7 +14,7 @@
 import { ArchiveDivergenceError, isArchiveDamage } from "./archive-error.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { CheckpointInfo, SegmentInfo } from "./object-names.ts";
-import { fingerprintAt, fingerprintOf, type Segment } from "./segment.ts";
+import { fingerprintAt, fingerprintOf, firstIndexOf, type Segment } from "./segment.ts";
 import type { ReadPosition, Timeline } from "./timeline.ts";
 
 /** The timeline of a point, and what the caller already knows about it. */
@@ -217,7 +217,7 @@ function* overlapsOf(segments: readonly SegmentInfo[]): Generator<readonly [Segm
 }
 
 function firstDifference(left: Segment | undefined, right: Segment): number | undefined {
-  const { index: firstIndex } = right.entries[0]!;
+  const firstIndex = firstIndexOf(right);
   return left?.entries.find((entry) => {
     const other = right.entries[entry.index - firstIndex];
     return other !== undefined && fingerprintOf(other) !== fingerprintOf(entry);

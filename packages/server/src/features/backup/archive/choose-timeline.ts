@@ -88,7 +88,7 @@ async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefin
 }
 
 function idOf({ timeline }: TimelineOverview): string {
-  return timeline.path.split("/")[1]!;
+  return timeline.path.slice(timeline.path.indexOf("/") + 1);
 }
 
 /**
@@ -98,7 +98,7 @@ function idOf({ timeline }: TimelineOverview): string {
 export function chooseTimeline(all: readonly TimelineOverview[], wanted: string | undefined): TimelineOverview {
   const matching =
     wanted === undefined ? currentTimelines(all) : all.filter((one) => [one.timeline.path, idOf(one)].includes(wanted));
-  if (matching.length === 1) return matching[0]!;
+  if (matching[0] !== undefined && matching.length === 1) return matching[0];
 
   const problem =
     wanted === undefined

@@ -3,6 +3,7 @@
  * the same ones.
  */
 
+import { required } from "../../../lib/assert.ts";
 import { ArchiveError } from "./archive-error.ts";
 import { chooseTimeline, startOf } from "./choose-timeline.ts";
 import type { TimelineOverview } from "./lineage.ts";
@@ -39,16 +40,17 @@ export function timelineOfCluster(all: readonly TimelineOverview[], wanted: Want
     cluster.timeline === undefined ? path.startsWith(`${id}/`) : path === cluster.timeline,
   );
 
-  if (own.length === 0) {
+  const [first] = own;
+  if (first === undefined) {
     const subject = cluster.timeline === undefined ? `cluster ${id}` : `timeline ${cluster.timeline}`;
     throw new UnrelatedArchiveError(`the archive is not a backup of this cluster: it holds nothing of ${subject}`);
   }
 
   if (timeline === undefined) {
-    const line = sharingPoint(own.length === 1 ? own[0]! : chooseTimeline(own, undefined), all, wanted);
+    const line = sharingPoint(own.length === 1 ? first : chooseTimeline(own, undefined), all, wanted);
     const isBefore = (one: ArchivePoint) => (timeMs === undefined ? one.revision <= revision : one.timeMs <= timeMs);
     const holder = line.find(({ checkpoints }) => checkpoints.some(isBefore));
-    return (holder ?? line.at(-1)!).timeline.path;
+    return (holder ?? required(line.at(-1), "a line includes its start")).timeline.path;
   }
 
   const chosen = chooseTimeline(all, timeline);
@@ -90,8 +92,8 @@ function sharingPoint(
   const line = new Set([start]);
   for (const child of line) {
     const ancestor = all.find(({ timeline }) => timeline.path === child.parent?.timeline);
-    if (ancestor === undefined) continue;
-    if (timeMs === undefined ? revision <= child.parent!.revision : precedes(timeMs, child)) line.add(ancestor);
+    if (ancestor === undefined || child.parent === undefined) continue;
+    if (timeMs === undefined ? revision <= child.parent.revision : precedes(timeMs, child)) line.add(ancestor);
   }
   return [...line];
 }

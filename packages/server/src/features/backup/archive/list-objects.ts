@@ -1,4 +1,5 @@
 /** Iterates over the objects in a folder of an object store, however many pages the listing has. */
+import { required } from "../../../lib/assert.ts";
 import type { ObjectInfo, ObjectStore } from "../../../ports/index.ts";
 
 const limit = 1000;
@@ -12,6 +13,6 @@ export async function* listObjects(
     const page = await store.list(folder, { startAfter: after, limit });
     yield* page;
     if (page.length < limit) return;
-    after = page.at(-1)!.name;
+    after = required(page.at(-1), "a full page has objects").name;
   }
 }

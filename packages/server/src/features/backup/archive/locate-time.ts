@@ -71,11 +71,12 @@ async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, ti
   const isOrdered = checkpoints.every((one, at) => one.timeMs <= (checkpoints[at + 1] ?? end).timeMs);
   const before = checkpoints.findLastIndex((checkpoint) => checkpoint.timeMs <= timeMs);
   const near = isOrdered ? checkpoints.slice(Math.max(0, before - 1), before + 3) : checkpoints;
-  if (near.length === 0) return [];
+  const [first, last] = [near[0], near.at(-1)];
+  if (first === undefined || last === undefined) return [];
 
-  const lastIndex = near.at(-1) === checkpoints.at(-1) ? Number.POSITIVE_INFINITY : near.at(-1)!.index;
+  const lastIndex = last === checkpoints.at(-1) ? Number.POSITIVE_INFINITY : last.index;
   const points: ArchivePoint[] = [];
-  for await (const segment of timeline.segments(near[0]!.index + 1)) {
+  for await (const segment of timeline.segments(first.index + 1)) {
     if (segment.firstIndex > lastIndex) break;
     points.push(segment);
   }
@@ -123,11 +124,11 @@ function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeM
 }
 
 function describeEpisode({ first, last, offsetMs }: ClockEpisode, points: readonly ArchivePoint[]): string {
-  const before = points.slice(0, Math.max(1, first)).findLast(({ revision }) => revision > 0)!;
-  const after = points.slice(last).find(({ revision }) => revision > 0)!;
+  const before = points.slice(0, Math.max(1, first)).findLast(({ revision }) => revision > 0)?.revision ?? 1;
+  const after = points.slice(last).find(({ revision }) => revision > 0)?.revision ?? before;
   const error = `${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? "ahead" : "behind"}`;
   return (
-    `a clock was about ${error} between revisions ${before.revision} and ${after.revision}, so the point ` +
+    `a clock was about ${error} between revisions ${before} and ${after}, so the point ` +
     "for this time is an estimate. Check the restored data, and use --to-revision to choose another point"
   );
 }

@@ -20,7 +20,7 @@ export async function* readAhead<Item, Result>(
     // A failure is reported when the consumer awaits the result, and must not count as unhandled before that.
     result.catch(() => {});
     started.push({ item, result });
-    if (started.length > count) yield started.shift()!;
+    if (started.length > count) yield* started.splice(0, 1);
   }
   yield* started;
 }

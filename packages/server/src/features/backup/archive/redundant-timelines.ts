@@ -52,8 +52,8 @@ function isAbandoned({ heartbeat, timeline }: TimelineOverview): boolean {
 async function hasNoWrites(one: TimelineOverview): Promise<boolean> {
   const { timeline, checkpoints, end } = one;
   // A cluster that was restored from a snapshot file has data before it has uploaded any.
-  if (checkpoints.length === 0) return end.index === 0 && isAbandoned(one);
-  if (checkpoints[0]!.index > 0 || end.revision > 1 || end.index > entriesMax) return false;
+  if (checkpoints[0] === undefined) return end.index === 0 && isAbandoned(one);
+  if (checkpoints[0].index > 0 || end.revision > 1 || end.index > entriesMax) return false;
 
   let index = 0;
   for await (const { entries, segment } of timeline.entriesAfter({ index })) {

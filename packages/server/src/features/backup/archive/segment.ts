@@ -3,8 +3,10 @@
  *
  *   | 4 bytes header length | JSON header | for each entry: 1 byte type, 8 bytes term, 4 bytes length, data |
  */
+
 import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
+import { assert, required } from "../../../lib/assert.ts";
 import { readLogRequest } from "../../../state/apply/index.ts";
 import { ArchiveError } from "./archive-error.ts";
 import { decodeHeader, encodeHeader } from "./json-header.ts";
@@ -59,9 +61,15 @@ export function fingerprintOf({ term, type, data }: Entry): string {
   }
 }
 
+/** Returns the index of a segment's first entry. */
+export function firstIndexOf({ entries }: Segment): number {
+  return required(entries[0], "a segment has entries").index;
+}
+
 /** Returns the fingerprint of the entry at `index`, if the segment holds that entry or links to it. */
-export function fingerprintAt({ previous, entries }: Segment, index: number): string | undefined {
-  const at = index - entries[0]!.index;
+export function fingerprintAt(segment: Segment, index: number): string | undefined {
+  const { previous, entries } = segment;
+  const at = index - firstIndexOf(segment);
   if (at === -1) return previous?.fingerprint || undefined;
 
   const entry = entries[at];
@@ -69,9 +77,12 @@ export function fingerprintAt({ previous, entries }: Segment, index: number): st
 }
 
 /** Encodes a segment into a new array. */
-export function encodeSegment({ previous, entries, stamps }: Segment): Uint8Array {
+export function encodeSegment(segment: Segment): Uint8Array {
+  const { previous, entries, stamps } = segment;
+  assert(stamps.at(-1)?.index === entries.at(-1)?.index, "a segment's last stamp is that of its last entry");
+
   const header = encodeHeader({
-    firstIndex: entries[0]!.index,
+    firstIndex: firstIndexOf(segment),
     previous,
     stamps: stamps.map(({ index, timeMs, revision, isLate }) => [index, timeMs, revision, isLate ? 1 : 0]),
   } satisfies SegmentHeader);

@@ -20,7 +20,15 @@ import {
   segmentsFrom,
 } from "./object-names.ts";
 import { readAhead } from "./read-ahead.ts";
-import { decodeSegment, encodeSegment, fingerprintAt, fingerprintOf, type Segment, type Stamp } from "./segment.ts";
+import {
+  decodeSegment,
+  encodeSegment,
+  fingerprintAt,
+  fingerprintOf,
+  firstIndexOf,
+  type Segment,
+  type Stamp,
+} from "./segment.ts";
 
 /** The entries of one segment that follow those already read, and their stamps. */
 export interface EntryRun {
@@ -122,7 +130,7 @@ export class Timeline {
   /** Uploads a segment. `revision` is the newest revision that its entries are known to reach. */
   async append(segment: Segment, revision: number): Promise<SegmentInfo> {
     const { index, timeMs } = required(segment.stamps.at(-1), "a segment has a stamp");
-    const covered = { index, firstIndex: segment.entries[0]!.index, revision, timeMs };
+    const covered = { index, firstIndex: firstIndexOf(segment), revision, timeMs };
     const name = segmentName(this.path, covered);
     await this.store.put(name, encodeSegment(segment));
     return { name, ...covered };

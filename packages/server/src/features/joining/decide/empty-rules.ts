@@ -11,11 +11,12 @@
  */
 
 import { assert } from "../../../lib/assert.ts";
-import { compareText, computeClusterId, formatId, parseId } from "../../../state/membership/index.ts";
+import { compareText, computeClusterId, formatId } from "../../../state/membership/index.ts";
 import type { BackupState } from "../../recovery/index.ts";
 import type { Caller } from "../peers/callers.ts";
 import {
   hasSameItems,
+  numericId,
   type Participant,
   type PeerStatus,
   type Placement,
@@ -56,6 +57,9 @@ export interface StartView {
   /** The backup that a new cluster is to start from, if any. It is `unread` until a rule has returned `readBackup`. */
   readonly backup?: BackupState | { readonly kind: "unread" } | undefined;
 }
+
+/** The status of a peer that has no data, and has named itself. */
+type EmptyPeer = PeerStatus & { readonly self: Participant };
 
 const wait = (reason: string): StartDecision => ({ kind: "wait", reason });
 
@@ -102,25 +106,25 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
   const deciding = decidingMembersIn(view);
   const { peers, members, names } = deciding;
   const [lowest] = members.map(({ name }) => name).sort(compareText);
-  const first = peers.find((peer) => peer.self!.name === lowest);
-  if (!members.includes(self)) return awaitFirst(first!, []);
+  const first = peers.find((peer) => peer.self.name === lowest);
+  if (!members.includes(self)) return first === undefined ? wait(peerWaits.onlyJoins) : awaitFirst(first, []);
 
   // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap
   // with it. Callers that have since lost their own data are ignored.
   if (callers === undefined) return wait(peerWaits.listening);
-  const emptyUrls = peerUrlsOf([...members, ...deciding.followers.map((peer) => peer.self!)]);
+  const emptyUrls = peerUrlsOf([...members, ...deciding.followers.map((peer) => peer.self)]);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));
   if (caller !== undefined) return { kind: "called", caller };
 
   if (names.length > 1) return wait(peerWaits.otherToken(names));
 
   const unwilling = peers.find((peer) => !hasSource(peer) && (peer === first || peer.bootstrapExpect === 0));
-  if (view.backup !== undefined && unwilling !== undefined) return wait(peerWaits.otherSource(unwilling.self!.name));
+  if (view.backup !== undefined && unwilling !== undefined) return wait(peerWaits.otherSource(unwilling.self.name));
 
   // A follower that waits for others may help them to restore too. No peer may count on this member meanwhile.
   const emptyIds = members.map(({ id }) => id);
   const stray = deciding.followers.find(({ follows }) => follows !== undefined && !isPartOf(follows, emptyIds));
-  if (stray !== undefined) return wait(peerWaits.otherMembers(stray.self!.name));
+  if (stray !== undefined) return wait(peerWaits.otherMembers(stray.self.name));
 
   const reason = disagreement(view, deciding);
   if (reason !== undefined) return { kind: "wait", reason, emptyIds };
@@ -146,8 +150,8 @@ function obstacleIn({ self, responses, backup, settings }: StartView): string | 
 }
 
 /** Waits for the member with the lowest name, and passes on what that one waits for. */
-function awaitFirst({ self, waiting, progress }: PeerStatus, emptyIds: readonly string[]): StartDecision {
-  const { name } = self!;
+function awaitFirst({ self, waiting, progress }: EmptyPeer, emptyIds: readonly string[]): StartDecision {
+  const { name } = self;
   if (waiting?.code === "backup") return { kind: "awaitBackup", reason: waiting.reason, emptyIds };
   if (progress) return { kind: "awaitRestore", reason: `waiting for ${name}: ${progress}`, emptyIds };
   return { kind: "wait", reason: peerWaits.notFirst(name), emptyIds };
@@ -160,7 +164,7 @@ export function checkBackup(view: StartView): StartDecision | undefined {
 
   const { members } = decidingMembersIn(view);
   if (backup.kind === "unread") {
-    const all = new Map([view.self, ...peersIn(view).map(({ self }) => self!)].map((one) => [one.id, one.peerUrls]));
+    const all = new Map([view.self, ...peersIn(view).map(({ self }) => self)].map((one) => [one.id, one.peerUrls]));
     return { kind: "readBackup", peerUrls: [...all.values()] };
   }
   if (!("detail" in backup)) return { kind: "restore" };
@@ -180,18 +184,18 @@ export function checkEmptiness(view: StartView): StartDecision | undefined {
   if (view.backup !== undefined) {
     const seeing = peersIn(view).find(({ backup }) => backup?.kind === "used");
     if (seeing !== undefined) {
-      const reason = backupWaits.differs(seeing.self!.name, { ...settings, ...self });
+      const reason = backupWaits.differs(seeing.self.name, { ...settings, ...self });
       return { kind: "awaitBackup", reason, emptyIds };
     }
 
     const doubting = peersIn(view).find(({ backup }) => backup !== undefined && backup.kind !== "empty");
     if (doubting !== undefined) {
-      const { name } = doubting.self!;
-      const error = doubting.backup!.error;
+      const { name } = doubting.self;
+      const error = doubting.backup?.error;
       if (error === undefined) return { kind: "wait", reason: peerWaits.reading(name), emptyIds };
       return {
         kind: "awaitBackup",
-        reason: backupWaits.unreachable(error, { ...settings, ...doubting.self! }),
+        reason: backupWaits.unreachable(error, { ...settings, ...doubting.self }),
         emptyIds,
       };
     }
@@ -203,16 +207,13 @@ export function checkEmptiness(view: StartView): StartDecision | undefined {
 
 /** Bootstraps a cluster of the members that have agreed. */
 export function bootstrap(view: StartView): StartDecision {
-  const { peers, members, names } = decidingMembersIn(view);
+  const { members, names } = decidingMembersIn(view);
   assert(view.bootstrapExpect > 0, "a member that only joins bootstraps no cluster");
   assert(members.length >= view.bootstrapExpect, "a cluster is bootstrapped with all expected members");
-  assert(
-    peers.every(({ state }) => state === "empty"),
-    "no listed peer has data at a bootstrap",
-  );
+  assert(members.includes(view.self), "a member bootstraps only a cluster that it belongs to");
 
   const [clusterName] = names;
-  const clusterId = formatId(computeClusterId(members.map(({ id }) => parseId(id)!)));
+  const clusterId = formatId(computeClusterId(members.map(({ id }) => numericId(id))));
   const placement = { clusterId, ...(clusterName && { clusterName }), members, isBootstrap: true };
   return { kind: "bootstrap", placement, reason: `all ${members.length} listed members are empty` };
 }
@@ -228,9 +229,9 @@ export function initialIdsIn(responses: readonly StatusResponse[]): string[] {
 interface DecidingMembers {
   readonly members: readonly Participant[];
   /** The statuses of `members`, except this member's. */
-  readonly peers: readonly PeerStatus[];
+  readonly peers: readonly EmptyPeer[];
   /** The other listed peers, which join afterwards. */
-  readonly followers: readonly PeerStatus[];
+  readonly followers: readonly EmptyPeer[];
   /** The cluster names of this member and `peers`. */
   readonly names: readonly string[];
 }
@@ -243,14 +244,19 @@ function decidingMembersIn(view: StartView): DecidingMembers {
   const peers = peersIn(view).filter((peer) => !isFollower(peer));
 
   const own = hasInitial && bootstrapExpect === 0 ? [] : [self];
-  const byId = new Map([...own, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
+  const byId = new Map([...own, ...peers.map((status) => status.self)].map((one) => [one.id, one]));
   const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
   const names = new Set([clusterName, ...peers.map((peer) => peer.clusterName)].filter((name) => name !== ""));
   return { members, peers, followers: peersIn(view).filter(isFollower), names: [...names] };
 }
 
-function peersIn({ self, responses }: StartView): PeerStatus[] {
-  return responses.map(({ status }) => status!).filter((peer) => peer.self!.id !== self.id);
+function peersIn({ self, responses }: StartView): EmptyPeer[] {
+  return responses.map(emptyPeerOf).filter((peer) => peer.self.id !== self.id);
+}
+
+function emptyPeerOf({ status }: StatusResponse): EmptyPeer {
+  assert(status?.state === "empty" && status.self !== undefined, "no rule goes on past a peer that may have data");
+  return { ...status, self: status.self };
 }
 
 /** Returns whether a peer's cluster is to start from a backup. */
@@ -265,7 +271,7 @@ function hasSource({ restores, follows }: PeerStatus): boolean {
  */
 function mayBeFewer({ backup, settings, bootstrapExpect, responses }: StartView): boolean {
   if (backup === undefined || settings.isPod || (responses.length === 0 && bootstrapExpect > 1)) return false;
-  return responses.every(({ url, status }) => status!.self!.peerUrls.includes(url));
+  return responses.every((response) => emptyPeerOf(response).self.peerUrls.includes(response.url));
 }
 
 /** Returns why this many members cannot bootstrap a cluster without data, or undefined if they can. */
@@ -280,17 +286,17 @@ function disagreement(view: StartView, { members, peers }: DecidingMembers): str
   const tooFew = shortage(bootstrapExpect, members.length);
   if (tooFew !== undefined && !mayBeFewer(view)) return tooFew;
   const older = tooFew && peers.find(({ restores, follows }) => restores && follows === undefined);
-  if (older) return peerWaits.olderRelease(older.self!.name);
+  if (older) return peerWaits.olderRelease(older.self.name);
 
   const name = repeated(members.map((member) => member.name));
   if (name !== undefined) return peerWaits.sameName(name);
   const url = repeated(peerUrlsOf(members));
   if (url !== undefined) return peerWaits.sameUrl(url);
   const other = peers.find((peer) => peer.bootstrapExpect !== bootstrapExpect);
-  if (other !== undefined) return peerWaits.otherCount(bootstrapExpect, other.bootstrapExpect, other.self!.name);
+  if (other !== undefined) return peerWaits.otherCount(bootstrapExpect, other.bootstrapExpect, other.self.name);
   const ids = members.map(({ id }) => id);
   const behind = peers.find(({ emptyIds }) => !hasSameItems(emptyIds, ids));
-  return behind && peerWaits.otherMembers(behind.self!.name);
+  return behind && peerWaits.otherMembers(behind.self.name);
 }
 
 function isPartOf(part: readonly string[], all: readonly string[]): boolean {

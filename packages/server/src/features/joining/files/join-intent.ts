@@ -5,13 +5,14 @@
  * Invariant: an ID is used with at most one WAL, because a member that lost its WAL has forgotten its votes and
  * acknowledged entries.
  */
+
 import * as v from "valibot";
 import { assert } from "../../../lib/assert.ts";
 import { fieldsOf, maybe, validated } from "../../../lib/json-schema.ts";
 import { type MemberOptions, memberPaths, type StartPlan } from "../../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../../ports/index.ts";
-import { parseId, parseInitialCluster } from "../../../state/membership/index.ts";
-import { memberOf, participantSchema, placementSchema } from "../peers/protocol.ts";
+import { parseInitialCluster } from "../../../state/membership/index.ts";
+import { memberOf, numericId, participantSchema, placementSchema } from "../peers/protocol.ts";
 
 /** The values of `--join` and `--bootstrap-expect`. */
 export interface JoinConfig {
@@ -58,7 +59,7 @@ export function planOf({ self, placement }: JoinIntent): StartPlan {
 
   const { clusterId, isBootstrap } = placement;
   const members = placement.members.map(memberOf);
-  const identity = { memberId: parseId(self.id)!, clusterId: parseId(clusterId)! };
+  const identity = { memberId: numericId(self.id), clusterId: numericId(clusterId) };
   return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
 }
 

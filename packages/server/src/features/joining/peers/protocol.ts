@@ -4,6 +4,7 @@
  */
 
 import * as v from "valibot";
+import { required } from "../../../lib/assert.ts";
 import { flag, listOf, maybe, parsedBy, text } from "../../../lib/json-schema.ts";
 import type { PeerResponse } from "../../../ports/index.ts";
 import { formatId, parseId, parseUrls, type ReadonlyMember, removalCauses } from "../../../state/membership/index.ts";
@@ -171,6 +172,11 @@ export function decodeId(value = ""): string | undefined {
   return id === undefined || id === 0n ? undefined : formatId(id);
 }
 
+/** Returns the number for an ID that `decodeId` or `formatId` has produced. */
+export function numericId(id: string): bigint {
+  return required(parseId(id), "an ID is validated where it is read");
+}
+
 /** Validates a non-empty list of URLs. Returns undefined if it is malformed. */
 export function decodeUrls(texts: readonly string[] = []): readonly string[] | undefined {
   const urls = texts.length <= urlsMax ? parseUrls(texts) : undefined;
@@ -194,7 +200,7 @@ export function participantOf({ id, name, peerUrls }: ReadonlyMember): Participa
 
 /** Converts a `Participant` to the member list entry of a voter that has no client URLs yet. */
 export function memberOf({ id, name, peerUrls }: Participant): ReadonlyMember {
-  return { id: parseId(id)!, name, peerUrls, clientUrls: [], isLearner: false };
+  return { id: numericId(id), name, peerUrls, clientUrls: [], isLearner: false };
 }
 
 /** Returns whether two lists have the same items, in any order. */

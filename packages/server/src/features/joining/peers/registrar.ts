@@ -7,7 +7,7 @@
  */
 
 import * as v from "valibot";
-import { assert } from "../../../lib/assert.ts";
+import { assert, required } from "../../../lib/assert.ts";
 import { fieldsOf, maybe, text } from "../../../lib/json-schema.ts";
 import { confirmLeadership, type Member, recordAction } from "../../../member/index.ts";
 import type { PeerClient, PeerResponse } from "../../../ports/index.ts";
@@ -108,7 +108,9 @@ export class Registrar {
     const wrong = responses.find(({ status }) => status !== undefined && status.self?.id !== id);
     if (wrong !== undefined) return `from the leader, ${wrong.url} leads to another member: ${advice}`;
     if (responses.some(({ status }) => status !== undefined)) return undefined;
-    return `the leader cannot reach ${responses[0]!.url} (${responses[0]!.error}): ${advice}`;
+
+    const { url, error } = required(responses[0], "a participant has a peer URL");
+    return `the leader cannot reach ${url} (${error}): ${advice}`;
   }
 
   /**

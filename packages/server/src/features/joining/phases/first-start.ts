@@ -3,7 +3,7 @@
  * cluster.
  */
 
-import { assert } from "../../../lib/assert.ts";
+import { assert, required } from "../../../lib/assert.ts";
 import { fieldsOf, validated } from "../../../lib/json-schema.ts";
 import { waitMs } from "../../../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
@@ -118,6 +118,10 @@ export class FirstStart {
     }
   }
 
+  get #shownStatus(): PeerStatus {
+    return required(this.status, "a member shows its status to peers for as long as it decides");
+  }
+
   async #chooseId(): Promise<Participant> {
     const { disk, random } = this.#ports;
     const { name, advertisePeerUrls: peerUrls } = this.#options;
@@ -141,7 +145,7 @@ export class FirstStart {
       clusterName: clusterNameOf(this.#options),
       bootstrapExpect,
       settings: this.#settings,
-      hasOldData: this.status!.state === "removed",
+      hasOldData: this.#shownStatus.state === "removed",
       responses,
       backup: this.#restore?.takeState(),
     });
@@ -153,7 +157,7 @@ export class FirstStart {
 
     const follows = initialIdsIn(responses);
     const restores = this.#join.bootstrapExpect > 0 || follows.length > 0;
-    this.status = { ...this.status!, restores, follows, backup: this.#restore.finding };
+    this.status = { ...this.#shownStatus, restores, follows, backup: this.#restore.finding };
   }
 
   /**
@@ -169,7 +173,7 @@ export class FirstStart {
     const { log } = this.#ports;
     const decision = await this.#decide(self);
     if (decision.kind !== "readBackup" && decision.kind !== "restore")
-      this.status = { ...this.status!, emptyIds: ("emptyIds" in decision && decision.emptyIds) || [] };
+      this.status = { ...this.#shownStatus, emptyIds: ("emptyIds" in decision && decision.emptyIds) || [] };
 
     switch (decision.kind) {
       case "readBackup":

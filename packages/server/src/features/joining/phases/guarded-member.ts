@@ -11,7 +11,7 @@ import {
   type RaftStart,
 } from "../../../member/index.ts";
 import type { PeerGuard, PeerIdentity, PeerNetwork } from "../../../ports/index.ts";
-import { formatId, formatLineage, parseId } from "../../../state/membership/index.ts";
+import { formatId, formatLineage } from "../../../state/membership/index.ts";
 import { replacedIdsOf } from "../../recovery/index.ts";
 import type { DataCopy } from "../copies/data-copy.ts";
 import { copyOfMember } from "../copies/describe-copy.ts";
@@ -25,7 +25,7 @@ import { watchMembership } from "../guards/membership-watch.ts";
 import { WaitingVoters } from "../guards/waiting-voters.ts";
 import { clusterNameOf } from "../peers/cluster-name.ts";
 import type { PeerAuth } from "../peers/peer-auth.ts";
-import { type PeerStatus, type Requester, statusOf } from "../peers/protocol.ts";
+import { numericId, type PeerStatus, type Requester, statusOf } from "../peers/protocol.ts";
 import { Registrar } from "../peers/registrar.ts";
 import type { Inspection } from "./inspect-directory.ts";
 
@@ -139,7 +139,7 @@ export class GuardedMember {
     const needsJoinToken = wantsCopy && (await auth.refusal(member, "")) !== undefined;
     const isLeader = await confirmLeadership(member);
 
-    const id = parseId(sender.id ?? "0")!;
+    const id = numericId(sender.id ?? "0");
     const requester = membership.member(id);
     // A member gets a WAL only after it was added. So if the leader does not know a requester that has one, a quorum
     // recovery has discarded the entry that added it.

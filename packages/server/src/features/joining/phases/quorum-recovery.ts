@@ -220,5 +220,5 @@ function backupUrlOf({ backup }: ForcedStartPorts): string | undefined {
 
 /** Returns a store's URL without its options and trailing slashes. */
 function folderOf(url: string): string {
-  return url.split("?")[0]!.replace(/\/+$/, "");
+  return url.replace(/\?.*/s, "").replace(/\/+$/, "");
 }

@@ -9,8 +9,9 @@
  * After a restart between "scheduled" and "finished", the index is rebuilt and the compaction runs again. The hash
  * covers all records since the last compaction, so a repeated one computes none: some of them may be gone.
  */
+
 import { etcdError } from "@etcd-ts/proto";
-import { assert } from "../../../lib/assert.ts";
+import { assert, required } from "../../../lib/assert.ts";
 import type { Backend, Clock, Logger, Timer } from "../../../ports/index.ts";
 import type { KeyIndex } from "../key-index/key-index.ts";
 import type { StoreMetrics } from "../metrics.ts";
@@ -133,6 +134,10 @@ export class Compactor {
     return this.#jobs.length + this.#committingCount > 0;
   }
 
+  get #job(): Job {
+    return required(this.#jobs[0], "a compaction's timers run only while it is queued");
+  }
+
   /** Resumes a compaction that a restart interrupted. */
   resume(): void {
     const { meta, log } = this.#parts;
@@ -146,6 +151,7 @@ export class Compactor {
    * Runs the scheduled compaction, if it is unfinished, without computing a hash. No other compaction may be running.
    */
   runScheduled(): Promise<void> {
+    assert(this.#jobs.length === 0, "a scheduled compaction runs alone");
     const { scheduledCompaction, finishedCompaction } = this.#parts.meta;
     return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
   }
@@ -185,6 +191,7 @@ export class Compactor {
   }
 
   #enqueue(revision: number, previous: number | undefined): Promise<void> {
+    assert(revision === this.#compactRevision, "reads below a compaction are refused before it begins");
     const done = new Promise<void>((resolve, reject) => {
       const startedMs = this.#parts.clock.nowMs();
       this.#jobs.push({
@@ -200,7 +207,7 @@ export class Compactor {
     });
     // The promise need not be awaited, because the backend reports a failed commit to all its users.
     this.#ended = done.catch(() => {});
-    if (this.#jobs.length === 1) this.#begin(this.#jobs[0]!);
+    if (this.#jobs.length === 1) this.#begin(this.#job);
     return done;
   }
 
@@ -215,11 +222,11 @@ export class Compactor {
    * deletions wait for it.
    */
   #hash(): void {
-    const { done, value } = this.#hashing!.next();
+    const { done, value } = required(this.#hashing, "a hash continues only once it has begun").next();
     if (done !== true) return this.#continueWith(() => this.#hash());
 
     this.#hashing = undefined;
-    this.#jobs[0]!.hash = value;
+    this.#job.hash = value;
     this.#beginBatch();
   }
 
@@ -230,7 +237,7 @@ export class Compactor {
   #continueWith(slice: () => void): void {
     const { clock } = this.#parts;
     const yieldedMs = clock.nowMs();
-    const isHurried = this.#jobs[0]!.revision <= this.#hurriedRevision;
+    const isHurried = this.#job.revision <= this.#hurriedRevision;
     if (isHurried && yieldedMs < this.#turn.endMs && this.#turn.slicesLeft-- > 0) return slice();
 
     this.#timer = clock.setTimer(0, () => {
@@ -249,7 +256,7 @@ export class Compactor {
 
   /** Starts the next batch after the configured pause, unless the compaction is hurried. */
   #pause(): void {
-    this.#isPausing = this.#jobs[0]!.revision > this.#hurriedRevision;
+    this.#isPausing = this.#job.revision > this.#hurriedRevision;
     this.#beginBatch(this.#isPausing ? this.#throttle.pauseMs : 0);
     if (!this.#isPausing) this.#batchLeft = Number.POSITIVE_INFINITY;
   }
@@ -257,7 +264,7 @@ export class Compactor {
   #slice(): void {
     this.#isPausing = false;
     const { backend, clock, pins } = this.#parts;
-    const job = this.#jobs[0]!;
+    const job = this.#job;
     if (pins.anyBelow(job.revision)) {
       pins.reportWait(job.revision, clock.nowMs() - job.startedMs);
       return this.#beginBatch();
@@ -274,13 +281,17 @@ export class Compactor {
     job.from = index.compact(from, {
       revision: job.revision,
       workMax: sliceWork,
-      drop: (main, sub, tombstone) => job.dropped.add(main, sub, tombstone),
+      drop: (main, sub, tombstone) => {
+        assert(main <= job.revision, "a compaction keeps every change after its revision");
+        job.dropped.add(main, sub, tombstone);
+      },
     });
     metrics.indexCompactionPauseMs.observe(clock.nowMs() - startMs);
     this.#continueWith(() => this.#slice());
   }
 
   #deleteRecords(job: Job): void {
+    assert(this.#hashing === undefined, "records are deleted only after they are hashed");
     const { backend, clock, metrics } = this.#parts;
     const startMs = clock.nowMs();
     const count = Math.min(sliceWork, this.#batchLeft);
@@ -302,7 +313,9 @@ export class Compactor {
 
   #finish(job: Job): void {
     const { backend, clock, log, meta, metrics, hashes } = this.#parts;
+    assert(job.from === undefined && job.dropped.isDeleted, "a compaction is recorded as finished only when it is");
     meta.finishedCompaction = job.revision;
+
     const tookMs = clock.nowMs() - job.startedMs;
     metrics.compactionKeys.inc(job.dropped.count);
     metrics.compactionTotalMs.observe(tookMs);
@@ -320,6 +333,6 @@ export class Compactor {
     committed.then(job.resolve, job.reject);
     committed.then(() => this.#committingCount--, job.reject);
     this.#jobs.shift();
-    if (this.#jobs.length > 0) this.#begin(this.#jobs[0]!);
+    if (this.#jobs.length > 0) this.#begin(this.#job);
   }
 }

@@ -4,7 +4,7 @@
  * every record in it. Each collected change takes eight bytes.
  */
 
-import { assert } from "../../../lib/assert.ts";
+import { assert, required } from "../../../lib/assert.ts";
 import { type Backend, buckets } from "../../../ports/index.ts";
 import { encodeRevisionKey, type RevisionKey } from "../records/revision-key.ts";
 
@@ -19,7 +19,13 @@ const markScale = 2 ** 33;
 export class DroppedRevisions {
   readonly #groups = new Map<number, number[]>();
   #undeleted: Generator<RevisionKey, undefined> | undefined;
+  #deletedCount = 0;
   count = 0;
+
+  /** Whether the deletion of every record has been staged. */
+  get isDeleted(): boolean {
+    return this.#deletedCount === this.count;
+  }
 
   add(main: number, sub: number, tombstone: boolean): void {
     assert(this.#undeleted === undefined, "a revision was dropped after the deletion of records had begun");
@@ -41,6 +47,7 @@ export class DroppedRevisions {
       const { value: change } = this.#undeleted.next();
       if (change === undefined) return true;
       backend.delete(buckets.key, encodeRevisionKey(change));
+      this.#deletedCount++;
     }
     return false;
   }
@@ -48,7 +55,7 @@ export class DroppedRevisions {
   /** Yields the dropped revisions, oldest first, and frees each group's memory as it is reached. */
   *#drain(): Generator<RevisionKey, undefined> {
     for (const group of Float64Array.from(this.#groups.keys()).sort()) {
-      const changes = new Float64Array(this.#groups.get(group)!).sort();
+      const changes = new Float64Array(required(this.#groups.get(group), "each group is drained once")).sort();
       this.#groups.delete(group);
       for (const change of changes) {
         const main = Math.floor(change / markScale);

@@ -2,6 +2,7 @@
  * Tracks the revisions that incremental reads are using. A compaction waits until no read is pinned below its revision.
  * No new read can be pinned there, because reads of compacted revisions are rejected.
  */
+import { required } from "../../../lib/assert.ts";
 
 /** Counts open reads by revision. */
 export class Pins {
@@ -37,7 +38,7 @@ export class Pins {
 
     return () => {
       if (onWait !== undefined) this.#listeners.delete(onWait);
-      const count = this.#counts.get(revision)! - 1;
+      const count = required(this.#counts.get(revision), "a read is unpinned only once") - 1;
       if (count === 0) this.#counts.delete(revision);
       else this.#counts.set(revision, count);
     };
