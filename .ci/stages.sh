@@ -48,7 +48,7 @@ on_lts() { PATH="${ETCD_TS_NODE_LTS%/*}:$PATH" "$@"; }
 with_threads() { ETCD_IO_THREADS=2 on_lts "$@"; }
 
 # The probe names what the machine lacks, where the suite would only time out.
-kubelet_sample() { bash test/src/kubelet/probe.sh && downloading_suite kubelet --sample; }
+kubelet_sample() { bash test/src/deployment/kubelet/probe.sh && downloading_suite kubelet --sample; }
 
 stage_test() {
   step npm test --silent
@@ -90,7 +90,7 @@ stage_integration() {
 # The other stages use the machine's Node. This one runs the tests that depend most on the runtime on the active LTS.
 stage_node_lts() {
   step on_lts tests wire/src/adapters/ process/tls. process/client-tls. process/start-stop. lmdb/lmdb-backend. \
-    test/src/cluster/cluster. process/daemon. process/certificate-table. process/proxy-tls.
+    test/src/features/cluster/cluster. process/daemon. process/certificate-table. process/proxy-tls.
   # A selection of only unit tests runs from the sources.
   step on_lts tests --kind unit member/raft/ client/src/rpc/
   step with_threads tests adapters/threads/ process/io-threads. process/websocket. process/client-tls. process/start-stop.

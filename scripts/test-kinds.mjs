@@ -21,7 +21,7 @@ const simulationPaths = [
 
 /** Matches the folders that hold only unit tests, although they are outside `packages/` or import an adapter. */
 const unitPath =
-  /^(test\/dist\/(tidy|sim\/checks\/v3)|packages\/server\/dist\/(api|config|features\/journal|adapters\/memory))\//;
+  /^(test\/dist\/(repository\/tidy|sim\/checks\/v3)|packages\/server\/dist\/(api|config|features\/journal|adapters\/memory))\//;
 
 /**
  * Matches the imports that give access to processes or the network: some Node modules, and all but the in-memory

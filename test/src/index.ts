@@ -1,5 +1,6 @@
-export { useTestCredentials } from "./backup/index.ts";
-export { type Arena, openArena } from "./chaos/index.ts";
+export { ApiServer } from "./compatibility/kubernetes/index.ts";
+export { useTestCredentials } from "./features/backup/index.ts";
+export { openMinio } from "./features/witness/index.ts";
 export {
   Bystander,
   type BystanderReport,
@@ -42,7 +43,6 @@ export {
   type WriteCounts,
   writeThrough,
 } from "./harness/index.ts";
-export { ApiServer } from "./kubernetes/index.ts";
-export { makeCa, makeCert } from "./process/index.ts";
-export { memberBehind, startProxy } from "./proxy/index.ts";
-export { openMinio } from "./witness/index.ts";
+export { makeCa, makeCert } from "./programs/process/index.ts";
+export { memberBehind, startProxy } from "./programs/proxy/index.ts";
+export { type Arena, openArena } from "./resilience/chaos/index.ts";

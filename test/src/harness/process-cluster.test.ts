@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { test } from "node:test";
-import { freshDirectory } from "../process/index.ts";
+import { freshDirectory } from "../programs/process/index.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { runProgram } from "./program.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/provision` starts the generated
+ * Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/deployment/provision` starts the generated
  * clusters.
  */
 import assert from "node:assert/strict";

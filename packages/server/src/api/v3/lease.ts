@@ -1,7 +1,7 @@
 /**
  * The Lease service. Grants and revocations go through the Raft log. Keep-alives and TTL queries are served by the
  * leader; lists are served locally after a linearizable read. For etcd's observed behaviour, see the `lease-*`
- * recordings in `test/src/conformance`.
+ * recordings in `test/src/compatibility/conformance`.
  */
 import {
   EMPTY_BYTES,

@@ -1,6 +1,6 @@
 /**
  * Tests the diagnosis of situations that are hard to produce with real processes. See also
- * `test/src/cluster/doctor.test.ts`.
+ * `test/src/features/cluster/doctor.test.ts`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

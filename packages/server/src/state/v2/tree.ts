@@ -2,7 +2,7 @@
  * The v2 tree: its nodes, an index that every change increments, and the operations that change it. It is
  * deterministic: an operation depends only on the tree and its arguments, which include the time. The tree neither
  * notifies watchers nor writes to the backend. It returns what changed, and `V2Store` does the rest. Source: etcd's v2
- * API document, and the recorded responses in `test/src/conformance`.
+ * API document, and the recorded responses in `test/src/compatibility/conformance`.
  *
  * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index
  * after it; a node is in `#expiring` exactly when it has an expiration; a new node takes the ID of the node that it
