@@ -55,42 +55,42 @@ function mutantTests() {
 export const programs = {
   bench: {
     // [--quick] [--json FILE] [--only LOAD…] [--rounds N] [--seconds N] [--keys N] [--exec BINARY]
-    compare: compiled("bench/dist/main.js"),
-    backup: compiled("bench/dist/backup-cost.js", ({ main }, args) => main(args, join(root, "bin"))),
+    compare: compiled("bench/dist/speed/main.js"),
+    backup: compiled("bench/dist/features/backup-cost.js", ({ main }, args) => main(args, join(root, "bin"))),
     // [--etcd BINARY] [--benchmark BINARY] [--only LOAD,…] [--rounds N] [--exec BINARY]
-    budgets: compiled("bench/dist/budgets/main.js"),
+    budgets: compiled("bench/dist/speed/budgets/main.js"),
     // [SECONDS]
-    clients: compiled("bench/dist/client-race.js", ({ raceClients }, [seconds = 5]) =>
+    clients: compiled("bench/dist/tools/client-race.js", ({ raceClients }, [seconds = 5]) =>
       raceClients(etcd, Number(seconds)),
     ),
     // [--keys N] [--go-etcdctl BINARY] [--exec BINARY]
-    data: compiled("bench/dist/data-tools.js"),
+    data: compiled("bench/dist/tools/data-tools.js"),
     // [--etcd BINARY] [--kubernetes] [--rounds N] [--seconds N] [--no-warm] [--exec BINARY]
-    day: compiled("bench/dist/day/main.js"),
+    day: compiled("bench/dist/speed/day/main.js"),
     // [--keys N] [--leased N]
-    delete: compiled("bench/dist/store/large-delete.js"),
+    delete: compiled("bench/dist/speed/store/large-delete.js"),
     // [--etcd BINARY] [--only NAME,…] [--seconds N] [--rounds N]
-    rejoin: compiled("bench/dist/rejoin/main.js"),
-    disks: compiled("bench/dist/disks/main.js"),
+    rejoin: compiled("bench/dist/failures/rejoin/main.js"),
+    disks: compiled("bench/dist/failures/disks/main.js"),
     // [--kills N] [--freezes N] [--partitions N] [--etcd BINARY] [--go-writers BINARY] [--exec BINARY]
-    failover: isolated("bench/dist/failover/main.js"),
+    failover: isolated("bench/dist/failures/failover/main.js"),
     // [--kine BINARY] [--only NAME,…] [--seconds N] [--rounds N] [--megabytes N] [--exec BINARY]
-    journal: compiled("bench/dist/journal/main.js"),
+    journal: compiled("bench/dist/features/journal/main.js"),
     // [--kills N] [--freezes N] [--restarts N] [--etcd BINARY] [--exec BINARY]
-    "leader-failover": compiled("bench/dist/leader-failover.js"),
-    overload: compiled("bench/dist/overload/main.js"),
+    "leader-failover": compiled("bench/dist/failures/leader-failover.js"),
+    overload: compiled("bench/dist/failures/overload/main.js"),
     // [--etcd BINARY] [--only SECTION,…] [--rounds N] [--scale X] [--page FILE]
-    page: compiled("bench/dist/performance-page/main.js"),
+    page: compiled("bench/dist/speed/performance-page/main.js"),
     // [--only puts|usage] [--baseline BINARY] [--rounds N] [--puts N] [--keys N] [--value-bytes N]
-    quotas: compiled("bench/dist/quotas/main.js"),
+    quotas: compiled("bench/dist/features/quotas/main.js"),
     // [--etcd BINARY] [--benchmark BINARY] [--only ROW,…] [--rounds N] [--scale X] [--exec BINARY]
-    shapes: compiled("bench/dist/shapes/main.js"),
+    shapes: compiled("bench/dist/speed/shapes/main.js"),
     // [--keys N] [--pods] [--members N] [--exec BINARY]
-    store: compiled("bench/dist/store/main.js"),
+    store: compiled("bench/dist/speed/store/main.js"),
     // [--seconds N] [--rounds N] [--latency-ms N]
-    witness: compiled("bench/dist/witness-cost.js"),
+    witness: compiled("bench/dist/features/witness-cost.js"),
     // --etcd BINARY --benchmark BINARY [--io-threads N,…] [--only ROW,…] [--rounds N] [--scale X] [--exec BINARY]
-    threads: compiled("bench/dist/shapes/threads.js"),
+    threads: compiled("bench/dist/speed/shapes/threads.js"),
   },
   suite: {
     abuse: compiled("test/dist/resilience/abuse/run.js"),

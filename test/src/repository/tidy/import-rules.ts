@@ -215,6 +215,9 @@ function moduleOf(place: Place): string {
   if (place.workspace === "server" && place.folders[0] === "testing") return "testing";
 
   const [first = "", second] = place.folders.filter((folder) => folder !== "testing");
+  // The files directly in a part of the benchmarks are shared by all of them.
+  if (place.workspace === "bench") return second === undefined ? "" : `${first}/${second}`;
+
   const isGroup = groups[place.workspace]?.includes(first) === true;
   return isGroup && second !== undefined ? `${first}/${second}` : first;
 }
