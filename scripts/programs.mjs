@@ -3,9 +3,9 @@
 
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { runInNamespaces } from "./in-namespaces.mjs";
 import { build, install, root, testFiles, testFolders } from "./setup.mjs";
-import { kindOf, quickKinds } from "./test-kinds.mjs";
+import { runInNamespaces } from "./testing/in-namespaces.mjs";
+import { kindOf, quickKinds } from "./testing/test-kinds.mjs";
 
 const etcd = join(root, "bin/etcd");
 
@@ -34,11 +34,11 @@ function isolated(path) {
 }
 
 /**
- * Returns a program that runs a script in this folder. The script reads `process.argv` and builds the project itself.
+ * Returns a program that runs a script in `testing/`. The script reads `process.argv` and builds the project itself.
  */
 function script(name) {
   return async (args) => {
-    const path = join(root, "scripts", name);
+    const path = join(root, "scripts/testing", name);
     process.argv.splice(1, process.argv.length, path, ...args);
     await import(pathToFileURL(path));
   };

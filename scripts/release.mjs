@@ -5,11 +5,11 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, 
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { checksumsOf } from "./release-checksums.mjs";
-import { libatomic, licensesOf, runtimePackages, sbomOf, shippedPackages } from "./release-dependencies.mjs";
-import { launcherOf } from "./release-launcher.mjs";
-import { canCompileLmdb, replaceLmdbAddon } from "./release-lmdb.mjs";
-import { writeTarball } from "./release-tar.mjs";
+import { checksumsOf } from "./releasing/release-checksums.mjs";
+import { libatomic, licensesOf, runtimePackages, sbomOf, shippedPackages } from "./releasing/release-dependencies.mjs";
+import { launcherOf } from "./releasing/release-launcher.mjs";
+import { canCompileLmdb, replaceLmdbAddon } from "./releasing/release-lmdb.mjs";
+import { writeTarball } from "./releasing/release-tar.mjs";
 import { build, describeBuild, install, root, run } from "./setup.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { prebuilt: { type: "boolean" } } });

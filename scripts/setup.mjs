@@ -4,8 +4,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { bundle } from "./bundle.mjs";
-import { buildPage } from "./page.mjs";
+import { bundle } from "./bundling/bundle.mjs";
+import { buildPage } from "./bundling/page.mjs";
 
 /** The root of the repository. */
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -14,7 +14,7 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 export const compiler = join(root, "node_modules/typescript-native/bin/tsc");
 
 /** Node's arguments for tests, which fix the seed of the property tests. */
-export const seeded = ["--import", pathToFileURL(join(root, "scripts/property-seed.mjs")).href];
+export const seeded = ["--import", pathToFileURL(join(root, "scripts/testing/property-seed.mjs")).href];
 
 /** Runs a command with inherited output; if it fails, this process exits with the same code. */
 export function run(command, args, options = {}) {

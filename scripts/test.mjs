@@ -4,10 +4,10 @@ import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { build, compiler, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
-import { allKinds, kindOf, quickKinds } from "./test-kinds.mjs";
-import { runOnChange } from "./test-watch.mjs";
-import { testTimeoutMs } from "./test-watchdog.mjs";
-import { groupUnitTests } from "./unit-groups.mjs";
+import { allKinds, kindOf, quickKinds } from "./testing/test-kinds.mjs";
+import { runOnChange } from "./testing/test-watch.mjs";
+import { testTimeoutMs } from "./testing/test-watchdog.mjs";
+import { groupUnitTests } from "./testing/unit-groups.mjs";
 
 const usage = `usage: npm test -- [--all] [--kind ${allKinds.join("|")}] [--verbose] [--list]
   [--test-name-pattern REGEX] [--watch] [--inspect-brk[=PORT]] [NAME…]
@@ -104,7 +104,7 @@ function runFiles(files, { verbose, filters }) {
   const { options, pathOf } = prepare(files);
   const unitTests = files.filter((file) => kindOf(file) === "unit");
   const otherTests = files.filter((file) => !unitTests.includes(file));
-  const reporters = [...(verbose ? ["spec"] : []), new URL("test-reporter.mjs", import.meta.url).href];
+  const reporters = [...(verbose ? ["spec"] : []), new URL("testing/test-reporter.mjs", import.meta.url).href];
 
   console.log(`running ${files.length} test ${files.length === 1 ? "file" : "files"} on Node ${process.version}`);
   run(process.execPath, [
@@ -112,7 +112,7 @@ function runFiles(files, { verbose, filters }) {
     ...options,
     ...filters,
     "--import",
-    new URL("test-watchdog.mjs", import.meta.url).href,
+    new URL("testing/test-watchdog.mjs", import.meta.url).href,
     "--test",
     `--test-timeout=${testTimeoutMs}`,
     ...tuningFor(files),

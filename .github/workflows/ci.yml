@@ -63,5 +63,5 @@ jobs:
         with:
           node-version: 26
       - run: npm run release
-      - run: node scripts/publish.mjs check release --tag "v$(node -p 'require("./package.json").version')"
+      - run: node scripts/releasing/publish.mjs check release --tag "v$(node -p 'require("./package.json").version')"
       - run: npm test

@@ -1,6 +1,6 @@
 # Publishes a release for a tag: the archives on the repository's releases page, and the images and the chart in its container
 # registry. It publishes to npm only if the repository has the variable PUBLISH_TO_NPM=true, by trusted publishing.
-# The logic is in scripts/publish.mjs.
+# The logic is in scripts/releasing/publish.mjs.
 name: Release
 
 on:
@@ -28,7 +28,7 @@ jobs:
         run: sudo apt-get update && sudo apt-get install --yes buildah
       - run: npm run release
       # As root, buildah needs no user namespaces, which Ubuntu restricts.
-      - run: sudo "$(command -v node)" scripts/publish.mjs check release --tag "$GITHUB_REF_NAME"
+      - run: sudo "$(command -v node)" scripts/releasing/publish.mjs check release --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
@@ -59,8 +59,8 @@ jobs:
         run: |
           echo "$GH_TOKEN" | buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
           echo "$GH_TOKEN" | helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
-          node scripts/publish.mjs push built/* --out release \
+          node scripts/releasing/publish.mjs push built/* --out release \
             --image "ghcr.io/$GITHUB_REPOSITORY" --charts "ghcr.io/$GITHUB_REPOSITORY_OWNER/charts"
-      - run: node scripts/publish.mjs attach release --tag "$GITHUB_REF_NAME" --repository "$GITHUB_REPOSITORY"
+      - run: node scripts/releasing/publish.mjs attach release --tag "$GITHUB_REF_NAME" --repository "$GITHUB_REPOSITORY"
       - if: vars.PUBLISH_TO_NPM == 'true'
-        run: node scripts/publish.mjs npm release --registry https://registry.npmjs.org --repository "$GITHUB_REPOSITORY"
+        run: node scripts/releasing/publish.mjs npm release --registry https://registry.npmjs.org --repository "$GITHUB_REPOSITORY"

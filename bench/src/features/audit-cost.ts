@@ -1,7 +1,7 @@
 /**
- * `node bench/dist/features/audit-cost.js [--members 3] [--clients 64] [--rounds 7] [--seconds 3]`: put throughput and CPU time
- * with and without `--audit-log`, in alternating rounds. The exit code is 1 if the median round loses more than 10 % of
- * the throughput.
+ * `node bench/dist/features/audit-cost.js [--members 3] [--clients 64] [--rounds 7] [--seconds 3]`: put throughput and
+ * CPU time with and without `--audit-log`, in alternating rounds. The exit code is 1 if the median round loses more
+ * than 10 % of the throughput.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

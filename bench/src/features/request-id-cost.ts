@@ -1,7 +1,7 @@
 /**
- * `node bench/dist/features/request-id-cost.js [--rounds 45] [--before FOLDER]`: small puts from the TypeScript client with and
- * without request IDs, in short alternating rounds on three members. `--before` names the built tree of an earlier
- * release, whose client and server are then the base of the ratios.
+ * `node bench/dist/features/request-id-cost.js [--rounds 45] [--before FOLDER]`: small puts from the TypeScript client
+ * with and without request IDs, in short alternating rounds on three members. `--before` names the built tree of an
+ * earlier release, whose client and server are then the base of the ratios.
  */
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -168,8 +168,9 @@ async function transpile(root: string): Promise<void> {
 
 /** Builds the dashboard and `dist/` with the release's own scripts. */
 async function bundle(root: string): Promise<void> {
-  const page = existsSync(join(root, "scripts/page.mjs")) ? '(await import("./scripts/page.mjs")).buildPage();' : "";
-  await runNode(root, ["--input-type=module", "--eval", `${page} (await import("./scripts/bundle.mjs")).bundle();`]);
+  const folder = existsSync(join(root, "scripts/bundling")) ? "./scripts/bundling" : "./scripts";
+  const page = existsSync(join(root, folder, "page.mjs")) ? `(await import("${folder}/page.mjs")).buildPage();` : "";
+  await runNode(root, ["--input-type=module", "--eval", `${page} (await import("${folder}/bundle.mjs")).bundle();`]);
 }
 
 async function runNode(cwd: string, args: readonly string[]): Promise<void> {

@@ -39,7 +39,8 @@ export const main = defineSuite({
     ...containerChecks(fixture, options.rootfs),
     {
       name: "addons: symbol versions",
-      run: async () => void (await output([process.execPath, join(workingTree, "scripts/symbol-versions.mjs")])),
+      run: async () =>
+        void (await output([process.execPath, join(workingTree, "scripts/releasing/symbol-versions.mjs")])),
     },
     { name: "setup script", needs: ["helm"], run: checkSetupScript },
     { name: "systemd unit", needs: ["systemd-analyze"], run: ({ dir }) => checkSystemdUnit(dir) },

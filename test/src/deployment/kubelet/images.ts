@@ -39,7 +39,7 @@ if [ -n "$2" ]; then
   rm -f previous/opt/etcd-ts/dist/build.json
 
   # Releases before 1.4 also load the libraries that are now bundled.
-  list='import("./scripts/release-dependencies.mjs").then((m) => console.log(...m.runtimePackages("packages/server")))'
+  list='import("./scripts/releasing/release-dependencies.mjs").then((m) => console.log(...m.runtimePackages("packages/server")))'
   for package in $(cd "$4" && node -e "$list"); do
     [ -e "$1/$package" ] || tar -c -C "$4" "$package" | tar -x -C previous/opt/etcd-ts
   done

@@ -1,6 +1,6 @@
 /**
- * Runs the steps of scripts/publish.mjs against a real container registry on loopback, and against stand-ins for GitHub
- * and npm.
+ * Runs the steps of scripts/releasing/publish.mjs against a real container registry on loopback, and against stand-ins
+ * for GitHub and npm.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -29,7 +29,7 @@ export async function checkPublishing(resources: Resources, release: ReleaseFile
   const path = [dir, helm, process.env["PATH"]].join(delimiter);
   const env = { ...(await openImageStorage(dir)), PATH: path, npm_config_userconfig: npm.configFile };
   const publish = (...args: string[]) =>
-    output([process.execPath, join(workingTree, "scripts/publish.mjs"), ...args], { env });
+    output([process.execPath, join(workingTree, "scripts/releasing/publish.mjs"), ...args], { env });
   const built = join(dir, "built");
   const out = join(dir, "out");
   const targets = [`--image=${registry}/Owner/etcd-ts`, `--charts=${registry}/Owner/charts`, "--plain-http"];

@@ -29,7 +29,9 @@ test("a launcher that was copied without its installation fails, and suggests a 
 });
 
 test("a launcher copied out of a release archive runs an installation of the same build, and refuses any other build", async (t) => {
-  const { launcherOf } = await import(new URL("../../../../scripts/release-launcher.mjs", import.meta.url).href);
+  const { launcherOf } = await import(
+    new URL("../../../../scripts/releasing/release-launcher.mjs", import.meta.url).href
+  );
   const home = freshDirectory(t);
   for (const folder of ["runtime", "dist", "bin"]) mkdirSync(join(home, folder));
   symlinkSync(process.execPath, join(home, "runtime/node"));

@@ -8,7 +8,7 @@ const failing = 'import fc from "fast-check"; fc.assert(fc.property(fc.nat(), (n
 
 /** Runs a failing fast-check property with the test suite's seed setup, and returns its stderr. */
 function failure(env: Record<string, string>): string {
-  const args = ["--import", "./scripts/property-seed.mjs", "--input-type=module", "--eval", failing];
+  const args = ["--import", "./scripts/testing/property-seed.mjs", "--input-type=module", "--eval", failing];
   const { status, stderr } = spawnSync(process.execPath, args, {
     cwd: root,
     env: { PATH: process.env["PATH"], ...env },

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { repositoryRoot } from "../tidy/index.ts";
 
 test("the license notices and the SBOM cover the libraries of the server, the command line and the dashboard", async () => {
-  const { sbomOf, shippedPackages } = await import(join(repositoryRoot, "scripts/release-dependencies.mjs"));
+  const { sbomOf, shippedPackages } = await import(join(repositoryRoot, "scripts/releasing/release-dependencies.mjs"));
   const sbom: string = sbomOf(shippedPackages(), { version: "1.0.0", commit: "abc" });
   const notices = readFileSync(join(repositoryRoot, "dist/licenses.txt"), "utf8").split("\n");
 

@@ -48,7 +48,7 @@ export async function freezeBuild({ root, testFiles }: Repository, cache: string
   if (existing !== undefined) return existing;
 
   rmSync(folder, { recursive: true, force: true });
-  for (const path of [...copied, "scripts/property-seed.mjs"]) cpSync(join(root, path), join(folder, path));
+  for (const path of [...copied, "scripts/testing/property-seed.mjs"]) cpSync(join(root, path), join(folder, path));
   linkDependencies(root, folder);
 
   const registry = JSON.stringify(pathToFileURL(join(folder, "test/dist/repository/mutants/test-registry.js")));

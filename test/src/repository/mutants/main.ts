@@ -45,7 +45,7 @@ export async function main(args: readonly string[], repository: Repository): Pro
     worker: join(build.folder, "test/dist/repository/mutants/trial-worker.js"),
     folder: build.folder,
     mutantCount: build.mutants.length,
-    nodeOptions: ["--import", pathToFileURL(join(build.folder, "scripts/property-seed.mjs")).href],
+    nodeOptions: ["--import", pathToFileURL(join(build.folder, "scripts/testing/property-seed.mjs")).href],
   });
   process.once("exit", () => trials.stop());
 

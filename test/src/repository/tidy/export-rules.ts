@@ -21,7 +21,7 @@ export interface ExportedSymbol {
  */
 export const defaultExportRule: Rule = (source) =>
   source.tree.statements
-    .filter((statement) => isDefaultExport(statement) && source.path !== "scripts/test-reporter.mjs")
+    .filter((statement) => isDefaultExport(statement) && source.path !== "scripts/testing/test-reporter.mjs")
     .map((statement) =>
       findingAt(source, statement.getStart(source.tree), { rule: "default export", message: "export it by name" }),
     );

@@ -56,7 +56,7 @@ testSamples("importRule() refuses", importRule, [
   {
     name: "a feature that imports features/index.ts",
     path: `${server}/features/backup/backup.ts`,
-    text: 'import { a } from "../../index.ts";',
+    text: 'import { a } from "../index.ts";',
     expected: ["1 features/backup may not import features"],
   },
   {

@@ -1,4 +1,7 @@
-/** Tests scripts/test-reporter.mjs and scripts/unit-guard.mjs, which `npm test` uses, by running small test files. */
+/**
+ * Tests scripts/testing/test-reporter.mjs and scripts/testing/unit-guard.mjs, which `npm test` uses, by running small
+ * test files.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +9,7 @@ import { type TestContext, test } from "node:test";
 import { type Finished, runProgram } from "../../harness/index.ts";
 import { freshDirectory } from "../../programs/process/index.ts";
 
-const scripts = new URL("../../../../scripts/", import.meta.url).href;
+const scripts = new URL("../../../../scripts/testing/", import.meta.url).href;
 
 function report(t: TestContext, { source, env = {} }: { source: string; env?: NodeJS.ProcessEnv }): Promise<Finished> {
   const file = join(freshDirectory(t), "example.test.mjs");

@@ -2,7 +2,7 @@
  * The network in which members run. Any link between two members can be cut in one or both directions, while clients
  * can still reach every member. `NamespaceArena` has a network namespace per member on one bridge. A cut gives the
  * sender a wrong MAC address for its peer, so packets vanish as with a pulled cable. `NamespaceArena` must run in an
- * enclosing namespace (see scripts/in-namespaces.mjs), which removes everything on exit.
+ * enclosing namespace (see scripts/testing/in-namespaces.mjs), which removes everything on exit.
  */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/deployment/provision` starts the generated
- * clusters.
+ * Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/deployment/provision` starts the
+ * generated clusters.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

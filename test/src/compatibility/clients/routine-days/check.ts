@@ -28,7 +28,7 @@ export function routineDays(options: typeof routineOptions, isSample: boolean): 
         parts.length > 0 && `--only=${parts.join()}`,
         isSample && "--sample",
       ];
-      const { runInNamespaces } = await import(join(workingTree, "scripts/in-namespaces.mjs"));
+      const { runInNamespaces } = await import(join(workingTree, "scripts/testing/in-namespaces.mjs"));
       const code = await runInNamespaces(new URL("compare.js", import.meta.url).href, args.filter(Boolean));
       if (code !== 0) throw new Error("an event or a trial failed; see above");
     },

@@ -31,7 +31,10 @@ export const routineOptions = { ...buildOptions, verbose: false, once: false };
 /** Days start one at a time, because a start takes most of a day's CPU time. */
 let lastStart: Promise<unknown> = Promise.resolve();
 
-/** Runs one check for each event and trial. `scripts/in-namespaces.mjs` sets `--arena` if the network is private. */
+/**
+ * Runs one check for each event and trial. `scripts/testing/in-namespaces.mjs` sets `--arena` if the network is
+ * private.
+ */
 export const main = defineSuite({
   name: "routine days",
   options: { ...routineOptions, arena: "" },

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { build, install, root, seeded, testFiles, testFolders } from "./setup.mjs";
+import { build, install, root, seeded, testFiles, testFolders } from "../setup.mjs";
 
 const options = { minutes: { type: "string", default: "10" }, seed: { type: "string" } };
 const { values, positionals: wanted } = parseArgs({ options, allowPositionals: true });

@@ -1,23 +1,21 @@
 // The steps of the release workflow after `npm run release`. No step has a default address: each publishes only where
 // it is told to.
 //
-//   node scripts/publish.mjs check FOLDER --tag vX.Y.Z         on each platform: tests the archive, and on Linux builds
-//                                                              the images
-//   node scripts/publish.mjs push FOLDER… --out FOLDER --image HOST/OWNER/NAME --charts HOST/OWNER/charts
-//                            [--plain-http]
-//   node scripts/publish.mjs attach FOLDER --tag vX.Y.Z --repository OWNER/NAME
-//   node scripts/publish.mjs npm FOLDER --registry URL [--repository OWNER/NAME]
+//   publish.mjs check FOLDER --tag vX.Y.Z    on each platform: tests the archive, and on Linux builds the images
+//   publish.mjs push FOLDER… --out FOLDER --image HOST/OWNER/NAME --charts HOST/OWNER/charts [--plain-http]
+//   publish.mjs attach FOLDER --tag vX.Y.Z --repository OWNER/NAME
+//   publish.mjs npm FOLDER --registry URL [--repository OWNER/NAME]
 //
 // `push` takes the checked folders of all platforms, and writes the folder that `attach` and `npm` take.
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { describeBuild, run } from "../setup.mjs";
 import { checkArchive } from "./publish-check.mjs";
 import { buildImages, pushImages } from "./publish-images.mjs";
 import { checksumsOf } from "./release-checksums.mjs";
 import { writeTarball } from "./release-tar.mjs";
-import { describeBuild, run } from "./setup.mjs";
 
 /** The file in which `check` records the checksums of what it has tested. */
 const checkedFile = "CHECKED";

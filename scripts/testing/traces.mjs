@@ -2,7 +2,7 @@
 // exits with 1 if there are any. It builds the project first. Without a folder it replays the project's own traces.
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { build, install, root } from "./setup.mjs";
+import { build, install, root } from "../setup.mjs";
 
 const folder = resolve(process.argv[2] ?? join(root, "packages/raft/testdata"));
 if (!existsSync(folder)) {
@@ -14,7 +14,7 @@ if (!existsSync(folder)) {
 
 install();
 build();
-const { diffOf, replayTrace } = await import("../packages/raft/dist/testing/trace/index.js");
+const { diffOf, replayTrace } = await import("../../packages/raft/dist/testing/trace/index.js");
 
 let passed = 0;
 let failed = 0;

@@ -1,7 +1,7 @@
 // Builds a release's images on each architecture, and pushes them as one multi-architecture image each. Uses buildah.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "./setup.mjs";
+import { run } from "../setup.mjs";
 
 /** The images of deploy/docker/Dockerfile: the suffix of the tag, and the flags that build it. */
 const variants = {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readdirSync, watch } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { root, testFolders } from "./setup.mjs";
+import { root, testFolders } from "../setup.mjs";
 
 /** Time for an editor or a formatter to finish writing its files. */
 const settleMs = 100;

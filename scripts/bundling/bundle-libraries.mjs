@@ -1,6 +1,6 @@
-// `node scripts/bundle-libraries.mjs FOLDER NAME=FILE…`: bundles the modules that programs import, one file for each
-// entry plus shared chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same files as
-// CommonJS, for loaders that cannot `require` an ES module, such as Jest's. The server is not among them: its
+// `node scripts/bundling/bundle-libraries.mjs FOLDER NAME=FILE…`: bundles the modules that programs import, one file
+// for each entry plus shared chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same
+// files as CommonJS, for loaders that cannot `require` an ES module, such as Jest's. The server is not among them: its
 // entry only refers to the bundle of the `etcd` command, which must be in FOLDER already.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -8,7 +8,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const forNode = { platform: "node", target: "node20", logLevel: "warning" };
 
 /**

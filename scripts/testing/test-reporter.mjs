@@ -5,7 +5,7 @@ import { SourceMap } from "node:module";
 import { basename, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
-import { root, sourceOf } from "./setup.mjs";
+import { root, sourceOf } from "../setup.mjs";
 
 const progressIntervalMs = 10_000;
 const slowFileMs = 5_000;

@@ -1,4 +1,4 @@
-// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which
+// `node scripts/bundling/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which
 // `bin/launch.cjs` loads. `etcdctl` has further files for the code that it imports on demand. Only libraries with
 // native code are loaded from their installed packages. All others are bundled. Their list and their licenses, with
 // those of the dashboard, are written next to the bundles. See docs/adr/0010-one-package.md.
@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 import { rolldown } from "rolldown";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 /** The libraries of optional features. Each is a file in `vendor/`, which all commands share and load on first use. */
 const vendored = {
   "aws-sdk": "./packages/server/dist/adapters/archive/aws-sdk.js",

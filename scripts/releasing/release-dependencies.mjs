@@ -1,7 +1,7 @@
 // The third-party packages of a release, as package-lock.json locks them: their list, their licenses and the SBOM.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { root } from "./setup.mjs";
+import { root } from "../setup.mjs";
 
 const { packages: locked } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
 

@@ -1,5 +1,5 @@
-// `node scripts/bundle-client.mjs FOLDER NAME=FILE`: bundles the package `@etcd-ts/client` into one CommonJS file,
-// which `import`, `require`, Jest and bundlers can all load. See docs/adr/0025-client-package.md.
+// `node scripts/bundling/bundle-client.mjs FOLDER NAME=FILE`: bundles the package `@etcd-ts/client` into one CommonJS
+// file, which `import`, `require`, Jest and bundlers can all load. See docs/adr/0025-client-package.md.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, transform } from "esbuild";

@@ -1,10 +1,11 @@
-// Checks which versions of glibc and libstdc++ the native files need. `node scripts/symbol-versions.mjs` checks the
-// installed run-time dependencies, so that an update of one cannot raise the requirements in docs/install.md unnoticed.
+// Checks which versions of glibc and libstdc++ the native files need. `node scripts/releasing/symbol-versions.mjs`
+// checks the installed run-time dependencies, so that an update of one cannot raise the requirements in docs/install.md
+// unnoticed.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { root } from "../setup.mjs";
 import { runtimePackages } from "./release-dependencies.mjs";
-import { root } from "./setup.mjs";
 
 /** The newest symbol versions of RHEL 8, which are also the most that Node needs. */
 const oldestSystem = { GLIBC: "2.28", GLIBCXX: "3.4.25", CXXABI: "1.3.11" };

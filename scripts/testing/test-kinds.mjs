@@ -1,7 +1,7 @@
 // Classifies test files by kind. Every file has exactly one kind, so running each kind once runs each file once.
 import { readFileSync } from "node:fs";
 import { relative, sep } from "node:path";
-import { root, sourceOf } from "./setup.mjs";
+import { root, sourceOf } from "../setup.mjs";
 
 /** The kinds that `npm test` runs. They need only Node. */
 export const quickKinds = ["unit", "smoke"];

@@ -18,7 +18,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { copyPage, madePage } from "./page.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const packages = join(root, "packages");
 const made = join(root, "dist");
 /** The folder that `npm pack` ships as the package `@etcd-ts/client`. */
@@ -106,7 +106,9 @@ function indentWithTabs(folder) {
 function isFresh() {
   const madeMs = Math.min(...[made, clientBundle].map((folder) => modifiedMs(join(folder, "types"))));
   const compiled = readdirSync(packages).map((name) => join(packages, name, "tsconfig.tsbuildinfo"));
-  const ours = ["", "-client", "-commands", "-libraries"].map((name) => join(root, "scripts", `bundle${name}.mjs`));
+  const ours = ["", "-client", "-commands", "-libraries"].map((name) =>
+    join(root, "scripts/bundling", `bundle${name}.mjs`),
+  );
   const protoFiles = readdirSync(protoFolder).map((name) => join(protoFolder, name));
   return [...compiled, ...ours, ...protoFiles, madePage].every((path) => modifiedMs(path) < madeMs);
 }
@@ -122,9 +124,11 @@ function modifiedMs(path) {
  */
 function runBundler(script, folder, entries) {
   const args = Object.entries(entries).map(([name, path]) => `${name}=${join(packages, path)}.js`);
-  const done = spawnSync(process.execPath, [join(root, "scripts", script), folder, ...args], { stdio: "inherit" });
+  const done = spawnSync(process.execPath, [join(root, "scripts/bundling", script), folder, ...args], {
+    stdio: "inherit",
+  });
   if (done.error) throw done.error;
-  if (done.status !== 0) throw new Error(`scripts/${script} failed`);
+  if (done.status !== 0) throw new Error(`scripts/bundling/${script} failed`);
 }
 
 /**
