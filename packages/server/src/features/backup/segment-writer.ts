@@ -175,7 +175,8 @@ export class SegmentWriter {
     const { ports } = member;
     const progress = this.#progress;
     const hash = (password: string) => ports.passwords?.hash(password) ?? Promise.resolve("");
-    const [first, last] = [entries[0], entries.at(-1)];
+    const [first] = entries;
+    const last = entries.at(-1);
     assert(first !== undefined && last !== undefined, "a segment has entries");
     assert(last.index - first.index + 1 === entries.length, "a segment holds consecutive entries");
     assert(last.index <= recent.lastIndex, "only applied entries are archived");

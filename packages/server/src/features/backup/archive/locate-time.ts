@@ -71,7 +71,8 @@ async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, ti
   const isOrdered = checkpoints.every((one, at) => one.timeMs <= (checkpoints[at + 1] ?? end).timeMs);
   const before = checkpoints.findLastIndex((checkpoint) => checkpoint.timeMs <= timeMs);
   const near = isOrdered ? checkpoints.slice(Math.max(0, before - 1), before + 3) : checkpoints;
-  const [first, last] = [near[0], near.at(-1)];
+  const [first] = near;
+  const last = near.at(-1);
   if (first === undefined || last === undefined) return [];
 
   const lastIndex = last === checkpoints.at(-1) ? Number.POSITIVE_INFINITY : last.index;
