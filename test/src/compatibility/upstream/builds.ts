@@ -33,7 +33,7 @@ export const apiserver: TestModule = {
   }),
 };
 
-/** Some tests compare the server's version with their own, so they are built as the patch release that we report. */
+/** Some tests compare the programs' versions with their own, so they are built as the patch release that we report. */
 const asReported = `-ldflags=-X=go.etcd.io/etcd/api/v3/version.Version=${reportedVersions["3.7"]}`;
 
 /** etcd's own tests, likewise, and Go's `etcdctl` and `etcdutl`. */
@@ -45,7 +45,7 @@ export const etcdTests: TestModule = {
     "test -c -tags e2e -o common/tests ./common",
     `test -c ${asReported} -o e2e/tests ./e2e`,
     "test -c -o robustness/tests ./robustness",
-    ...["etcdctl", "etcdutl"].map((name) => `build -o ${name} go.etcd.io/etcd/${name}/v3`),
+    ...["etcdctl", "etcdutl"].map((name) => `build ${asReported} -o ${name} go.etcd.io/etcd/${name}/v3`),
   ],
   changes: (read) => ({
     // The block points to the sibling modules in etcd's repository.

@@ -16,6 +16,7 @@ export const expectedFailures: Readonly<Record<string, Reasons>> = {
     TestBreakConsistentIndexNewerThanSnapshot: bbolt,
     TestCompactHashCheckDetectCorruption: bbolt,
     TestCompactHashCheckDetectCorruptionWithFeatureGate: bbolt,
+    TestCtlV3DefragOffline: bbolt,
     TestEtcdCorruptHash: bbolt,
     TestEtctlutlMigrate: bbolt,
     TestForceNewCluster_BackendConsistentIndexAheadOfWAL: bbolt,

@@ -19,10 +19,15 @@ test("an expected failure that passes or is skipped is a surprise", () => {
   assert.deepEqual(surprisesIn(skipped, ["TestA"]), ["TestA no longer fails"]);
 });
 
+test("a test has passed if its member is merely still exiting", () => {
+  const stdout = "--- PASS: TestA (0.00s)\nPASS\nUnexpected goroutines running after all test(s).\n";
+  assert.deepEqual(resultsOf("TestA", { code: 1, stdout }), [{ name: "TestA", outcome: "PASS" }]);
+});
+
 test("a test has failed if it reports nothing, or if its program fails afterwards", () => {
   for (const run of [
     { code: 0, stdout: "testing: warning: no tests to run\nPASS\n" },
-    { code: 1, stdout: "--- PASS: TestA (0.00s)\nPASS\nleaked goroutines\n" },
+    { code: 1, stdout: "--- PASS: TestA (0.00s)\nPASS\npanic: closed twice\n" },
   ])
     assert.deepEqual(surprisesIn(resultsOf("TestA", run), []), ["TestA failed"]);
 });

@@ -9,7 +9,8 @@ export interface Result {
 
 /**
  * Returns the results in the output of one test with `-test.v`, its own first. A test that has not reported, as after a
- * panic or a timeout, has failed. So has one whose program fails afterwards.
+ * panic or a timeout, has failed. So has one whose program fails afterwards, unless that only finds goroutines: some
+ * tests signal a member without awaiting its exit, which in a run of the whole package comes during the next test.
  */
 export function resultsOf(
   test: string,
@@ -20,7 +21,8 @@ export function resultsOf(
     outcome: outcome as Result["outcome"],
   }));
 
-  const own = code === 0 ? reported.find(({ name }) => name === test) : undefined;
+  const isOrderly = code === 0 || stdout.includes("\nPASS\nUnexpected goroutines running after all test(s).");
+  const own = isOrderly ? reported.find(({ name }) => name === test) : undefined;
   return [own ?? { name: test, outcome: "FAIL" }, ...reported.filter(({ name }) => name.startsWith(`${test}/`))];
 }
 
