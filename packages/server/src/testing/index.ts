@@ -109,5 +109,5 @@ export { nobody } from "../state/auth/index.ts";
 export { formatId } from "../state/membership/index.ts";
 export { decodeRevisionKey, isFailure } from "../state/mvcc/index.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "../storage/backend/testing/index.ts";
-export { CommittedCursor, ShortWalError, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
+export { CommittedCursor, ShortWalError, Wal, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
 export { type DurableLog, DurableWal } from "../storage/wal/testing/index.ts";

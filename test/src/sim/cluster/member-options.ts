@@ -67,7 +67,16 @@ export function drawTuning(seed: number): Tuning {
 
   const catchesUpFromWal = pick(false, true);
 
-  const all = { ...tuning, requestIdLimits, catchesUpFromWal, ...(usesEtcdFormats && { reportedVersion: "3.5.21" }) };
+  // A compaction of many small batches then spans several commits, so that crashes and snapshots interrupt it.
+  const slowCompaction = tuning.compactionBatchLimit === 2 && pick(false, true) && { compactionSleepMs: 60 };
+
+  const all = {
+    ...tuning,
+    ...slowCompaction,
+    requestIdLimits,
+    catchesUpFromWal,
+    ...(usesEtcdFormats && { reportedVersion: "3.5.21" }),
+  };
   return { tuning: all, memoryLimitBytes, usesEtcdFormats, requestIdPercent, releases };
 }
 

@@ -106,6 +106,11 @@ export class FakeDisk implements Disk {
     return new FakeDisk(this.#options, this.#root.afterPowerCut("all", this.#options.random));
   }
 
+  /** Returns an independent disk without faults or delays, with any sectors that a power cut now might keep. */
+  afterPowerCut(random: FakeDiskOptions["random"]): FakeDisk {
+    return new FakeDisk({ random, traced: false }, this.#root.afterPowerCut("mixed", random));
+  }
+
   /** Simulates a process crash. Returns a new disk with the same file contents, and without open files or locks. */
   killProcess(options: Partial<FakeDiskOptions> = {}): FakeDisk {
     this.#turnOff();

@@ -3,9 +3,13 @@
  * so none waits for a crash to expose a missing fsync or a wrong order.
  */
 import type { Entry, HardState } from "@etcd-ts/raft";
-import { type DiskOperation, type FakeDisk, memberPaths } from "@etcd-ts/server/testing";
+import { type DiskOperation, type FakeDisk, memberPaths, SeededRandom } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 import type { ObservedMember } from "./observed-member.ts";
+import { faultOfRecovery, hasBytesAfter } from "./wal-recovery.ts";
+
+/** One in this many syncs of the WAL is checked with a power failure, because that takes a copy of the disk. */
+const syncsPerRecovery = 20;
 
 const hex = (value: number | bigint) => value.toString(16).padStart(16, "0");
 const firstIndexOf = (segment: string) => Number.parseInt(segment.slice(17, 33), 16);
@@ -26,6 +30,7 @@ export class StorageChecks {
   #ahead: Entry | undefined;
   #isMarkWritten = false;
   #hasDiskFailed = false;
+  #syncCount = 0;
 
   constructor(observed: ObservedMember, disk: FakeDisk, complain: Complain) {
     const { options, events } = observed.member;
@@ -83,16 +88,21 @@ export class StorageChecks {
       this.#complain(`has shut down with entry ${member.store.appliedIndex} applied, but only ${index} in its store`);
   }
 
-  /** Checks that a start has left nothing after the last record, where later records could make it readable again. */
+  /** Checks that a start has left nothing after the last record. */
   #checkRepair(): void {
-    const { name, offset } = this.#observed.durableEnd;
-    const file = this.#disk.nodeAt(`${this.#paths.wal}/${name}`);
-    if (file?.kind !== "file") return;
+    const end = this.#observed.durableEnd;
+    if (hasBytesAfter(this.#disk, this.#paths.wal, end)) this.#complain(`starts with a torn write left in ${end.name}`);
+  }
 
-    const rest = new Uint8Array(Math.max(0, file.sizeBytes - offset));
-    file.readDurable(rest, offset);
-    if (Buffer.compare(rest, new Uint8Array(rest.length)) !== 0)
-      this.#complain(`starts with a torn write left in ${name}`);
+  /** Checks the lock, and for some syncs what a power failure during them would leave. */
+  #checkSync(): void {
+    this.#requireLock("its WAL");
+    if (this.#hasDiskFailed || ++this.#syncCount % syncsPerRecovery !== 0) return;
+
+    const copy = this.#disk.afterPowerCut(new SeededRandom(this.#syncCount));
+    void faultOfRecovery(copy, this.#paths.wal, this.#observed.disk.copy())
+      .catch((error: unknown) => `fail with ${String(error)}`)
+      .then((fault) => fault && this.#complain(`would ${fault} after a power failure now`));
   }
 
   #checkOperation({ kind, path }: DiskOperation): void {
@@ -100,7 +110,7 @@ export class StorageChecks {
     if (!path.startsWith(wal) && !path.startsWith(snapshots)) return;
 
     if (kind === "write" && path === this.#markPath) this.#isMarkWritten = true;
-    else if (kind === "datasync" && path.startsWith(wal)) this.#requireLock("its WAL");
+    else if (kind === "datasync" && path.startsWith(wal)) this.#checkSync();
     else if (kind === "rename") this.#checkRename(path);
     else if (kind === "remove") this.#checkRemoval(path);
   }
