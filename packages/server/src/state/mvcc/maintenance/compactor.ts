@@ -276,7 +276,9 @@ export class Compactor {
   }
 
   #compactIndex(job: Job, from: Uint8Array): void {
-    const { clock, index, metrics } = this.#parts;
+    const { clock, index, metrics, pins } = this.#parts;
+    assert(!pins.anyBelow(job.revision), "no history is dropped under a read that needs it");
+
     const startMs = clock.nowMs();
     job.from = index.compact(from, {
       revision: job.revision,
