@@ -57,8 +57,6 @@ const views: Readonly<Record<string, (page: Page) => Promise<unknown>>> = {
   graphs: (page) => follow(page, "graphs/live"),
   keys: async (page) => {
     await follow(page, "keys/v3?key=config%2Fsearch%2Flimits");
-    await page.getByRole("treeitem", { name: "config/" }).click();
-    await page.getByRole("treeitem", { name: "search/" }).click();
     await page.getByRole("button", { name: "History" }).click();
   },
 };
