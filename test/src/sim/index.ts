@@ -9,7 +9,7 @@ export type { Answer } from "./host/local-calls.ts";
 export { spanOf } from "./load/build-request.ts";
 export { methods, type Request, requestOf, type Seen } from "./load/request-of.ts";
 export { eventOf } from "./load/watch-client.ts";
-export { simulateBackup } from "./models/schedule/backup-simulation.ts";
+export { simulateBackup } from "./models/backup/backup-simulation.ts";
 export { createPlan } from "./models/schedule/create-plan.ts";
 export { runPlan } from "./models/schedule/run-plan.ts";
 export { shortTtlSeconds } from "./models/schedule/simulate.ts";

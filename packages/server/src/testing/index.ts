@@ -23,10 +23,15 @@ export {
   ArchiveGapError,
   chooseTimeline,
   deleteTimeline,
+  type Heartbeat,
   isArchiveDamage,
   isHeartbeatName,
   locateTarget,
   obsoleteTimelines,
+  parseCheckpointName,
+  parseSegmentName,
+  partsFolder,
+  restorableRanges,
   setDefaultTimeline,
   standingOf,
 } from "../features/backup/archive/index.ts";
@@ -65,6 +70,7 @@ export {
   MemoryArchive,
   OfflineHost,
 } from "../features/testing/index.ts";
+export { WitnessRecord } from "../features/witness/index.ts";
 export { AssertionError } from "../lib/assert.ts";
 export { MemberCluster, memberPaths, restoreMember, WalFeed } from "../member/index.ts";
 export { baseOptions } from "../member/testing/index.ts";

@@ -5,14 +5,16 @@
 
 import { decodeWitnessRecord } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
-import { SeededRandom } from "@etcd-ts/server/testing";
+import { MemoryWitnessStore, SeededRandom, WitnessRecord } from "@etcd-ts/server/testing";
 import type { WitnessSpec } from "../models/schedule/step.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
 
 const latencyMs = 25;
 const bootstrapRetryMs = 100;
-const conflictsMax = 8;
+
+/** Returns the protocol's state in a stored record, which has a header of 32 bytes and a checksum of 4. */
+const payloadOf = (stored: Uint8Array) => stored.subarray(32, -4);
 
 /** The parts of the simulation that `WitnessSimulation` uses. */
 export interface WitnessSimulationParts {
@@ -25,13 +27,15 @@ export interface WitnessSimulationParts {
 export class WitnessSimulation {
   readonly #parts: WitnessSimulationParts;
   readonly #random: SeededRandom;
-  readonly #records = new Map<bigint, Uint8Array>();
+  readonly #writeIds: SeededRandom;
+  readonly #records = new Map<string, Uint8Array>();
   readonly #cutUntilMs: number[] = [];
   #weather = { lossShare: 0, delayMs: 0, untilMs: 0 };
 
   constructor(parts: WitnessSimulationParts) {
     this.#parts = parts;
     this.#random = new SeededRandom(parts.seed + 11_000_000);
+    this.#writeIds = new SeededRandom(parts.seed + 12_000_000);
     parts.world.invariants.witnessSupports = (leader) => this.#supports(leader);
   }
 
@@ -44,8 +48,8 @@ export class WitnessSimulation {
 
   /** Returns whether a witness record lets this leader count the witness, or may have before a later term took it. */
   #supports(leader: { readonly id: bigint; readonly term: number }): boolean {
-    return [...this.#records.values()].some((payload) => {
-      const { term, writer, isHeld } = decodeWitnessRecord(payload)!;
+    return [...this.#records.values()].some((stored) => {
+      const { term, writer, isHeld } = decodeWitnessRecord(payloadOf(stored))!;
       return term > leader.term || (term === leader.term && writer === leader.id && isHeld);
     });
   }
@@ -56,7 +60,7 @@ export class WitnessSimulation {
    */
   connecting(index: number, mutation: Mutation | undefined): Mutation {
     const member: Mutation["member"] = (started, life) => {
-      started.cluster.witness!.connect(({ id }, step) => this.#update({ index, life, id }, step));
+      started.cluster.witness!.connect(({ id }, step) => this.#recordFor(id, { index, life }).update(step));
       this.#bootstrap(started, life);
       mutation?.member?.(started, life);
     };
@@ -81,7 +85,7 @@ export class WitnessSimulation {
 
   #create(): { id: bigint; url: string } {
     const id = BigInt(this.#records.size + 1);
-    this.#records.set(id, new Uint8Array(0));
+    void this.#recordFor(id).create(new Uint8Array(0));
     return { id, url: "file:///witness" };
   }
 
@@ -92,18 +96,11 @@ export class WitnessSimulation {
     life.clock.setTimer(bootstrapRetryMs, () => this.#bootstrap(member, life));
   }
 
-  async #update(
-    { index, life, id }: { index: number; life: Life; id: bigint },
-    step: (payload: Uint8Array) => Uint8Array | undefined,
-  ): Promise<Uint8Array> {
-    for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
-      const read = await this.#call({ index, life }, () => this.#records.get(id)!);
-      const next = step(read);
-      if (next === undefined) return read;
-      const swap = () => this.#records.get(id) === read && this.#records.set(id, next).has(id);
-      if (await this.#call({ index, life }, swap)) return next;
-    }
-    throw new Error("too many conflicts");
+  /** Returns the record of a witness, as the process of a host reaches it. Without a host, it responds at once. */
+  #recordFor(witnessId: bigint, host?: { index: number; life: Life }): WitnessRecord {
+    const store = new MemoryWitnessStore(this.#records);
+    if (host !== undefined) store.intercept = (_operation, act) => this.#call(host, act);
+    return new WitnessRecord({ store, witnessId, random: this.#writeIds, clusterId: 0n, memberId: 0n });
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The table of models. Each runs the one host under the invariants, with its own topology, load, faults and checks. */
 import { type ExcuseCounts, Excuses } from "../checks/excuses.ts";
 import type { Mutation } from "../cluster/simulated-host.ts";
+import { simulateBackup } from "./backup/backup-simulation.ts";
 import { simulateOperator } from "./backup-operator/simulate-operator.ts";
 import { simulateBystanders } from "./bystander/bystander-simulation.ts";
 import { simulateJoining } from "./joining/simulate-joining.ts";
@@ -74,6 +75,16 @@ export const models: Readonly<Record<string, Model>> = {
     topology: "2 or 4 members and a witness",
     faults: "a swarm, every set of cut links, and the loss of half the members",
     plan: ({ seed, seconds = 6, hosts = 0 }) => createPlan({ seed, seconds, hosts, witness: true }),
+  },
+  "--backup": {
+    load: schedule.load,
+    topology: "1 to 7 members with continuous backup",
+    faults: "a swarm, and outages of the backup's destination",
+    checks: "heartbeats are true, pruning keeps the retention window, and restores match the reference model",
+    run: async ({ seed }) => {
+      const { complaints, excused, restored, unrestorable } = await simulateBackup(seed, 20);
+      return { complaints, excused, counts: { restored, unrestorable } };
+    },
   },
   "--bystander": {
     ...bystanders,

@@ -1,6 +1,6 @@
 /**
  * Tests continuous backup of one member on fakes. Clusters and crashes are covered by
- * `test/src/sim/models/schedule/backup-simulation.ts`.
+ * `test/src/sim/models/backup/backup-simulation.ts`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

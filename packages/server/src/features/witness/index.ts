@@ -18,5 +18,6 @@ export { type Claim, type ClaimState, checkClaim, claimStateOf, showSignOfLife, 
 export { witnessExtension } from "./witness-extension.ts";
 export { decodeRecord, nonceLimit, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
 export { folderOf, type WitnessPlace } from "./witness-place.ts";
+export { WitnessRecord } from "./witness-record.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";
 export { checkIntervalMs, signOfLifeMs } from "./witness-timing.ts";

@@ -10,6 +10,9 @@
 import type { Complain } from "../../checks/bugs.ts";
 import type { Excuses } from "../../checks/excuses.ts";
 
+/** The revision above which a cluster continues after its first recovery. */
+const raisedRevisionMin = 1_000_000_000;
+
 /** The writes that a member has applied, oldest first. Writes are numbered in the order in which they were sent. */
 export type History = readonly number[];
 
@@ -58,6 +61,7 @@ export class Ledger {
   /** The last acknowledgement of each branch of the history. */
   #tips: Dated<Acknowledgement>[] = [];
   readonly #lastByVolume = new Map<object, Acknowledgement>();
+  readonly #writeByRevision = new Map<number, number>();
   readonly #removed = new Set<object>();
   readonly #complain: Complain;
   readonly #excuses: Excuses;
@@ -133,6 +137,25 @@ export class Ledger {
     this.acknowledged.push(dated);
     this.#tips.push(dated);
     this.#lastByVolume.set(volume, dated);
+  }
+
+  /**
+   * Reports a violation if two acknowledged writes have one revision, because a watcher would miss the second. That
+   * holds even after an announced loss, but not after a fault that no member could notice.
+   */
+  checkRevision(write: number, revision: number): void {
+    const earlier = this.#writeByRevision.get(revision);
+    this.#writeByRevision.set(revision, write);
+    if (earlier === undefined || this.#blindSpots.length > 0) return;
+
+    if (revision > raisedRevisionMin && this.#announcements.length > 1)
+      this.#excuses.count("revision that two rival recoveries use");
+    else this.#complain(`the acknowledged writes ${earlier} and ${write} both have revision ${revision}`);
+  }
+
+  /** Allows the revisions so far to be used again, because no disk remembers them. */
+  forgetRevisions(): void {
+    this.#writeByRevision.clear();
   }
 
   /**

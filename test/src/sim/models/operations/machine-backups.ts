@@ -30,6 +30,7 @@ export async function restoreMachines(world: OperationsWorld): Promise<void> {
   const newest = await images.at(-1)!.walText();
   for (const machine of machines) machine.stop({ isPowerCut: true });
   ledger.announce({ kept: history.filter((write) => newest.includes(keyOf(write))), discardsOthers: true });
+  ledger.forgetRevisions();
   for (const [at, machine] of machines.entries()) machine.replaceVolume(images[at]);
 
   // A witness or a backup may know of later writes, and then the operator must choose.

@@ -53,6 +53,14 @@ export function historyOf({ store }: Pick<Member, "store">): History {
   return pairs.sort((a, b) => a.createRevision - b.createRevision).map(({ value }) => 256 * value[0]! + value[1]!);
 }
 
+/** Returns the revision of a write that a member has applied. */
+function revisionOf({ store }: Member, write: number): number {
+  const result = store.range(RangeRequest.create({ key: text(keyOf(write)) }));
+  if (isFailure(result)) throw new Error("the store cannot be read");
+
+  return KeyValue.decode(result.kvs[0]!).createRevision;
+}
+
 /** The machines and their surroundings. `complaints` collects the violations. */
 export class OperationsWorld extends Cluster implements Surroundings {
   readonly random: SeededRandom;
@@ -204,6 +212,7 @@ export class OperationsWorld extends Cluster implements Surroundings {
       const index = member.appliedIndex + 1;
       this.note(`${name} acknowledges write ${write}`, { index });
       this.ledger.acknowledge({ write, index, history: historyOf(member), name, volume, process: member });
+      this.ledger.checkRevision(write, revisionOf(member, write));
       onAcknowledged?.();
     });
   }

@@ -62,7 +62,16 @@ export {
   whyNotDefault,
 } from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
-export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
+export {
+  type ArchivePoint,
+  type CheckpointInfo,
+  checkpointName,
+  parseCheckpointName,
+  parseSegmentName,
+  partName,
+  partsFolder,
+  type SegmentInfo,
+} from "./object-names.ts";
 export { describeLaterWrites, whyNotLatest, whyUndecided } from "./open-choice.ts";
 export { divergedCopy, type TimelineChoice, warningsAbout } from "./point-warnings.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";

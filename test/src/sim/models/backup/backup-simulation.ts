@@ -4,10 +4,8 @@
  * verification, and a restore of a random revision must match the model.
  */
 
-import { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import type { Clock, Member } from "@etcd-ts/server";
 import {
-  ArchiveError,
   ArchiveGapError,
   MemoryArchive,
   type MemoryDisk,
@@ -15,13 +13,14 @@ import {
   SeededRandom,
 } from "@etcd-ts/server/testing";
 import { describeError } from "../../checks/bugs.ts";
-import { type Excuse, type ExcuseCounts, Excuses } from "../../checks/excuses.ts";
-import type { History } from "../../checks/v3/history.ts";
+import { type ExcuseCounts, Excuses } from "../../checks/excuses.ts";
 import type { Mutation } from "../../cluster/simulated-host.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
-import { createPlan } from "./create-plan.ts";
-import { runPlan } from "./run-plan.ts";
-import type { Plan } from "./step.ts";
+import { createPlan } from "../schedule/create-plan.ts";
+import { runPlan } from "../schedule/run-plan.ts";
+import type { Plan } from "../schedule/step.ts";
+import { ArchiveChecks } from "./archive-checks.ts";
+import { checkAfterLoss, checkRevisions, keysOf, type RestoredState, revisionsChecked } from "./check-restores.ts";
 
 /** The violations of one schedule, and statistics about its archive. */
 export interface BackupVerdict {
@@ -35,23 +34,6 @@ export interface BackupVerdict {
   readonly unrestorable: number;
 }
 
-type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
-
-/**
- * Maximum number of old revisions to keep (`historyMax`), which every second restore sets. Further history may be
- * dropped, as in a restore with a revision bump.
- */
-const droppedHistoryMax = 4;
-const revisionsChecked = 8;
-const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
-
-const tooEarly: Excuse = {
-  name: "restore to before the oldest snapshot",
-  errorClass: ArchiveError,
-  message: /before the oldest/,
-};
-const inGap: Excuse = { name: "restore into a gap", errorClass: ArchiveGapError };
-
 /** Runs and checks the schedule of one seed. */
 export function simulateBackup(seed: number, seconds: number): Promise<BackupVerdict> {
   return runPlanWithBackup(createPlan({ seed, seconds }));
@@ -64,19 +46,16 @@ export function simulateBackup(seed: number, seconds: number): Promise<BackupVer
 export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): Promise<BackupVerdict> {
   const random = new SeededRandom(plan.seed);
   const archive = new MemoryArchive();
+  const checks = new ArchiveChecks(archive, retentionMsOf(plan));
   const members: Member[] = [];
-  const mutation = withBackup(plan, { archive, random, members, defect });
-  const { outcome, complaints } = await runPlan(plan, { mutation });
+  const mutation = withBackup(plan, { archive, checks, random, members, defect });
+  const run = await runPlan(plan, { mutation });
 
+  const complaints = [...run.complaints, ...checks.complaints];
+  const complain = (text: string) => void complaints.push(text);
   const excuses = new Excuses();
-  excuses.add(outcome.excused);
-  const verdict = {
-    complaints: [...complaints],
-    excused: excuses.counts,
-    objectNames: archive.names(""),
-    restored: 0,
-    unrestorable: 0,
-  };
+  excuses.add(run.outcome.excused);
+  const verdict = { complaints, excused: excuses.counts, objectNames: archive.names(""), restored: 0, unrestorable: 0 };
   if (complaints.length > 0) return verdict;
 
   const last = members.findLast((member) => member.backupStatus()?.timeline)!;
@@ -87,33 +66,27 @@ export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): P
     });
     const { state } = await archive.restore({ timeline });
     if (describe(state) !== describe(last))
-      verdict.complaints.push(`the archive ends with ${describe(state)}, the cluster with ${describe(last)}`);
-    const hasNoGap =
-      !prunes(plan) &&
-      plan.forcedStart === undefined &&
-      verified !== undefined &&
-      archive.warnings.length === 0 &&
-      (await archive.timelines()).length === 1;
-    for (let count = 0; count < revisionsChecked; count++) {
-      const toRevision = 1 + random.below(state.store.currentRevision);
-      const historyMax = count % 2 === 0 ? undefined : droppedHistoryMax;
-      const point = await archive.restore({ timeline, toRevision }, historyMax).catch((error: Error) => {
-        if (!excuses.accept(error, hasNoGap ? [tooEarly] : [tooEarly, inGap])) throw error;
-      });
-      verdict[point === undefined ? "unrestorable" : "restored"]++;
-      if (point !== undefined && keysOf(point.state) !== modelAt(outcome.history, toRevision))
-        verdict.complaints.push(`revision ${toRevision} differs from the model`);
-    }
+      complain(`the archive ends with ${describe(state)}, the cluster with ${describe(last)}`);
+
+    const isWhole = verified !== undefined && archive.warnings.length === 0 && (await archive.timelines()).length === 1;
+    const mayHaveGaps = prunes(plan) || plan.forcedStart !== undefined || !isWhole;
+    const { history } = run.outcome;
+    const subject = { archive, timeline, lastRevision: state.store.currentRevision, history, random, complain };
+    verdict.restored = await checkRevisions(subject, { excuses, mayHaveGaps });
+    verdict.unrestorable = revisionsChecked - verdict.restored;
+    await checkAfterLoss(subject);
   } catch (error) {
-    verdict.complaints.push(`the archive cannot be restored: ${describeError(error)}`);
+    complain(`the archive cannot be restored: ${describeError(error)}`);
   }
   return verdict;
 }
 
 const prunes = ({ seed }: Plan) => seed % 3 === 0;
+const retentionMsOf = (plan: Plan) => (prunes(plan) ? 10_000 : 1e12);
 
 interface BackupParts {
   readonly archive: MemoryArchive;
+  readonly checks: ArchiveChecks;
   readonly random: SeededRandom;
   /** The list to which each member is appended when it starts. */
   readonly members: Member[];
@@ -121,7 +94,7 @@ interface BackupParts {
 }
 
 /** Returns the mutation that turns continuous backup on. */
-function withBackup(plan: Plan, { archive, random, members, defect }: BackupParts): Mutation {
+function withBackup(plan: Plan, { archive, checks, random, members, defect }: BackupParts): Mutation {
   const { seed } = plan;
   const outages = [0, 1]
     .map(() => random.below(plan.durationMs - 3_000))
@@ -135,21 +108,23 @@ function withBackup(plan: Plan, { archive, random, members, defect }: BackupPart
       const ports = defect?.ports?.(original) ?? original;
       plainStore ??= disk;
       if (hasPlainMember && disk === plainStore) return ports;
-      const store = unreliable(archive.connect(), { clock: ports.clock, random, outages });
+      const store = unreliable(archive.connect(), { clock: ports.clock, random, outages, checks });
       const recentLimits = { bytesMax: seed % 4 === 1 ? 4_000 : 1_000_000, stampsMax: 200 };
       return {
         ...ports,
         backup: {
           store,
-          intervalMs: 100,
+          // A short interval makes heartbeats frequent enough to meet a partition of their writer.
+          intervalMs: seed % 5 < 2 ? 10 : 100,
           snapshotIntervalMs: 4_000,
-          retentionMs: prunes(plan) ? 10_000 : 1e12,
+          retentionMs: retentionMsOf(plan),
           recentLimits,
         },
       };
     },
     member: (member) => {
       members.push(member);
+      checks.follow(member);
       defect?.member?.(member);
     },
   };
@@ -162,33 +137,24 @@ interface Destination {
   readonly clock: Clock;
   readonly random: SeededRandom;
   readonly outages: readonly (readonly [fromMs: number, toMs: number])[];
+  readonly checks: ArchiveChecks;
 }
 
-function unreliable(store: MemoryObjectStore, { clock, random, outages }: Destination): MemoryObjectStore {
+function unreliable(store: MemoryObjectStore, { clock, random, outages, checks }: Destination): MemoryObjectStore {
   const travel = async () => {
     await new Promise<void>((resolve) => clock.setTimer(1 + random.below(8), resolve));
     if (outages.some(([fromMs, toMs]) => clock.nowMs() >= fromMs && clock.nowMs() < toMs))
       throw new Error("the destination is down");
   };
-  store.intercept = async (_operation, act) => {
+  store.intercept = async (operation, act) => {
     await travel();
     const result = act();
+    checks.done(operation, clock);
     await travel();
     return result;
   };
   return store;
 }
-
-function keysOf({ store }: Pick<RestoredState, "store">): string {
-  const { kvs } = store.range(everything) as { kvs: Uint8Array[] };
-  const pairs = kvs.map((bytes) => KeyValue.decode(bytes));
-  return pairs
-    .map(({ key, value, modRevision, lease }) => `${latin1(key)}=${latin1(value)}@${modRevision}/${lease}`)
-    .sort()
-    .join();
-}
-
-const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
 
 function describe(state: Pick<RestoredState, "store" | "lessor" | "auth" | "v2">): string {
   const { store, lessor, auth, v2 } = state;
@@ -200,14 +166,4 @@ function describe(state: Pick<RestoredState, "store" | "lessor" | "auth" | "v2">
     auth: auth.store.revision,
     v2: v2.index,
   });
-}
-
-function modelAt({ observer }: History, toRevision: number): string {
-  const keys = new Map<string, string>();
-  for (const { revision, key, kv } of observer.told.flatMap((told) => (told.kind === "events" ? told.events : []))) {
-    if (revision > toRevision) break;
-    if (kv === undefined) keys.delete(key);
-    else keys.set(key, `${key}=${kv.value}@${kv.modRevision}/${kv.lease}`);
-  }
-  return [...keys.values()].sort().join();
 }
