@@ -5,13 +5,14 @@
 
 import { decodeWitnessRecord } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
-import { MemoryWitnessStore, SeededRandom, WitnessRecord } from "@etcd-ts/server/testing";
+import { MemoryWitnessStore, SeededRandom, type WitnessOperation, WitnessRecord } from "@etcd-ts/server/testing";
 import type { WitnessSpec } from "../models/schedule/step.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
 
 const latencyMs = 25;
 const bootstrapRetryMs = 100;
+const swapsPerConflict = 8;
 
 /** Returns the protocol's state in a stored record, which has a header of 32 bytes and a checksum of 4. */
 const payloadOf = (stored: Uint8Array) => stored.subarray(32, -4);
@@ -27,7 +28,7 @@ export interface WitnessSimulationParts {
 export class WitnessSimulation {
   readonly #parts: WitnessSimulationParts;
   readonly #random: SeededRandom;
-  readonly #writeIds: SeededRandom;
+  readonly #recordRandom: SeededRandom;
   readonly #records = new Map<string, Uint8Array>();
   readonly #cutUntilMs: number[] = [];
   #weather = { lossShare: 0, delayMs: 0, untilMs: 0 };
@@ -35,7 +36,7 @@ export class WitnessSimulation {
   constructor(parts: WitnessSimulationParts) {
     this.#parts = parts;
     this.#random = new SeededRandom(parts.seed + 11_000_000);
-    this.#writeIds = new SeededRandom(parts.seed + 12_000_000);
+    this.#recordRandom = new SeededRandom(parts.seed + 12_000_000);
     parts.world.invariants.witnessSupports = (leader) => this.#supports(leader);
   }
 
@@ -99,8 +100,14 @@ export class WitnessSimulation {
   /** Returns the record of a witness, as the process of a host reaches it. Without a host, it responds at once. */
   #recordFor(witnessId: bigint, host?: { index: number; life: Life }): WitnessRecord {
     const store = new MemoryWitnessStore(this.#records);
-    if (host !== undefined) store.intercept = (_operation, act) => this.#call(host, act);
-    return new WitnessRecord({ store, witnessId, random: this.#writeIds, clusterId: 0n, memberId: 0n });
+    if (host !== undefined)
+      store.intercept = <Result>({ kind }: WitnessOperation, act: () => Result) => {
+        // Members rarely write at the same moment, so some swaps lose to a writer that changes nothing.
+        const loses = kind === "swap" && this.#recordRandom.below(swapsPerConflict) === 0;
+        return this.#call(host, loses ? () => false as Result : act);
+      };
+
+    return new WitnessRecord({ store, witnessId, random: this.#recordRandom, clusterId: 0n, memberId: 0n });
   }
 
   /**

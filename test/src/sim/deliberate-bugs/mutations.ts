@@ -101,7 +101,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "leases run out too early",
     hosts: 1,
-    seed: 1,
+    seed: 4,
     complaint: /^lease .* but lives until/,
     ports: (ports) => ({ ...ports, clock: hasty(ports.clock, 1.4) }),
   },

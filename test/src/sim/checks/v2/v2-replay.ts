@@ -110,18 +110,26 @@ export class V2Replay {
     return predicted.event === undefined ? predicted.failure : withoutTtl(predicted.event);
   }
 
-  /** Returns the first request with an unknown outcome that produces this event, including its expiration. */
+  /**
+   * Returns a request with an unknown outcome that produces this event, including its expiration. Requests with
+   * different TTLs can fit one expiration, and then the one that it fits most closely is taken.
+   */
   #findAuthor(index: number, event: V2EventJson): V2Call | undefined {
     if (event.action === expireAction) return undefined;
     const { at, ms } = this.#parts.log.known(index);
     const { refresh: _, ...told } = event;
-    for (const author of this.#unknown) {
-      if (author.calledAt > at || endProblem(event, { author, knownMs: ms }) !== undefined) continue;
-      if (!isAlike(this.#predict(index, { event, author }), told)) continue;
-      this.#unknown.delete(author);
-      return author;
-    }
-    return undefined;
+    const fitting = [...this.#unknown].filter(
+      (author) =>
+        author.calledAt <= at &&
+        endProblem(event, { author, knownMs: ms }) === undefined &&
+        isAlike(this.#predict(index, { event, author }), told),
+    );
+
+    const delayMsOf = ({ asked, calledWallMs }: V2Call) =>
+      Math.abs(Date.parse(event.node?.expiration ?? "") - 1_000 * Number(asked.form["ttl"]) - calledWallMs) || 0;
+    const [author] = fitting.sort((left, right) => delayMsOf(left) - delayMsOf(right));
+    if (author !== undefined) this.#unknown.delete(author);
+    return author;
   }
 
   #expired(index: number, event: V2EventJson): void {

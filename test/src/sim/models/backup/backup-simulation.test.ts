@@ -12,6 +12,11 @@ test("the backup archive stays restorable through simulated cluster faults and o
   assert.ok(restored >= 16, `${restored} revisions were restored`);
 });
 
+test("a late v2 write is told from another with the same expiration, and a restore into a gap is excused", async () => {
+  assert.deepEqual((await simulateBackup(24, 20)).complaints, []);
+  assert.deepEqual((await simulateBackup(73, 20)).complaints, []);
+});
+
 test("the same seed produces an archive with the same object names", async () => {
   assert.deepEqual((await simulateBackup(7, 5)).objectNames, (await simulateBackup(7, 5)).objectNames);
 });

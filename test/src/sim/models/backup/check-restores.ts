@@ -2,7 +2,6 @@
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import {
   ArchiveError,
-  ArchiveGapError,
   isArchiveDamage,
   isHeartbeatName,
   MemoryArchive,
@@ -41,7 +40,7 @@ const tooEarly: Excuse = {
   errorClass: ArchiveError,
   message: /before the oldest/,
 };
-const inGap: Excuse = { name: "restore into a gap", errorClass: ArchiveGapError };
+const inGap: Excuse = { name: "restore into a gap", errorClass: ArchiveError, message: /^the archive has a gap/ };
 
 /** Restores random revisions, and returns how many were restorable. Rejects if one is refused without an excuse. */
 export async function checkRevisions(
