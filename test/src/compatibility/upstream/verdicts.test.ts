@@ -20,8 +20,9 @@ test("an expected failure that passes or is skipped is a surprise", () => {
 });
 
 test("a test has passed if its member is merely still exiting", () => {
-  const stdout = "--- PASS: TestA (0.00s)\nPASS\nUnexpected goroutines running after all test(s).\n";
-  assert.deepEqual(resultsOf("TestA", { code: 1, stdout }), [{ name: "TestA", outcome: "PASS" }]);
+  const stdout = "--- PASS: TestA (0.00s)\nPASS\n";
+  const stderr = "Unexpected goroutines running after all test(s).\n";
+  assert.deepEqual(resultsOf("TestA", { code: 1, stdout, stderr }), [{ name: "TestA", outcome: "PASS" }]);
 });
 
 test("a test has failed if it reports nothing, or if its program fails afterwards", () => {

@@ -14,14 +14,15 @@ export interface Result {
  */
 export function resultsOf(
   test: string,
-  { code, stdout }: { readonly code: number; readonly stdout: string },
+  { code, stdout, stderr = "" }: { readonly code: number; readonly stdout: string; readonly stderr?: string },
 ): Result[] {
   const reported = Array.from(stdout.matchAll(/^\s*--- (PASS|FAIL|SKIP): (\S+) \(/gm), ([, outcome, name]) => ({
     name: name!,
     outcome: outcome as Result["outcome"],
   }));
 
-  const isOrderly = code === 0 || stdout.includes("\nPASS\nUnexpected goroutines running after all test(s).");
+  const onlyLeaks = stdout.endsWith("\nPASS\n") && stderr.includes("Unexpected goroutines running after all test(s).");
+  const isOrderly = code === 0 || onlyLeaks;
   const own = isOrderly ? reported.find(({ name }) => name === test) : undefined;
   return [own ?? { name: test, outcome: "FAIL" }, ...reported.filter(({ name }) => name.startsWith(`${test}/`))];
 }
