@@ -30,6 +30,9 @@ const suites: readonly UpstreamSuite[] = [
   { name: "robustness", module: etcdTests, folder: "robustness", etcdctl: "Go's", jobs: 1 },
 ];
 
+/** The tests that measure a delay while they keep the cores busy. They run alone. */
+const timedTests = /^TestWatchDelay/;
+
 /** The default limit of `go test`, which here applies to each test. */
 const testTimeoutMinutes = 10;
 
@@ -68,8 +71,7 @@ async function runSuite(suite: UpstreamSuite, pattern: string, { dir, print }: C
   const complaints = unknown.map((name) => `${name} is expected to fail, but does not run`);
 
   const all: Result[] = [];
-  const waiting = tests.values();
-  const work = async () => {
+  const work = async (waiting: Iterable<string>) => {
     for (const test of waiting) {
       const results = await runTest(test, { cwd, dir, flags });
       const surprises = surprisesIn(results, expected);
@@ -78,7 +80,9 @@ async function runSuite(suite: UpstreamSuite, pattern: string, { dir, print }: C
       all.push(...results);
     }
   };
-  await Promise.all(Array.from({ length: suite.jobs }, work));
+  const shared = tests.filter((test) => !timedTests.test(test)).values();
+  await Promise.all(Array.from({ length: suite.jobs }, () => work(shared)));
+  await work(tests.filter((test) => timedTests.test(test)));
 
   const summary = summaryOf(all, listed.length - tests.length);
   if (complaints.length > 0) print(summary);
