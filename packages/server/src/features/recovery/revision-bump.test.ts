@@ -15,7 +15,11 @@ test("a bump that keeps failing is logged with its cause, at first and then rare
     membership: { members: [] },
     propose: (_field: string, _raw: Uint8Array, done: (failure: Error) => void) => done(error),
   };
-  const bump = new RevisionBump(member as unknown as Member, { knownRevision: 0, hasRival: false });
+  const bump = new RevisionBump(member as unknown as Member, {
+    knownRevision: 0,
+    hasRival: false,
+    hasWaitedForRival: false,
+  });
 
   for (let attempt = 0; attempt < 100; attempt++) await bump.ready();
 

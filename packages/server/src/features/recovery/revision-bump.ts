@@ -37,6 +37,8 @@ const requestSchema = v.object({
   knownRevision: v.fallback(count, 0),
   /** Whether the history that is given up may have had a bump of its own. */
   hasRival: flag,
+  /** Whether the member has waited because of that history, whose bump may itself have allowed for a rival. */
+  hasWaitedForRival: flag,
 });
 
 /** The facts from which a member derives the highest revision that clients may have seen. */
@@ -93,8 +95,9 @@ export class RevisionBump implements Service {
   #retryAtMs = Number.POSITIVE_INFINITY;
   #failureCount = 0;
 
-  constructor(member: Member, { knownRevision, hasRival }: BumpRequest) {
-    const revision = revisionAbove(knownRevision, member.store.currentRevision + (hasRival ? revisionBump : 0));
+  constructor(member: Member, { knownRevision, hasRival, hasWaitedForRival }: BumpRequest) {
+    const unseenBumps = Number(hasRival) + Number(hasWaitedForRival);
+    const revision = revisionAbove(knownRevision, member.store.currentRevision + unseenBumps * revisionBump);
 
     this.#member = member;
     this.#payload = CompactionRequest.encode({ revision, physical: false });

@@ -148,9 +148,7 @@ export class Ledger {
     this.#writeByRevision.set(revision, write);
     if (earlier === undefined || this.#blindSpots.length > 0) return;
 
-    // A choice of waiting members is a recovery without an announcement. It raises the revision twice as far.
-    const announcementsMin = revision > 2 * raisedRevisionMin ? 1 : 2;
-    if (revision > raisedRevisionMin && this.#announcements.length >= announcementsMin)
+    if (revision > raisedRevisionMin && this.#announcements.length >= 2)
       this.#excuses.count("revision that two rival recoveries use");
     else this.#complain(`the acknowledged writes ${earlier} and ${write} both have revision ${revision}`);
   }

@@ -56,15 +56,15 @@ test("a member that goes on raises the revision above all copies, unless a leade
   const chosen = (code: WaitCode): WaitRecord => ({ code, reason: "", loses: "", decision: "keepData" });
 
   for (const [evidence, bump] of [
-    [{}, { knownRevision: 29, hasRival: false }],
+    [{}, { knownRevision: 29, hasRival: false, hasWaitedForRival: false }],
     [{ responses: [second, leader] }, undefined],
     [
       { waitRecord: chosen("reverted"), backup: { index: 90, revision: 80, timeMs: 0 } },
-      { knownRevision: 80, hasRival: false },
+      { knownRevision: 80, hasRival: false, hasWaitedForRival: false },
     ],
     [
       { waitRecord: chosen("generation"), responses: [] },
-      { knownRevision: 0, hasRival: true },
+      { knownRevision: 0, hasRival: true, hasWaitedForRival: true },
     ],
     [{ waitRecord: chosen("replaced") }, undefined],
   ] as const) {

@@ -197,9 +197,11 @@ function bumpOf({ waitRecord, own, responses, backup }: WaitEvidence): BumpReque
   if (code === "replaced" || responses.some(hasGoneOn)) return undefined;
 
   const revisions = [...copiesIn(responses), backup].map((copy) => copy?.revision ?? 0);
+  const hasRival = !mayHaveForgotten(waitRecord);
   return {
     knownRevision: Math.max(...revisions, successorRevision, backup?.highestRevision ?? 0),
-    hasRival: !mayHaveForgotten(waitRecord),
+    hasRival,
+    hasWaitedForRival: hasRival,
   };
 }
 

@@ -182,6 +182,7 @@ async function check(
     await requestBump(disk, dataDir, {
       knownRevision,
       hasRival: survivor.isWaiting || clearance.loss === "accepted",
+      hasWaitedForRival: survivor.isWaiting,
     });
 
   const keepsWholeLog = request !== undefined || clearance.loss === "none";
