@@ -27,6 +27,8 @@ module.exports = function launch(name, { isShortLived = false, ...options } = {}
 
   if (!isShortLived) {
     setProcessName("etcd");
+    // The CRC addon has an allocator of its own, which would take a huge page of 2 MB.
+    process.env.MIMALLOC_ALLOW_THP ??= "0";
     // Tune V8 only after startup, because tuning changes a V8 flag, which makes V8 reject Node's precompiled code.
     process.once("settled", tuneForServing);
   }
@@ -43,6 +45,9 @@ function tuneForServing() {
   // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs
   // a full collection whenever the old generation has grown by a third. Letting it grow fourfold costs about 50 MB.
   setFlagsFromString("--heap-growing-percent=300");
+  // V8 would create log entries in the old generation, once it has seen most of them survive one collection. Each would
+  // keep its buffer until the next full collection.
+  setFlagsFromString("--no-allocation-site-pretenuring");
 }
 
 /** Sets the process name and command line, so that `pgrep`, `pidof` and kube-bench find `etcd` instead of `node`. */

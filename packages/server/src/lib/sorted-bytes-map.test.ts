@@ -51,17 +51,18 @@ test("SortedBytesMap keeps thousands of ascending and descending keys in order",
   );
 });
 
+function entriesOf(map: SortedBytesMap<number>): string[] {
+  const seen: string[] = [];
+  map.scan({ start: new Uint8Array(0) }, (key, value) => seen.push(`${key}=${value}`) > 0);
+  return seen;
+}
+
 test("SortedBytesMap and its copies do not see each other's changes", () => {
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 1500, size: "max" }), fc.array(operation), (before, after) => {
       const map = new SortedBytesMap<number>();
       const run = (on: SortedBytesMap<number>, operations: typeof before) => {
         for (const { op, key, value } of operations) op === "set" ? on.set(key, value) : on.delete(key);
-      };
-      const entriesOf = (of: SortedBytesMap<number>) => {
-        const seen: string[] = [];
-        of.scan({ start: new Uint8Array(0) }, (key, value) => seen.push(`${key}=${value}`) > 0);
-        return seen;
       };
       run(map, before);
       const expected = entriesOf(map);
@@ -73,4 +74,18 @@ test("SortedBytesMap and its copies do not see each other's changes", () => {
     }),
     { numRuns: 60 },
   );
+});
+
+test("a cleared map is empty and usable, and its copy keeps all entries", () => {
+  const map = new SortedBytesMap<number>();
+  for (let i = 0; i < 1_000; i++) map.set(Uint8Array.of(i >> 8, i), i);
+  const expected = entriesOf(map);
+  const copy = map.copy();
+  map.set(Uint8Array.of(9), -1);
+
+  map.clear();
+
+  assert.deepEqual([map.size, entriesOf(map), entriesOf(copy)], [0, [], expected]);
+  map.set(Uint8Array.of(1), 1);
+  assert.equal(map.get(Uint8Array.of(1)), 1);
 });

@@ -84,6 +84,20 @@ export class SortedBytesMap<V> {
     return previous;
   }
 
+  /**
+   * Removes all entries, and overwrites the references to them. A chunk in V8's old generation keeps its entries alive
+   * until the next full collection otherwise, even if nothing refers to the chunk.
+   */
+  clear(): void {
+    for (const { owner, keys, values } of this.#chunks) {
+      if (owner !== this.#mark) continue;
+      (keys as unknown[]).fill(undefined);
+      (values as unknown[]).fill(undefined);
+    }
+    this.#chunks = [];
+    this.#size = 0;
+  }
+
   /** Calls `visit` for each entry from `start` on, in order, until it returns false or `end` (exclusive) is reached. */
   scan(
     range: { start: Uint8Array; end?: Uint8Array | undefined },

@@ -15,7 +15,7 @@ import { type Environment, lastKeyOf, manifestOf, pagesOf, statsOf } from "./env
 import { countRecord } from "./leaf-packing.ts";
 import { type ChecksumSums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { RecordEncoder } from "./record-encoder.ts";
-import { bodyDatabases, hasBody, pageBytes, storedChecksum } from "./record-format.ts";
+import { bodyDatabases, hasBody, storedChecksum } from "./record-format.ts";
 
 const firstKey: Uint8Array = new Uint8Array(0);
 const encoder = new RecordEncoder();
@@ -211,10 +211,11 @@ class Transaction {
 }
 
 /**
- * Returns the `append` option for an appended value of medium size, and otherwise undefined.
+ * Returns the `append` option for an appended value that is not small, and otherwise undefined.
  * Without `append`, LMDB moves an entry out of a full page when it splits it, which wastes up to half of the page for
- * large entries. With `append`, lmdb allocates a promise for the put, which is not worthwhile for small entries.
+ * large entries. And lmdb's list of past writes keeps the value alive until the next full garbage collection.
+ * With `append`, lmdb allocates a promise for the put, which is not worthwhile for small entries.
  */
 function putOptions(value: Uint8Array, isAppended: boolean): typeof append | undefined {
-  return isAppended && value.length >= appendBytesMin && value.length < pageBytes / 2 ? append : undefined;
+  return isAppended && value.length >= appendBytesMin ? append : undefined;
 }

@@ -63,17 +63,17 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
 });
 
-test("a busy process collects when its buffers have grown by 20 MiB, and the larger it is, the more rarely", async () => {
+test("a busy process collects when its buffers have grown by 8 MiB, and the larger it is, the more rarely", async () => {
   const collectionsAfter = watchedProcess();
-  const busy = (buffers: number) => collectionsAfter({ mebibytes: 400, load: 1, buffers });
+  const busy = (buffers: number) => collectionsAfter({ mebibytes: 250, load: 1, buffers });
 
-  assert.deepEqual([await busy(0), await busy(19), await busy(20)], [0, 0, 1]);
-  assert.deepEqual([await busy(60), await busy(5), await busy(24), await busy(25)], [1, 1, 1, 2]);
+  assert.deepEqual([await busy(0), await busy(7), await busy(8)], [0, 0, 1]);
+  assert.deepEqual([await busy(60), await busy(5), await busy(12), await busy(13)], [1, 1, 1, 2]);
 });
 
 test("a busy process leaves its buffers to V8 while that runs full collections often", async () => {
   const collectionsAfter = watchedProcess();
-  const second = { mebibytes: 400, load: 1, buffers: 60 };
+  const second = { mebibytes: 250, load: 1, buffers: 60 };
 
   await collectionsAfter({ ...second, collected: "all" });
   assert.deepEqual([await collectionsAfter(second), await collectionsAfter(second)], [0, 1]);

@@ -4,7 +4,7 @@
  * and never shrink.
  *
  * A busy process releases only buffers. Those of a write live in caches and until the store has committed them, which
- * is long enough to reach the old generation.
+ * is long enough for some to reach the old generation.
  *
  * A full collection delays requests, so it must be rare. Most growth is garbage in the young generation, which V8
  * leaves there until that is full. Collecting it early takes a millisecond, and also lets V8 shrink it. Other
@@ -17,10 +17,11 @@ import type { NodeMemory } from "./node-memory.ts";
 
 const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
-/** Minimum growth of memory use, in bytes, since memory was last released, before another full collection runs. */
+/**
+ * Minimum growth of memory use, in bytes, since memory was last released, before another full collection runs. In a
+ * busy process, only buffers count.
+ */
 const growthBytesMin = 8 * mebibyte;
-/** Likewise for a busy process, whose buffers alone must have grown by this much. */
-const busyGrowthBytesMin = 20 * mebibyte;
 /**
  * Minimum growth of memory use, since the C heap was last trimmed, before it is trimmed again. It is a share of the
  * memory use, because trimming a larger heap takes longer.
@@ -45,10 +46,10 @@ const idleShareMax = 0.05;
 const busyShareMin = 0.25;
 /**
  * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB,
- * so collecting takes at most 1 % of the time, or a tenth of a busy process's. There the pause also follows V8's own
+ * so collecting takes at most 1 % of the time, or 6 % of a busy process's. There the pause also follows V8's own
  * collections, which large values make frequent enough.
  */
-const pauseMsPerMebibyte = { light: 50, busy: 5 } as const;
+const pauseMsPerMebibyte = { light: 50, busy: 8 } as const;
 
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */
 export interface MemoryReleaseParts {
@@ -101,7 +102,7 @@ export function releaseMemoryByLoad({
     lowBufferBytes = Math.min(lowBufferBytes, bufferBytes);
 
     const isPaused = clock.nowMs() - collectedMs < (pauseMsPerMebibyte.busy * anonymousBytes) / mebibyte;
-    if (!isPaused && bufferBytes - lowBufferBytes >= busyGrowthBytesMin) void release();
+    if (!isPaused && bufferBytes - lowBufferBytes >= growthBytesMin) void release();
   };
 
   const checkAll = (isIdle: boolean): void => {

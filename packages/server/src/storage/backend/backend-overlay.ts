@@ -58,9 +58,10 @@ export class BackendOverlay {
     return this.#frozen;
   }
 
-  /** Drops the frozen layer, which holds the staged writes of a commit. Call it once that commit has finished. */
+  /** Empties the frozen layer, which holds the staged writes of a commit. Call it once that commit has finished. */
   release(): void {
     assert(this.#frozen !== undefined, "no layer of staged writes is being committed");
+    for (const writes of this.#frozen.values()) writes.clear();
     this.#frozen = undefined;
     this.#frozenBytes = 0;
   }

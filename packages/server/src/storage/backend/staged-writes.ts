@@ -47,6 +47,13 @@ export class StagedWrites {
     return previous === undefined && !isLast ? this.#packed(key) : previous;
   }
 
+  /** Removes all entries, so that a young-generation collection can free them. */
+  clear(): void {
+    this.#map.clear();
+    this.#blocks.length = 0;
+    this.#lastKey = undefined;
+  }
+
   /** Visits the entries of a range in order, until `visit` returns false. */
   scan(range: KeyRange, visit: VisitStaged): void {
     if (this.#blocks.length === 0) return this.#map.scan(range, visit);
