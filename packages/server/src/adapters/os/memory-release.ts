@@ -22,6 +22,8 @@ const intervalMs = 1_000;
  * busy process, only buffers count.
  */
 const growthBytesMin = 8 * mebibyte;
+/** A busy process's buffers must also have grown by this share of those that its load keeps alive, as in caches. */
+const bufferGrowthShareMin = 3 / 4;
 /**
  * Minimum growth of memory use, since the C heap was last trimmed, before it is trimmed again. It is a share of the
  * memory use, because trimming a larger heap takes longer.
@@ -75,6 +77,7 @@ export function releaseMemoryByLoad({
   onCollections = watchCollections,
 }: MemoryReleaseParts): void {
   let { anonymousBytes: lowBytes, bufferBytes: lowBufferBytes } = memory.measure();
+  const startBufferBytes = lowBufferBytes;
   let trimmedBytes = lowBytes;
   let collectedMs = 0;
   let pauseEndMs = 0;
@@ -102,7 +105,8 @@ export function releaseMemoryByLoad({
     lowBufferBytes = Math.min(lowBufferBytes, bufferBytes);
 
     const isPaused = clock.nowMs() - collectedMs < (pauseMsPerMebibyte.busy * anonymousBytes) / mebibyte;
-    if (!isPaused && bufferBytes - lowBufferBytes >= growthBytesMin) void release();
+    const dueBytes = Math.max(growthBytesMin, bufferGrowthShareMin * (lowBufferBytes - startBufferBytes));
+    if (!isPaused && bufferBytes - lowBufferBytes >= dueBytes) void release();
   };
 
   const checkAll = (isIdle: boolean): void => {
