@@ -43,10 +43,12 @@ export class App extends Program {
   readonly name: string;
   readonly library: Library;
   readonly route: AppOptions["route"];
+  readonly options: AppOptions;
   readonly #hasGroup: boolean;
   #roundCount = 0;
 
-  constructor(library: Library, { route, urls, tls, login, ttlSeconds }: AppOptions) {
+  constructor(library: Library, options: AppOptions) {
+    const { route, urls, tls, login, ttlSeconds } = options;
     const name = `${library.name}.${route}`;
     const env = {
       PATH: process.env["PATH"],
@@ -68,6 +70,7 @@ export class App extends Program {
     this.name = name;
     this.library = library;
     this.route = route;
+    this.options = options;
     this.#hasGroup = detached;
   }
 

@@ -252,8 +252,20 @@ export class Day {
     this.apps.push(new App(library, { ...options, route: "proxied", urls: [`https://127.0.0.1:${this.proxyPort}`] }));
   }
 
+  /** A Go member refuses a new token until it has applied the login, and Go's client does not retry that watch. */
+  async #restartRefusedApps(): Promise<void> {
+    if (!this.server.isGo && !this.setup.hasGoMember) return;
+
+    for (const [at, app] of this.apps.entries()) {
+      if (!/^lost .* watch: .*invalid auth token$/m.test(app.stdout)) continue;
+      await app.kill();
+      this.apps[at] = new App(app.library, app.options);
+    }
+  }
+
   async #waitForApps(): Promise<void> {
     const findUnready = async () => {
+      await this.#restartRefusedApps();
       for (const app of this.apps) if (!app.hasPassed("start")) app.startRound("start");
       // curl does not report when its watch has started, so the keys are written until they arrive.
       const keys = ["/config/start", "/jobs/start"];
