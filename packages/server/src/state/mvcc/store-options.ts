@@ -25,6 +25,7 @@ export interface StoreOptions {
   readonly defersCompaction?: boolean;
   /**
    * Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. Default 2048.
+   * It also caps the slices of compactions and KV hashes, which are smaller than that default.
    */
   readonly sliceKeys?: number | undefined;
   /**

@@ -127,7 +127,7 @@ export class MvccStore {
     this.#index = restored.index;
     this.#records = new Records(backend, cacheBytesMax);
     this.#meta = new MetaBucket(backend);
-    const stored = { ...this.#parts, index: this.#index, meta: this.#meta };
+    const stored = { ...this.#parts, index: this.#index, meta: this.#meta, sliceKeys: this.sliceKeys };
     this.#compactor = new Compactor(
       { ...stored, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
       { pauseMs: compactionPauseMs, batchMax: compactionBatchMax, isDeferred: this.#options.defersCompaction },
@@ -444,7 +444,7 @@ export class MvccStore {
     if (taken !== undefined) return { ...taken, currentRevision: this.#revision };
     const { backend, clock } = this.#parts;
     const index = this.#index;
-    const parts = { backend, clock, index, pins: this.#pins, metrics: this.#metrics };
+    const parts = { backend, clock, index, pins: this.#pins, metrics: this.#metrics, sliceKeys: this.sliceKeys };
     const outcome = await hashKv(parts, { revision, current: this.#revision, compacted: this.compactRevision });
     // If a snapshot replaced the content during the hash, the result describes neither state, so hash again.
     return index === this.#index ? outcome : this.#hashKv(revision);

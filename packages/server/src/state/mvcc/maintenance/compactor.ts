@@ -30,6 +30,8 @@ export interface CompactorParts {
   readonly meta: MetaBucket;
   readonly pins: Pins;
   readonly metrics: StoreMetrics;
+  /** The store's `sliceKeys`, which no slice of the index or of a hash exceeds. */
+  readonly sliceKeys: number;
   /**
    * Receives a hash from every compaction that is not interrupted, deferred or part of a backlog (see
    * `hashedBacklogMax`).
@@ -276,13 +278,13 @@ export class Compactor {
   }
 
   #compactIndex(job: Job, from: Uint8Array): void {
-    const { clock, index, metrics, pins } = this.#parts;
+    const { clock, index, metrics, pins, sliceKeys } = this.#parts;
     assert(!pins.anyBelow(job.revision), "no history is dropped under a read that needs it");
 
     const startMs = clock.nowMs();
     job.from = index.compact(from, {
       revision: job.revision,
-      workMax: sliceWork,
+      workMax: Math.min(sliceWork, sliceKeys),
       drop: (main, sub, tombstone) => {
         assert(main <= job.revision, "a compaction keeps every change after its revision");
         job.dropped.add(main, sub, tombstone);

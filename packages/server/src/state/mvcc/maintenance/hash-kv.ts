@@ -22,6 +22,8 @@ export interface HashParts {
   readonly index: KeyIndex;
   readonly pins: Pins;
   readonly metrics: StoreMetrics;
+  /** The store's `sliceKeys`, which no slice exceeds. */
+  readonly sliceKeys: number;
 }
 
 /** The result of HashKV: the hash, and the revisions that it was computed for. */
@@ -36,7 +38,7 @@ export interface HashKv {
 
 const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
-const sliceKeys = 5_000;
+const scannedKeysMax = 5_000;
 
 /**
  * The inputs of a hash: the revision to hash up to, the store's current revision, and the revision of the last
@@ -71,7 +73,7 @@ export async function hashKv(parts: HashParts, revisions: HashedRevisions): Prom
  * finished.
  */
 export function* hashInSlices(
-  { backend, index, pins }: HashParts,
+  { backend, index, pins, sliceKeys }: HashParts,
   { revision, current, compacted }: HashedRevisions,
 ): Generator<void, HashKv> {
   // Block every later compaction, even one below the hashed revision, because it would remove records from the hash.
@@ -81,7 +83,7 @@ export function* hashInSlices(
     const seenAt = (yield* findVisibleKey(index, revision)) ? revision : compacted;
     const slice = {
       end: encodeRevisionKey({ main: revision + 1, sub: 0, tombstone: false }),
-      limit: sliceEntries,
+      limit: Math.min(sliceEntries, sliceKeys),
       bytesMax: sliceBytes,
     };
     const hash = new GatheredCrc(buckets.key);
@@ -121,7 +123,7 @@ export function* hashInSlices(
 function* findVisibleKey(index: KeyIndex, revision: number): Generator<void, boolean> {
   for (let start: Uint8Array = new Uint8Array(0); ; yield) {
     let isFound = false;
-    const next = index.scan({ start }, { revision, keysMax: sliceKeys }, () => {
+    const next = index.scan({ start }, { revision, keysMax: scannedKeysMax }, () => {
       isFound = true;
       return false;
     });
