@@ -174,13 +174,14 @@ async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<C
 
 /** Replays up to the target. Returns a warning if the archive may lack some changes that precede the target. */
 async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget): Promise<string | undefined> {
-  const { timeline, throughIndex, parting } = plan;
+  const { timeline, byTime, parting } = plan;
   const { end, completeAtMs } = plan.chosen;
   const { toRevision = 0, toIndex = 0, toTimeMs = 0 } = target;
-  // After a fork, the other side's entries can continue the last common revision.
   const limits = {
     ...target,
-    throughIndex,
+    throughIndex: byTime?.throughIndex,
+    ...(byTime?.endsThere && { toIndex: byTime.throughIndex }),
+    // After a fork, the other side's entries can continue the last common revision.
     ...(parting !== undefined && toRevision > 0 && { toIndex: parting.index }),
   };
 

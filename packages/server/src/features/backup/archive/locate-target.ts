@@ -5,7 +5,7 @@ import type { TimelineParent } from "./checkpoint.ts";
 import { chooseTimeline, listTimelines, startOf, warningsAboutDefault } from "./choose-timeline.ts";
 import { type ClusterIdentity, currentAt, timelineOfCluster } from "./cluster-history.ts";
 import { standingOf, type TimelineOverview } from "./lineage.ts";
-import { locateTime } from "./locate-time.ts";
+import { locateTime, type TimeLocation } from "./locate-time.ts";
 import type { CheckpointInfo } from "./object-names.ts";
 import type { TimelineChoice } from "./point-warnings.ts";
 import type { Timeline } from "./timeline.ts";
@@ -34,11 +34,8 @@ export interface RestorePlan extends TimelineChoice {
   readonly isNamed: boolean;
   /** The checkpoints that precede the target, newest first. There is at least one. */
   readonly checkpoints: readonly CheckpointInfo[];
-  /**
-   * Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their
-   * timestamps say.
-   */
-  readonly throughIndex: number | undefined;
+  /** Where the target falls in the timeline, if it is a time. */
+  readonly byTime: TimeLocation | undefined;
   /**
    * Set if the wanted cluster left this timeline in a fork: the branch point, beyond which the other side has written.
    */
@@ -124,7 +121,7 @@ async function locateInAncestry(all: readonly TimelineOverview[], target: Archiv
         chosen: overview,
         all,
         isNamed: wanted !== undefined,
-        throughIndex: byTime?.throughIndex,
+        byTime,
         parting,
         warnings: [...warnings, ...(byTime?.warning === undefined ? [] : [byTime.warning])],
         highestRevision: highestRevisionOf(overview, all),

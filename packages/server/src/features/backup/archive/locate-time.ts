@@ -20,6 +20,8 @@ export interface TimeLocation {
   readonly checkpoints: readonly CheckpointInfo[];
   /** All entries up to this index count as earlier than the target time, whatever their timestamps say. */
   readonly throughIndex: number;
+  /** Whether the entries after `throughIndex` count as later, although a clock that was behind has dated them earlier. */
+  readonly endsThere: boolean;
   /** A message for the operator, set if a wrong clock makes the result an estimate. */
   readonly warning: string | undefined;
 }
@@ -55,6 +57,7 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
   return {
     checkpoints: checkpoints.filter((checkpoint) => checkpoint.index <= throughIndex && !after.has(checkpoint)),
     throughIndex,
+    endsThere: doubtful !== undefined && (points[count]?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs,
     warning: doubtful && describeEpisode(doubtful, points),
   };
 }
