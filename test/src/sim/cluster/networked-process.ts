@@ -10,6 +10,12 @@ import {
   type SeededRandom,
   unreadMetrics,
 } from "@etcd-ts/server/testing";
+import {
+  checkedConnector,
+  checkedEndpoint,
+  checkedStore,
+  DurableIdentity,
+} from "../checks/invariants/durable-identity.ts";
 import { dataDir } from "../host/config-of.ts";
 import { ProcessClock } from "../host/process-clock.ts";
 import type { ProcessMutation } from "../host/process-mutation.ts";
@@ -36,6 +42,13 @@ export interface NetworkedLaunch
   readonly mutation: ProcessMutation | undefined;
 }
 
+interface PeerPort {
+  readonly host: string;
+  readonly clock: ProcessClock;
+  readonly log: Logger;
+  readonly identity: DurableIdentity;
+}
+
 const lockTimeoutMs = 5_000;
 
 /** Starts a process that obeys the file `recover-quorum`, as a pod does. Its address is released when it ends. */
@@ -45,6 +58,7 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
   const clock = new ProcessClock(world.clock, { onKilled: () => network.leave(host) });
   const openArchive: NonNullable<Connections["openArchive"]> = async (access) =>
     storage.openArchive({ host, clock }, access);
+  const identity = new DurableIdentity(volume.disk, (text) => world.complain(`${config.name} ${text}`));
   const ports = {
     clock,
     random,
@@ -53,7 +67,7 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
     disk: volume.disk,
     openBackend: (path: string) => (clock.dead ? new MemoryBackend() : volume.openBackend(path)),
     openArchive: (url: string, access?: { readonly keyFile?: string | undefined }) => openArchive({ ...access, url }),
-    witness: { open: async () => storage.openWitness({ host, clock }) },
+    witness: { open: async () => checkedStore(storage.openWitness({ host, clock }), identity) },
   };
 
   // The fake disk has no modification times, so a request file never looks old.
@@ -67,8 +81,9 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
     origin: () => ({ network, data: volume.data }),
     prepare: () => obeyTrigger(trigger, { ...ports, dataDir, keepBackup }),
     connect: () => {
-      const connector = connectorOf({ network, clock, from: host });
-      const peers = new PeerServer({ ...ports, config }, connector, [listenerOf(network, { host, clock, log })]);
+      const connector = checkedConnector(connectorOf({ network, clock, from: host }), identity);
+      const listener = listenerOf(network, { host, clock, log, identity });
+      const peers = new PeerServer({ ...ports, config }, connector, [listener]);
       return { peers, openArchive, ...(runProgram && { runProgram }) };
     },
     adaptPorts: (real) => {
@@ -79,16 +94,20 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
       };
       return mutation?.ports?.(simulated) ?? simulated;
     },
-    onMember: (member) => mutation?.member?.(member),
+    onMember: (member) => {
+      identity.started(member);
+      mutation?.member?.(member);
+    },
     onReady: (member) => void trigger.watch(member),
   });
 }
 
 /** Returns a peer port. The promises of a killed process still run, and must leave the address to its successor. */
-function listenerOf(network: LinkNetwork, { host, clock, log }: { host: string; clock: ProcessClock; log: Logger }) {
+function listenerOf(network: LinkNetwork, { host, clock, log, identity }: PeerPort) {
   return {
     address: host,
-    serve(endpoint: PeerEndpoint) {
+    serve(served: PeerEndpoint) {
+      const endpoint = checkedEndpoint(served, identity);
       if (!clock.dead) network.listeners.set(host, Object.assign(network.listeners.get(host) ?? { log }, { endpoint }));
     },
     async close() {

@@ -16,6 +16,8 @@ interface Client {
   readonly clock: Clock;
 }
 
+type WitnessHook = (host: string, operation: Parameters<MemoryWitnessStore["intercept"]>[0]) => void;
+
 /** The URL of an archive, and the paths of a client's keys. A path also serves as the ID of its key. */
 interface ArchiveAccess {
   readonly url: string;
@@ -34,6 +36,14 @@ export class SharedStorage {
   readonly unmounted = new Map<string, Map<string, Uint8Array>>();
   /** The duration of a request to the witness. */
   witnessLatencyMs = usualLatencyMs;
+  /** Whether every write to the witness fails. */
+  isWitnessFull = false;
+  /** Whether the witness's store accepts a write whatever its condition, as some S3 servers do. */
+  ignoresConditions = false;
+  /** Called before a request to the witness takes effect. If it throws, the request is lost. */
+  beforeWitness: WitnessHook = () => {};
+  /** Called after a request to the witness has taken effect. If it throws, the response is lost. */
+  afterWitness: WitnessHook = () => {};
   /** Whether the upload of a snapshot never ends, like that of a large store before the next failure. */
   stallsSnapshots = false;
   readonly #archives = new Map([[backupUrl, this.archive]]);
@@ -62,6 +72,13 @@ export class SharedStorage {
     return () => void this.#witness.set(name, bytes);
   }
 
+  /** Replaces the bytes of an object of the witness. Returns the function that puts them back. */
+  alter(name: string, change: (bytes: Uint8Array) => Uint8Array): () => void {
+    const bytes = this.#witness.get(name)!;
+    this.#witness.set(name, change(bytes.slice()));
+    return () => void this.#witness.set(name, bytes);
+  }
+
   /** Returns whether the witness still has one of the tokens in a member's token file. */
   hasToken(tokenFile: string): boolean {
     const known = tokenFile.trimEnd().split(" ");
@@ -80,15 +97,30 @@ export class SharedStorage {
     this.cutOff.clear();
     this.unmounted.clear();
     this.witnessLatencyMs = usualLatencyMs;
+    this.isWitnessFull = false;
+    this.beforeWitness = () => {};
+    this.afterWitness = () => {};
   }
 
   /** Returns a client of the witness's folder. */
   openWitness(client: Client): MemoryWitnessStore {
     const store = new MemoryWitnessStore(this.#witness);
-    store.intercept = async (_operation, act) => {
+    store.intercept = async (operation, act) => {
       await this.#travel(client, this.witnessLatencyMs);
+      if (this.isWitnessFull && operation.kind === "swap") throw new ObjectStoreError("unavailable", "ENOSPC");
+
+      this.beforeWitness(client.host, operation);
       Object.assign(store, { objects: this.#copies.get(client.host) ?? this.#witness });
-      return act();
+      const result = act();
+      this.afterWitness(client.host, operation);
+      return result;
+    };
+
+    const swap = store.swap.bind(store);
+    store.swap = async (name, write) => {
+      const isStored = await swap(name, write);
+      if (!isStored && this.ignoresConditions) store.objects.set(name, write.bytes.slice());
+      return isStored || this.ignoresConditions;
     };
     return store;
   }

@@ -3,6 +3,7 @@
  * place of the server's `main.ts`, and puts each member that it starts under the invariants of its cluster.
  */
 
+import type { Storage } from "@etcd-ts/raft";
 import type { Logger, Member, MemberPorts, PeerIdentity, PeerNetwork } from "@etcd-ts/server";
 import { startMember } from "@etcd-ts/server";
 import {
@@ -166,7 +167,8 @@ export class ServerProcess {
         walTuning: config.walTuning ?? smallSegments,
         adaptPorts: ({ dns: _dns, witness: _witness, ...ports }) =>
           adaptPorts({ ...ports, openNetwork: (self: PeerIdentity) => this.#tap(ports.openNetwork(self)) }),
-        startMember: async (...args) => this.#observe(await startMember(...args)),
+        startMember: async (ports, options, start) =>
+          this.#observe(await startMember(ports, options, start), start.directory?.storage.raftLog),
         onJoining: (joining) => this.#follow(joining),
         onMember: (member) => this.#started(member),
         onClientPort: (port) => {
@@ -195,9 +197,10 @@ export class ServerProcess {
     this.#launch.onMember(member);
   }
 
-  #observe(member: Member): Member {
+  #observe(member: Member, raftLog?: Storage): Member {
     const { disk, origin } = this.#launch;
-    if (!this.clock.dead) this.#observation = this.#cluster.invariants.started(member, { disk, origin: origin() });
+    if (!this.clock.dead)
+      this.#observation = this.#cluster.invariants.started(member, { disk, origin: origin(), raftLog });
     return member;
   }
 

@@ -4,12 +4,13 @@
  */
 import { CompareResult, CompareTarget, type MethodInfo, type ResponseHeader, services } from "@etcd-ts/proto";
 import type { AnyCall, History } from "../checks/v3/history.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import type { Life, SimulatedHost } from "../cluster/simulated-host.ts";
-import type { World } from "../cluster/world.ts";
 import type { Answer } from "../host/local-calls.ts";
 import type { CallSpec, TxnSpec, UnrecordedSpec } from "../models/schedule/step.ts";
 import { txnOf } from "./build-request.ts";
 import { methods, type Request, requestOf } from "./request-of.ts";
+import { readSlowly } from "./slow-read.ts";
 import type { WriteDone, WritesWithIds } from "./writes-with-ids.ts";
 
 /** The host that a request is sent to, its index, and the number of the schedule step that sends the request. */
@@ -21,17 +22,18 @@ export interface Target {
 
 /** Sends the v3 requests of a schedule's steps, and records those that can change or read keys and leases. */
 export class Clients {
-  readonly #world: World;
+  readonly #world: Cluster;
   readonly #history: History;
   readonly #named: WritesWithIds;
   /** The highest revision that any client has seen. */
   latest = 1;
   /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
   observed = 1;
+  compacted = 1;
   /** Called when a request has been sent, and again when its response has arrived. */
   onCall: (call: AnyCall) => void = () => {};
 
-  constructor(world: World, history: History, named: WritesWithIds) {
+  constructor(world: Cluster, history: History, named: WritesWithIds) {
     this.#named = named;
     this.#world = world;
     this.#history = history;
@@ -44,6 +46,7 @@ export class Clients {
   forget(revision: number): void {
     this.latest = Math.min(this.latest, revision);
     this.observed = Math.min(this.observed, revision);
+    this.compacted = Math.min(this.compacted, revision);
   }
 
   /** Sends the request of a step. Does nothing while the host is not serving. */
@@ -51,8 +54,17 @@ export class Clients {
     const { life } = target.host;
     if (life?.serving !== true) return;
 
-    if (spec.kind === "defragment" || spec.kind === "ballast") life.clock.enter(() => sendUnrecorded(life, spec));
-    else this.#call(requestOf(spec, this), { ...target, life });
+    if (spec.kind === "defragment" || spec.kind === "ballast")
+      return life.clock.enter(() => sendUnrecorded(life, spec));
+    if (spec.kind === "slowRead") {
+      const complain = (text: string) => this.#world.complain(text);
+      return life.clock.enter(() => readSlowly(life.member!, { ...spec, complain }));
+    }
+
+    const made = requestOf(spec, this);
+    if (made.kind === "compact" && made.request.revision <= this.latest)
+      this.compacted = Math.max(this.compacted, made.request.revision);
+    this.#call(made, { ...target, life });
   }
 
   #call({ kind, request }: Request, target: Target & { life: Life }): void {
@@ -98,7 +110,7 @@ export class Clients {
   }
 }
 
-function sendUnrecorded({ calls }: Life, spec: UnrecordedSpec): void {
+function sendUnrecorded({ calls }: Life, spec: Exclude<UnrecordedSpec, { kind: "slowRead" }>): void {
   if (spec.kind === "defragment") return calls.call(services.Maintenance.Defragment, {}, () => {});
 
   const key = "never written";

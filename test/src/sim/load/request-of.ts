@@ -14,7 +14,7 @@ import {
   services,
 } from "@etcd-ts/proto";
 import type { CallKind, CallTypes } from "../checks/v3/history.ts";
-import type { CallSpec, UnrecordedSpec } from "../models/schedule/step.ts";
+import type { CallSpec, RevisionBase, UnrecordedSpec } from "../models/schedule/step.ts";
 import { deleteOf, leaseId, putOf, rangeOf, txnOf } from "./build-request.ts";
 
 /** A request and its kind. */
@@ -48,13 +48,21 @@ export interface Seen {
   readonly latest: number;
   /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
   readonly observed: number;
+  /** The highest existing revision at which a client has requested a compaction. */
+  readonly compacted?: number;
+}
+
+/** Returns the revision from which a request counts back. */
+export function baseOf({ isFromCompaction }: RevisionBase, { latest, compacted = 1 }: Seen): number {
+  return isFromCompaction ? compacted : latest;
 }
 
 /** Builds the v3 request that a schedule step specifies. */
-export function requestOf(spec: Exclude<CallSpec, UnrecordedSpec>, { latest, observed }: Seen): Request {
+export function requestOf(spec: Exclude<CallSpec, UnrecordedSpec>, seen: Seen): Request {
+  const { latest, observed } = seen;
   switch (spec.kind) {
     case "range":
-      return { kind: "range", request: rangeOf(spec, latest) };
+      return { kind: "range", request: rangeOf(spec, baseOf(spec, seen)) };
     case "put":
       return { kind: "put", request: putOf(spec) };
     case "delete":
@@ -68,7 +76,9 @@ export function requestOf(spec: Exclude<CallSpec, UnrecordedSpec>, { latest, obs
     case "hashKv":
       return {
         kind: "hashKv",
-        request: HashKVRequest.create({ revision: spec.back === 0 ? 0 : latest - spec.back }),
+        request: HashKVRequest.create({
+          revision: spec.back === 0 && !spec.isFromCompaction ? 0 : baseOf(spec, seen) - spec.back,
+        }),
       };
     default:
       return leaseRequestOf(spec);

@@ -10,6 +10,7 @@ import { runJournalService } from "./journal-operator/journal-service.ts";
 import { simulateLife } from "./lives/simulate-life.ts";
 import { simulateOperations } from "./operations/simulate-operations.ts";
 import { simulateQuotas } from "./quotas/quota-simulation.ts";
+import { playScenarios } from "./scenarios/play-scenarios.ts";
 import { createPlan } from "./schedule/create-plan.ts";
 import { hashOf, runPlan } from "./schedule/run-plan.ts";
 import type { Plan } from "./schedule/step.ts";
@@ -163,6 +164,13 @@ export const models: Readonly<Record<string, Model>> = {
     faults: "five to ten procedures, one mistake at a time, and then the loss of every disk",
     checks: "the last uploaded write returns at a new revision; a wait has a choice, and its advice works",
     run: ({ seed }, print) => simulateLife(seed, { print }),
+  },
+  "--scenarios": {
+    topology: "1 to 5 machines with --join, a witness or a backup",
+    load: "the writes and commands of a script",
+    faults: "scripted races of joining, recovery, the witness and the backup, with the seed's timing",
+    checks: "each script reaches the outcome that it names",
+    run: ({ seed }, print) => playScenarios(seed, print),
   },
 };
 

@@ -1,10 +1,11 @@
 /** All invariants of a simulated cluster. Every server process reports its members to them. */
-import type { Message } from "@etcd-ts/raft";
+import type { Message, Storage } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
 import { type FakeDisk, MemberCluster } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 import type { AnyCall } from "../v3/history.ts";
 import { checkAtMostOnce } from "./at-most-once.ts";
+import { checkCatchUps } from "./catch-up-checks.ts";
 import { checkCompactions } from "./compaction-checks.ts";
 import { Histories, type Origin } from "./histories.ts";
 import type { WitnessSupport } from "./leadership.ts";
@@ -27,6 +28,13 @@ export interface Observation {
   isAheadOfDisk(): boolean;
 }
 
+/** The disk and the data of a member that has just started. Only a member on Raft has an in-memory log. */
+interface StartedOn {
+  readonly disk: FakeDisk;
+  readonly origin: Origin;
+  readonly raftLog?: Pick<Storage, "firstIndex"> | undefined;
+}
+
 /** The invariant checks of one simulated cluster. */
 export class ClusterInvariants {
   /** By default, the witness counts for a leader that has seen its own record. A model that has the records can say. */
@@ -47,7 +55,7 @@ export class ClusterInvariants {
   }
 
   /** Starts checking a member. Returns undefined on a journal, where Raft and the WAL are not checked. */
-  started(member: Member, { disk, origin }: { disk: FakeDisk; origin: Origin }): Observation | undefined {
+  started(member: Member, { disk, origin, raftLog }: StartedOn): Observation | undefined {
     // A forced start may discard entries that other members have committed, and renewals with them.
     if (member.options.forceNewCluster === true) this.#leases = new LeasePromises(this.#complain);
     this.#leases.follow(member);
@@ -57,6 +65,7 @@ export class ClusterInvariants {
 
     const observed = new ObservedMember(member, disk);
     const storage = new StorageChecks(observed, disk, this.#complain);
+    const checkCatchUp = raftLog && checkCatchUps(raftLog, (text) => this.#complain(`${observed.name} ${text}`));
     const raft = this.#histories.of(member, origin);
     raft.started(observed);
     storage.onSegmentBegun = () => raft.checkWal(observed, disk);
@@ -68,7 +77,10 @@ export class ClusterInvariants {
     this.#afterEvent.add(check);
 
     return {
-      sent: (message) => raft.sent(observed, message),
+      sent: (message) => {
+        raft.sent(observed, message);
+        checkCatchUp?.(message);
+      },
       stopped: () => storage.stopped(),
       isAheadOfDisk: () => storage.isAheadOfDisk,
       end: () => {

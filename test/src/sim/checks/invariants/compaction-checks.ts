@@ -1,45 +1,81 @@
 /**
- * Checks a store's records whenever no compaction is left to do. Clients cannot see a compaction that was never
- * resumed, and a record that was deleted too many only once it has left every cache.
+ * Checks a store's records during and after each compaction. Clients cannot see a compaction that was never resumed,
+ * and a record that was deleted too early or wrongly only after a restart, or once it has left every cache.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { buckets, decodeRevisionKey } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 
-/** Checks the store now, and after the first commit that follows each compaction. */
-export function checkCompactions(member: Member, complain: Complain): void {
-  let checkedRevision = 0;
-
-  const check = () => {
-    const { compactRevision, isCompacting, isWriteSuspended } = member.store;
-    if (compactRevision === checkedRevision || isCompacting || isWriteSuspended || member.stopping) return;
-
-    checkedRevision = compactRevision;
-    const fault = faultIn(member);
-    if (fault !== undefined) complain(`${member.options.name} has compacted at ${compactRevision}, but ${fault}`);
-  };
-
-  check();
-  member.events.backendCommitted.subscribe(check);
+interface StoredChange {
+  readonly key: string;
+  readonly main: number;
+  readonly sub: number;
+  readonly tombstone: boolean;
 }
 
-function faultIn({ store, state }: Member): string | undefined {
-  const { compactRevision, keyCount } = store;
-  const oldKeys = new Set<string>();
-  const liveKeys = new Set<string>();
-  let fault: string | undefined;
+/** Checks the store now, after each commit of a compaction, and after the first commit that follows it. */
+export function checkCompactions(member: Member, complain: Complain): void {
+  const { store, events, options } = member;
+  let checkedRevision = 0;
+  let before = { compactRevision: 0, changes: [] as readonly StoredChange[] };
 
-  state.backend.scan(buckets.key, (revisionKey, record) => {
-    const { main, tombstone } = decodeRevisionKey(revisionKey);
-    const key = Buffer.from(KeyValue.decode(record).key).toString("latin1");
-    if (tombstone) liveKeys.delete(key);
-    else liveKeys.add(key);
-    if (main > compactRevision) return;
-
-    if (oldKeys.has(key) || (tombstone && main < compactRevision)) fault ??= `keeps history of the key "${key}"`;
-    oldKeys.add(key);
+  // A compaction deletes nothing in the turn that applies its entry.
+  events.entriesApplied.subscribe(() => {
+    const { compactRevision } = store;
+    if (compactRevision !== before.compactRevision) before = { compactRevision, changes: changesIn(member) };
   });
 
-  return fault ?? (liveKeys.size === keyCount ? undefined : `has records for ${liveKeys.size} of ${keyCount} keys`);
+  const check = () => {
+    const { compactRevision, isCompacting, isWriteSuspended, keyCount } = store;
+    if (compactRevision === checkedRevision || isWriteSuspended || member.stopping) return;
+    if (!isCompacting) checkedRevision = compactRevision;
+
+    const changes = changesIn(member);
+    const earlier = before.compactRevision === compactRevision ? before.changes : [];
+    const fault =
+      miscount(changes, keyCount) ??
+      lostChange(changes, keptOf(earlier, compactRevision)) ??
+      (isCompacting ? undefined : leftover(changes, compactRevision));
+    if (fault !== undefined) complain(`${options.name} has compacted at ${compactRevision}, but ${fault}`);
+  };
+  check();
+  events.backendCommitted.subscribe(check);
+}
+
+function changesIn({ state }: Member): StoredChange[] {
+  const changes: StoredChange[] = [];
+  state.backend.scan(buckets.key, (revisionKey, record) => {
+    const key = Buffer.from(KeyValue.decode(record).key).toString("latin1");
+    changes.push({ key, ...decodeRevisionKey(revisionKey) });
+  });
+  return changes;
+}
+
+/** Returns the changes that a read or a watch at `revision` or later can need. */
+function keptOf(changes: readonly StoredChange[], revision: number): StoredChange[] {
+  const visible = new Map(changes.filter(({ main }) => main <= revision).map((change) => [change.key, change]));
+  return changes.filter((change) => {
+    if (change.main > revision) return true;
+    return visible.get(change.key) === change && (!change.tombstone || change.main === revision);
+  });
+}
+
+/** A restart rebuilds the keys from the records, so these must describe the live keys at every commit. */
+function miscount(changes: readonly StoredChange[], keyCount: number): string | undefined {
+  const newest = new Map(changes.map((change) => [change.key, change]));
+  const count = [...newest.values()].filter(({ tombstone }) => !tombstone).length;
+  return count === keyCount ? undefined : `has records for ${count} of ${keyCount} keys`;
+}
+
+function lostChange(changes: readonly StoredChange[], needed: readonly StoredChange[]): string | undefined {
+  const stored = new Set(changes.map(({ main, sub }) => `${main}.${sub}`));
+  const lost = needed.find(({ main, sub }) => !stored.has(`${main}.${sub}`));
+  return lost && `has deleted revision ${lost.main} of the key "${lost.key}"`;
+}
+
+function leftover(changes: readonly StoredChange[], revision: number): string | undefined {
+  const kept = new Set(keptOf(changes, revision));
+  const extra = changes.find((change) => !kept.has(change));
+  return extra && `keeps history of the key "${extra.key}"`;
 }

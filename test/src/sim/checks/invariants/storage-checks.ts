@@ -3,13 +3,16 @@
  * so none waits for a crash to expose a missing fsync or a wrong order.
  */
 import type { Entry, HardState } from "@etcd-ts/raft";
-import { type DiskOperation, type FakeDisk, memberPaths, SeededRandom } from "@etcd-ts/server/testing";
+import { type DiskOperation, type DurableWal, type FakeDisk, memberPaths, SeededRandom } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 import type { ObservedMember } from "./observed-member.ts";
+import { overlookedDamage } from "./wal-damage.ts";
 import { faultOfRecovery, hasBytesAfter } from "./wal-recovery.ts";
 
 /** One in this many syncs of the WAL is checked with a power failure, because that takes a copy of the disk. */
 const syncsPerRecovery = 20;
+/** One in this many is also checked with damaged copies. It is a multiple of `syncsPerRecovery`. */
+const syncsPerDamage = 100;
 
 const hex = (value: number | bigint) => value.toString(16).padStart(16, "0");
 const firstIndexOf = (segment: string) => Number.parseInt(segment.slice(17, 33), 16);
@@ -99,6 +102,8 @@ export class StorageChecks {
     this.#requireLock("its WAL");
     if (this.#hasDiskFailed || ++this.#syncCount % syncsPerRecovery !== 0) return;
 
+    if (this.#syncCount % syncsPerDamage === 0) this.#checkDamage();
+
     const copy = this.#disk.afterPowerCut(new SeededRandom(this.#syncCount));
     void faultOfRecovery(copy, this.#paths.wal, this.#observed.disk.copy())
       .catch((error: unknown) => `fail with ${String(error)}`)
@@ -159,16 +164,37 @@ export class StorageChecks {
 
   /** Checks that the sync mark is not ahead of the WAL, which a restart would take for lost data. */
   #checkMark(): void {
-    const file = this.#disk.nodeAt(this.#markPath);
-    const bytes = new Uint8Array(24);
-    if (file?.kind !== "file" || file.read(bytes, 0) < bytes.length) return;
+    const mark = this.#readMark();
+    if (mark === undefined) return;
 
-    const view = new DataView(bytes.buffer);
-    const name = `${hex(view.getBigUint64(0, true))}-${hex(view.getBigUint64(8, true))}.wal`;
-    const offset = Number(view.getBigUint64(16, true));
+    const { name, offset } = mark;
     const end = this.#observed.durableEnd;
     if (name > end.name || (name === end.name && offset > end.offset))
       this.#complain(`marks ${name} as synced up to byte ${offset} before that is durable`);
+  }
+
+  /** Checks that a restart would notice the loss of records that are marked as synced. */
+  #checkDamage(): void {
+    const { wal } = this.#paths;
+    const mark = this.#readMark();
+    if (mark?.name !== this.#observed.durableEnd.name) return;
+
+    const names = [...this.#disk.durableEntries(wal)!.keys()].filter((name) => name.endsWith(".wal"));
+    const present = [...names, "synced.tmp"].filter((name) => this.#disk.nodeAt(`${wal}/${name}`) !== undefined);
+    const files = new Map(present.map((name) => [name, this.#disk.contents(`${wal}/${name}`)]));
+    void overlookedDamage({ files, markedSegment: mark.name, markedBytes: mark.offset }, new SeededRandom(mark.offset))
+      .catch((error: unknown) => `damage, and fail with ${String(error)}`)
+      .then((damage) => damage && this.#complain(`would overlook ${damage}`));
+  }
+
+  #readMark(): DurableWal["end"] | undefined {
+    const file = this.#disk.nodeAt(this.#markPath);
+    const bytes = new Uint8Array(24);
+    if (file?.kind !== "file" || file.read(bytes, 0) < bytes.length) return undefined;
+
+    const view = new DataView(bytes.buffer);
+    const name = `${hex(view.getBigUint64(0, true))}-${hex(view.getBigUint64(8, true))}.wal`;
+    return { name, offset: Number(view.getBigUint64(16, true)) };
   }
 
   /** Checks that a backend commit that began now would wait for the applied entry, whether or not one does begin. */

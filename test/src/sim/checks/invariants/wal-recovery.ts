@@ -18,6 +18,12 @@ export async function faultOfRecovery(copy: FakeDisk, dir: string, durable: Dura
   const wrong = entries.find((entry) => entry.index <= commit && !durable.holds(entry.index, entry.term));
   if (wrong !== undefined) return `replay entry ${wrong.index} of term ${wrong.term}, which was replaced`;
 
+  // Only an entry of another term may take the place of a durable one and its successors.
+  const lastIndex = snapshot.index + entries.length;
+  const isOverwritten = entries.some(({ index, term }) => (durable.termAt(index) ?? term) !== term);
+  if (snapshot.index === durable.snapshot.index && lastIndex < durable.last.index && !isOverwritten)
+    return `lose its durable entry ${lastIndex + 1}`;
+
   const reader = new DurableWal(copy, dir);
   reader.read();
   return hasBytesAfter(copy, dir, reader.end) ? "keep a torn write" : undefined;

@@ -13,13 +13,19 @@ import {
   partsFolder,
 } from "@etcd-ts/server/testing";
 
+/** The time at which the entries up to an index had been applied. */
+export interface AppliedTime {
+  readonly index: number;
+  readonly wallMs: number;
+}
+
 /** The checks of one archive, which one cluster writes. `complaints` collects the violations. */
 export class ArchiveChecks {
   readonly complaints: string[] = [];
   readonly #archive: MemoryArchive;
   readonly #retentionMs: number;
   /** The times at which the highest index that any member has applied rose. */
-  readonly #applied: { readonly index: number; readonly wallMs: number }[] = [];
+  readonly #applied: AppliedTime[] = [];
   #wallOffsetMs: number | undefined;
   /** False after a wall clock has jumped, or a forced start has begun another history. */
   #areTimesComparable = true;
@@ -38,6 +44,11 @@ export class ArchiveChecks {
       const wallMs = this.#readWall(member.ports.clock);
       if (index > (this.#applied.at(-1)?.index ?? 0)) this.#applied.push({ index, wallMs });
     });
+  }
+
+  /** The first time at which any member applied each index that ended a batch; none if a clock has jumped. */
+  get appliedTimes(): readonly AppliedTime[] {
+    return this.#areTimesComparable ? this.#applied : [];
   }
 
   /** Checks an operation that has just taken effect. `clock` is that of its process. */

@@ -20,7 +20,15 @@ import { createPlan } from "../schedule/create-plan.ts";
 import { runPlan } from "../schedule/run-plan.ts";
 import type { Plan } from "../schedule/step.ts";
 import { ArchiveChecks } from "./archive-checks.ts";
-import { checkAfterLoss, checkRevisions, keysOf, type RestoredState, revisionsChecked } from "./check-restores.ts";
+import {
+  checkAfterLoss,
+  checkLossIsReported,
+  checkRevisions,
+  checkTimes,
+  keysOf,
+  type RestoredState,
+  revisionsChecked,
+} from "./check-restores.ts";
 
 /** The violations of one schedule, and statistics about its archive. */
 export interface BackupVerdict {
@@ -74,7 +82,9 @@ export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): P
     const subject = { archive, timeline, lastRevision: state.store.currentRevision, history, random, complain };
     verdict.restored = await checkRevisions(subject, { excuses, mayHaveGaps });
     verdict.unrestorable = revisionsChecked - verdict.restored;
+    if (!mayHaveGaps) await checkTimes(subject, checks.appliedTimes);
     await checkAfterLoss(subject);
+    await checkLossIsReported(subject);
   } catch (error) {
     complain(`the archive cannot be restored: ${describeError(error)}`);
   }

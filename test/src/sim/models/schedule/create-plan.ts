@@ -10,6 +10,7 @@ import { Swarm } from "../../faults/swarm.ts";
 import { drawWalCatchUp } from "../../faults/wal-catch-up.ts";
 import { drawWitness, witnessHosts } from "../../faults/witness-plan.ts";
 import { drawAuth } from "../../load/auth-plan.ts";
+import { drawAroundCompactions } from "../../load/compaction-plan.ts";
 import { drawV2 } from "../../load/v2-plan.ts";
 import type {
   CallSpec,
@@ -82,6 +83,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   if (witness) for (const { atMs, what, host } of drawWitness({ seed, hosts, durationMs })) add(atMs, what, host);
   for (const { atMs, what, host } of drawAims({ seed, hosts, durationMs }, swarm)) add(atMs, what, host);
+  for (const { atMs, what, host } of drawAroundCompactions(seed, steps)) add(atMs, what, host);
   const tuned = drawTuning(seed);
   if (tuned.tuning.catchesUpFromWal === true && !journal && !witness)
     for (const { atMs, what, host } of drawWalCatchUp({ seed, hosts, durationMs })) add(atMs, what, host);

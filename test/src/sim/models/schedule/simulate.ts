@@ -20,6 +20,7 @@ import { ForcedStart, plainPut } from "../../faults/forced-start.ts";
 import { Operator } from "../../faults/operator.ts";
 import { AuthSimulation } from "../../load/auth-simulation.ts";
 import { Clients } from "../../load/clients.ts";
+import { baseOf } from "../../load/request-of.ts";
 import { V2Simulation } from "../../load/v2-simulation.ts";
 import { WatchClient } from "../../load/watch-client.ts";
 import { WritesWithIds } from "../../load/writes-with-ids.ts";
@@ -409,7 +410,7 @@ class Simulation {
   #watch(spec: WatchSpec, { host, step }: { host: number; step: number }): void {
     const log = logOf(step, spec);
     this.#history.watches.push(log);
-    const from = spec.back === undefined ? 0 : Math.max(1, this.#clients.latest - spec.back);
+    const from = spec.back === undefined ? 0 : Math.max(1, baseOf(spec, this.#clients) - spec.back);
     const client = this.#addWatch(spec, { host, log, from });
     const { life } = this.#hosts[host]!;
     if (life?.serving === true) client.open(life);

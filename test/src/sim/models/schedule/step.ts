@@ -23,8 +23,14 @@ export interface Span {
   readonly end: string;
 }
 
+/** The revision from which a request's `back` counts. */
+export interface RevisionBase {
+  /** Whether that is the last compaction which a client has requested, instead of the newest revision. */
+  readonly isFromCompaction?: boolean;
+}
+
 /** A range request with its options. */
-export interface RangeSpec extends Span {
+export interface RangeSpec extends Span, RevisionBase {
   readonly kind: "range";
   /**
    * The revision to read, as a distance back from the newest revision that clients have seen. Undefined reads the
@@ -84,16 +90,19 @@ export type CallSpec =
   | { readonly kind: "grant"; readonly lease: number; readonly ttl: number }
   | { readonly kind: "revoke" | "keepAlive" | "timeToLive"; readonly lease: number }
   | { readonly kind: "leases" }
-  | { readonly kind: "hashKv"; readonly back: number }
+  | ({ readonly kind: "hashKv"; readonly back: number } & RevisionBase)
   | UnrecordedSpec;
 
 /**
  * A request that changes no key, and so is not part of the history. `ballast` is a transaction with a large compare.
  */
-export type UnrecordedSpec = { readonly kind: "defragment" } | { readonly kind: "ballast"; readonly bytes: number };
+export type UnrecordedSpec =
+  | { readonly kind: "defragment" }
+  | { readonly kind: "ballast"; readonly bytes: number }
+  | { readonly kind: "slowRead"; readonly forMs: number };
 
 /** A watch, which resumes from its last revision after each crash. */
-export interface WatchSpec extends Span {
+export interface WatchSpec extends Span, RevisionBase {
   readonly kind: "watch";
   /**
    * The start revision, as the number of revisions before the newest one that clients have seen. A negative value is in

@@ -1,11 +1,11 @@
 /** Tests recoveries during which the witness is unreachable, so that it must be fenced later. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { formatId } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import {
   allWait,
   degradedPair,
@@ -20,8 +20,8 @@ import {
 } from "./witness-site.ts";
 
 /** Returns a recovered cluster of three voters that cannot reach its old witness, and the stopped old `majority`. */
-async function pendingRecovery() {
-  const { site, survivor, majority } = await partitionedSites({ joins: true });
+async function pendingRecovery(seed: number) {
+  const { site, survivor, majority } = await partitionedSites(seed, { joins: true });
   site.stopAll();
   const { cutOff } = site.world.storage;
   cutOff.add(survivor.host);
@@ -32,8 +32,8 @@ async function pendingRecovery() {
   return { site, survivor, majority, recovered };
 }
 
-test("all members of a recovered cluster wait if the witness returns with another recovery's fence", async () => {
-  const { site, majority, recovered } = await pendingRecovery();
+test("all members of a recovered cluster wait if the witness returns with another recovery's fence", async (seed) => {
+  const { site, majority, recovered } = await pendingRecovery(seed);
   const rival = majority[0]!;
   await site.recover(rival);
   await site.startAlone(rival);
@@ -47,8 +47,8 @@ test("all members of a recovered cluster wait if the witness returns with anothe
   await site.put(recovered[1]!, "later");
 });
 
-test("the other members write the pending fence after the survivor has been replaced", async () => {
-  const { site, survivor, majority, recovered } = await pendingRecovery();
+test("the other members write the pending fence after the survivor has been replaced", async (seed) => {
+  const { site, survivor, majority, recovered } = await pendingRecovery(seed);
   const heir = recovered[1]!;
   survivor.stop();
   await site.put(heir, "new");
@@ -71,8 +71,8 @@ test("the other members write the pending fence after the survivor has been repl
   assert.match(await problemsAt(site, heir), /^cannot read the old witness/);
 });
 
-test("the command that doctor names for a lost witness ends the warning on all members", async () => {
-  const { site, survivor } = await pendingRecovery();
+test("the command that doctor names for a lost witness ends the warning on all members", async (seed) => {
+  const { site, survivor } = await pendingRecovery(seed);
   const terminal = new Terminal(site.world);
   const [, folder = ""] = /etcdctl witness forget (\S+)/.exec(await problemsAt(site, survivor))!;
   const status = async () => (await terminal.etcdctlAt([survivor], ["witness", "status"])).output;
@@ -84,8 +84,8 @@ test("the command that doctor names for a lost witness ends the warning on all m
   assert.doesNotMatch(await status(), /old witness/);
 });
 
-test("a pending fence that accepts the loss replaces another recovery's fence, but not that of a later one", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("a pending fence that accepts the loss replaces another recovery's fence, but not that of a later one", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   const [earlier, later] = majority as [Machine, Machine];
   site.stopAll();
   await site.recover(earlier);
@@ -105,8 +105,8 @@ test("a pending fence that accepts the loss replaces another recovery's fence, b
   await site.put(later, "later");
 });
 
-test("a cluster that depends on its new witness keeps committing when it writes the pending fence", async () => {
-  const { site, leader, follower: survivor } = await degradedPair();
+test("a cluster that depends on its new witness keeps committing when it writes the pending fence", async (seed) => {
+  const { site, leader, follower: survivor } = await degradedPair(seed);
   leader.stop();
   const { storage } = site.world;
   storage.cutOff.add(survivor.host);
@@ -127,8 +127,8 @@ test("a cluster that depends on its new witness keeps committing when it writes 
   await site.put(survivor, "later");
 });
 
-test("a survivor that finds another recovery's fence when the witness returns waits, until an operator keeps it", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("a survivor that finds another recovery's fence when the witness returns waits, until an operator keeps it", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   site.stopAll();
   site.isolate(follower);
   site.world.storage.cutOff.add(follower.host);
@@ -146,8 +146,8 @@ test("a survivor that finds another recovery's fence when the witness returns wa
 });
 
 for (const restarts of [0, 2]) {
-  test(`a witness that was unreachable during a recovery is fenced when it returns, after ${restarts} power cuts`, async () => {
-    const { site, leader, follower } = await degradedPair();
+  test(`a witness that was unreachable during a recovery is fenced when it returns, after ${restarts} power cuts`, async (seed) => {
+    const { site, leader, follower } = await degradedPair(seed);
     site.world.storage.cutOff.add(follower.host);
     await site.recover(follower);
     await site.startAlone(follower);
@@ -164,8 +164,8 @@ for (const restarts of [0, 2]) {
   });
 }
 
-test("a recovery on an image of a member fences a witness that returns later", async () => {
-  const { site, leader } = await degradedPair();
+test("a recovery on an image of a member fences a witness that returns later", async (seed) => {
+  const { site, leader } = await degradedPair(seed);
   const image = await outdatedImage(site, leader);
   leader.stop();
 
@@ -181,8 +181,8 @@ test("a recovery on an image of a member fences a witness that returns later", a
   assert.equal(leader.member!.leaderId, 0n);
 });
 
-test("--force-new-cluster at a new address fences a witness that returns together with the old majority", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("--force-new-cluster at a new address fences a witness that returns together with the old majority", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   site.stopAll();
   const moved = forcedCopy(site, survivor.volume);
   site.world.storage.cutOff.add(moved.host);
@@ -193,8 +193,8 @@ test("--force-new-cluster at a new address fences a witness that returns togethe
   await allWait(site, majority);
 });
 
-test("a pending fence replaces the fence of the same survivor's interrupted attempt", async () => {
-  const { site, survivor } = await interruptedRecovery();
+test("a pending fence replaces the fence of the same survivor's interrupted attempt", async (seed) => {
+  const { site, survivor } = await interruptedRecovery(seed);
   site.world.storage.cutOff.add(survivor.host);
   await site.recover(survivor);
   await site.startAlone(survivor);
@@ -204,8 +204,8 @@ test("a pending fence replaces the fence of the same survivor's interrupted atte
   await site.put(survivor, "later");
 });
 
-test("of two pending fences that both accept the loss, exactly one stays", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("of two pending fences that both accept the loss, exactly one stays", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   const sides = [survivor, majority[0]!];
   site.stopAll();
   for (const machine of sides) {
@@ -227,8 +227,8 @@ test("of two pending fences that both accept the loss, exactly one stays", async
 });
 
 for (const witness of ["reachable", "unreachable"]) {
-  test(`a survivor does not replace its own overruled fence in a witness that is ${witness}, unless the loss is accepted`, async () => {
-    const { site, leader, survivor, majority } = await interruptedRecovery();
+  test(`a survivor does not replace its own overruled fence in a witness that is ${witness}, unless the loss is accepted`, async (seed) => {
+    const { site, leader, survivor, majority } = await interruptedRecovery(seed);
     for (const machine of majority) machine.start();
     await allWait(site, majority);
     await keepData(majority);

@@ -4,11 +4,11 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { requestRejoin } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
+import { checked, test } from "./scenario.ts";
 
 const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, removesDeadMembers: false };
 
@@ -16,8 +16,8 @@ const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, remov
 class Site extends OperationsWorld {
   readonly log: string[] = [];
 
-  static async start(features: Partial<Features> = {}): Promise<Site> {
-    const site = new Site(1, { ...plain, ...features });
+  static async start(seed: number, features: Partial<Features> = {}): Promise<Site> {
+    const site = checked(new Site(seed, { ...plain, ...features }));
     site.print = (line) => void site.log.push(line);
     await site.converge();
     await site.pass(6_000);
@@ -82,8 +82,8 @@ class Site extends OperationsWorld {
   }
 }
 
-test("a new member with a different --initial-cluster-token waits for an operator, and one without the flag joins", async () => {
-  const site = await Site.start();
+test("a new member with a different --initial-cluster-token waits for an operator, and one without the flag joins", async (seed) => {
+  const site = await Site.start(seed);
   const staging = site.stranger("staging", ["--initial-cluster-token=staging"]);
   staging.start();
   await site.waits(staging, "cluster-name");
@@ -93,8 +93,8 @@ test("a new member with a different --initial-cluster-token waits for an operato
   await site.converge();
 });
 
-test("a refused clone is still refused when it restarts while its original is down", async () => {
-  const site = await Site.start();
+test("a refused clone is still refused when it restarts while its original is down", async (seed) => {
+  const site = await Site.start(seed);
   const original = site.leader;
   const clone = site.clone(original);
   clone.start();
@@ -106,8 +106,8 @@ test("a refused clone is still refused when it restarts while its original is do
   await site.converge();
 });
 
-test("peers refuse a clone that advertises its original's URL", async () => {
-  const site = await Site.start();
+test("peers refuse a clone that advertises its original's URL", async (seed) => {
+  const site = await Site.start(seed);
   const [original] = site.followers;
   const { member } = original;
   const clone = site.clone(original);
@@ -119,8 +119,8 @@ test("peers refuse a clone that advertises its original's URL", async () => {
   assert.equal(original.member, member);
 });
 
-test("after etcdutl rejoin --keep-data, a refused clone takes over as the member, and its original is refused from then on", async () => {
-  const site = await Site.start();
+test("after etcdutl rejoin --keep-data, a refused clone takes over as the member, and its original is refused from then on", async (seed) => {
+  const site = await Site.start(seed);
   const [original] = site.followers;
   const clone = site.clone(original);
   clone.start();
@@ -137,8 +137,8 @@ test("after etcdutl rejoin --keep-data, a refused clone takes over as the member
   await site.waits(original, "reverted");
 });
 
-test("no member starts on a clone of a whole cluster's disks, not even a member whose original is down", async () => {
-  const site = await Site.start();
+test("no member starts on a clone of a whole cluster's disks, not even a member whose original is down", async (seed) => {
+  const site = await Site.start(seed);
   const clones = site.machines.map((machine) => site.clone(machine));
   site.machines[0]!.stop();
 
@@ -152,8 +152,8 @@ test("no member starts on a clone of a whole cluster's disks, not even a member 
 });
 
 for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
-  test(`a member detects its reverted disk from ${evidence}, and catches up under its own ID`, async () => {
-    const site = await Site.start();
+  test(`a member detects its reverted disk from ${evidence}, and catches up under its own ID`, async (seed) => {
+    const site = await Site.start(seed);
     const ids = site.ids();
     const [machine] = site.followers;
     const snapshot = machine.volume.copy();
@@ -177,8 +177,8 @@ for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
  * Returns a cluster that grew from a single member. That first member's `--join` still lists only itself, and it is
  * stopped.
  */
-async function grownCluster() {
-  const site = await Site.start({ size: 1 });
+async function grownCluster(seed: number) {
+  const site = await Site.start(seed, { size: 1 });
   const first = site.leader;
   first.flags = () => site.flagsFor([first]);
   const others = [site.addMachine(), site.addMachine()];
@@ -188,15 +188,15 @@ async function grownCluster() {
   return { site, first, others };
 }
 
-test("a member with a wiped disk does not bootstrap a second cluster while its former peers dial it", async () => {
-  const { site, first } = await grownCluster();
+test("a member with a wiped disk does not bootstrap a second cluster while its former peers dial it", async (seed) => {
+  const { site, first } = await grownCluster(seed);
   first.replaceVolume();
   await site.waits(first, "second-cluster");
   assert.equal(await first.volume.disk.stat(`${dataDir}/member/wal`), undefined);
 });
 
-test("a member that bootstrapped while its former peers were down stops when one of them returns", async () => {
-  const { site, first, others } = await grownCluster();
+test("a member that bootstrapped while its former peers were down stops when one of them returns", async (seed) => {
+  const { site, first, others } = await grownCluster(seed);
   for (const other of others) other.stop();
   first.replaceVolume();
   await site.expect(() => first.member?.isLeader === true);
@@ -209,8 +209,8 @@ test("a member that bootstrapped while its former peers were down stops when one
   assert.ok(first.member?.isLeader);
 });
 
-test("a single-member cluster that reuses the address of another cluster's dead member keeps serving", async () => {
-  const site = await Site.start();
+test("a single-member cluster that reuses the address of another cluster's dead member keeps serving", async (seed) => {
+  const site = await Site.start(seed);
   const other = site.stranger("other");
   other.flags = () => [`--join=${other.peerUrl}`, "--bootstrap-expect=1"];
   other.start();
@@ -225,8 +225,8 @@ test("a single-member cluster that reuses the address of another cluster's dead 
   assert.ok(other.member?.isLeader);
 });
 
-test("a dead learner does not prevent a member that has lost its disk from rejoining", async () => {
-  const site = await Site.start();
+test("a dead learner does not prevent a member that has lost its disk from rejoining", async (seed) => {
+  const site = await Site.start(seed);
   const learner = site.stranger("learner");
   learner.start();
   await site.expect(() => learner.member !== undefined);
@@ -236,8 +236,8 @@ test("a dead learner does not prevent a member that has lost its disk from rejoi
   await site.converge();
 });
 
-test("replacing all machines one by one leaves at most one dead voter", async () => {
-  const site = await Site.start();
+test("replacing all machines one by one leaves at most one dead voter", async (seed) => {
+  const site = await Site.start(seed);
   for (const old of [...site.machines]) {
     const added = site.addMachine();
     added.start();
@@ -249,8 +249,8 @@ test("replacing all machines one by one leaves at most one dead voter", async ()
   assert.deepEqual(site.leader.member!.membership.voters.map(({ name }) => name).sort(), ["m2", "m3", "m4", "m5"]);
 });
 
-test("with --target-voters, a surplus member stays a learner until a voter fails", async () => {
-  const site = await Site.start();
+test("with --target-voters, a surplus member stays a learner until a voter fails", async (seed) => {
+  const site = await Site.start(seed);
   const standby = site.addMachine();
   for (const machine of site.machines) {
     machine.flags = () => [...site.flagsFor(site.machines), "--target-voters=3"];
@@ -264,8 +264,8 @@ test("with --target-voters, a surplus member stays a learner until a voter fails
   await site.converge();
 });
 
-test("a member that the leader removed as dead joins again when it reconnects, without its process exiting", async () => {
-  const site = await Site.start({ size: 4, removesDeadMembers: true });
+test("a member that the leader removed as dead joins again when it reconnects, without its process exiting", async (seed) => {
+  const site = await Site.start(seed, { size: 4, removesDeadMembers: true });
   const [absent] = site.followers;
   site.network.unplugged.add(absent.host);
   await site.expect(() => site.leader.member!.membership.members.length === 3);
@@ -276,8 +276,8 @@ test("a member that the leader removed as dead joins again when it reconnects, w
 });
 
 for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
-  test(`a member that an operator removes ${how} stays out of the cluster until etcdutl rejoin is run`, async () => {
-    const site = await Site.start();
+  test(`a member that an operator removes ${how} stays out of the cluster until etcdutl rejoin is run`, async (seed) => {
+    const site = await Site.start(seed);
     const [removed] = site.followers;
     const { memberId } = removed.member!;
     const { cluster, autopilot } = site.leader.member!;
@@ -296,8 +296,8 @@ for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
 }
 
 for (const count of [2, 3]) {
-  test(`${count} members that exchange their addresses keep their IDs and update their URLs`, async () => {
-    const site = await Site.start();
+  test(`${count} members that exchange their addresses keep their IDs and update their URLs`, async (seed) => {
+    const site = await Site.start(seed);
     const ids = site.ids();
     const hosts = site.machines.map(({ host }) => host);
 

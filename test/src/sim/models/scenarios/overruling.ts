@@ -1,16 +1,16 @@
 /** Tests how an operator keeps the old members' history in spite of a fence, and what happens to the survivor then. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { requestRejoin } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { addForceFlag } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { allWait, copyOn, fencedPair, interruptedRecovery, keepData, partitionedSites } from "./witness-site.ts";
 
-test("members that have kept their data wait if the survivor returns, although its recovery had accepted their loss", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+test("members that have kept their data wait if the survivor returns, although its recovery had accepted their loss", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed, { joins: true });
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await allWait(site, majority);
@@ -26,8 +26,8 @@ test("members that have kept their data wait if the survivor returns, although i
 });
 
 for (const state of ["running", "restarted"]) {
-  test(`a ${state} survivor waits once the old members have overruled its fence, and can rejoin them`, async () => {
-    const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+  test(`a ${state} survivor waits once the old members have overruled its fence, and can rejoin them`, async (seed) => {
+    const { site, leader, survivor, majority } = await partitionedSites(seed, { joins: true });
     await site.recover(survivor, { acceptsLoss: true });
     await site.startAlone(survivor);
     await allWait(site, majority);
@@ -47,8 +47,8 @@ for (const state of ["running", "restarted"]) {
   });
 }
 
-test("a leftover --force-new-cluster does not let an abandoned survivor serve", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("a leftover --force-new-cluster does not let an abandoned survivor serve", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   site.stopAll();
   addForceFlag(survivor);
   await site.startAlone(survivor);
@@ -66,8 +66,8 @@ test("a leftover --force-new-cluster does not let an abandoned survivor serve", 
   assert.doesNotMatch(site.log.join("\n"), /elected leader/);
 });
 
-test("a leader that remembers an overruled fence stops if the witness has a later one", async () => {
-  const { site, leader, follower } = await fencedPair();
+test("a leader that remembers an overruled fence stops if the witness has a later one", async (seed) => {
+  const { site, leader, follower } = await fencedPair(seed);
   const { cutOff } = site.world.storage;
   const second = copyOn(site, follower.volume.copy());
   for (const machine of [leader, follower]) machine.start();
@@ -86,8 +86,8 @@ test("a leader that remembers an overruled fence stops if the witness has a late
   await allWait(site, [leader, follower]);
 });
 
-test("rejoin --keep-data lets an abandoned survivor serve again", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("rejoin --keep-data lets an abandoned survivor serve again", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await allWait(site, majority);
@@ -100,8 +100,8 @@ test("rejoin --keep-data lets an abandoned survivor serve again", async () => {
   await site.put(survivor, "later");
 });
 
-test("after rejoin --keep-data, the members serve and replace the fenced witness, so that either may fail", async () => {
-  const { site, leader, follower } = await fencedPair();
+test("after rejoin --keep-data, the members serve and replace the fenced witness, so that either may fail", async (seed) => {
+  const { site, leader, follower } = await fencedPair(seed);
   const terminal = new Terminal(site.world);
 
   leader.start();
@@ -114,7 +114,7 @@ test("after rejoin --keep-data, the members serve and replace the fenced witness
   await keepData([leader, follower]);
   await site.logged(/automatic action .*replace-witness/);
   assert.match((await terminal.doctor()).findings.map(({ message }) => message).join(), /writes are paused/);
-  await site.pass(20_000);
+  await site.pass(30_000);
   assert.equal((await terminal.doctor()).status, "ok");
 
   follower.stop();
@@ -122,8 +122,8 @@ test("after rejoin --keep-data, the members serve and replace the fenced witness
   await site.put(leader, "later");
 });
 
-test("a member that was down while the others overruled the fence catches up, instead of waiting", async () => {
-  const { site, survivor, majority } = await partitionedSites({ size: 5 });
+test("a member that was down while the others overruled the fence catches up, instead of waiting", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed, { size: 5 });
   const [late, ...early] = majority as [Machine, ...Machine[]];
   site.stopAll();
   await site.recover(survivor);
@@ -151,8 +151,8 @@ test("a member that was down while the others overruled the fence catches up, in
 });
 
 for (const witness of ["reachable", "unreachable"]) {
-  test(`rejoin --keep-data does not overrule the fence of a later recovery that found the witness ${witness}`, async () => {
-    const { site, leader, follower } = await fencedPair();
+  test(`rejoin --keep-data does not overrule the fence of a later recovery that found the witness ${witness}`, async (seed) => {
+    const { site, leader, follower } = await fencedPair(seed);
     const second = copyOn(site, follower.volume.copy());
     for (const machine of [leader, follower]) machine.start();
     await allWait(site, [leader, follower]);
@@ -172,8 +172,8 @@ for (const witness of ["reachable", "unreachable"]) {
   });
 }
 
-test("a member whose recovery was canceled after its fence writes a new fence when it is recovered again", async () => {
-  const { site, survivor, majority } = await interruptedRecovery();
+test("a member whose recovery was canceled after its fence writes a new fence when it is recovered again", async (seed) => {
+  const { site, survivor, majority } = await interruptedRecovery(seed);
   for (const machine of majority) machine.start();
   await allWait(site, majority);
   site.stopAll();
@@ -186,8 +186,8 @@ test("a member whose recovery was canceled after its fence writes a new fence wh
   await allWait(site, majority);
 });
 
-test("a majority that has met the recovered cluster can keep its data in spite of the fence, and take the survivor back", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+test("a majority that has met the recovered cluster can keep its data in spite of the fence, and take the survivor back", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed, { joins: true });
   await site.put(leader, "new");
   site.stopAll();
   await site.recover(survivor);

@@ -13,8 +13,8 @@ export const pair = { size: 2, hasWitness: true, joins: false };
  * Returns a two-member cluster whose leader holds the witness, and is the only member with the key `new`. The follower
  * is stopped and cut off.
  */
-export async function degradedPair() {
-  const cluster = await RecoverySite.start(pair);
+export async function degradedPair(seed: number) {
+  const cluster = await RecoverySite.start(seed, pair);
   const { site, leader, follower } = cluster;
   follower.stop();
   site.isolate(follower);
@@ -42,8 +42,12 @@ export function forcedCopy(site: RecoverySite, volume: Volume): Machine {
 }
 
 /** Returns a cluster with a witness, in which `survivor` is stopped and cut off from the `majority`. */
-export async function partitionedSites({ joins = false, size = 4, hasBackup = false } = {}) {
-  const { site, leader, follower: survivor } = await RecoverySite.start({ hasWitness: true, size, joins, hasBackup });
+export async function partitionedSites(seed: number, { joins = false, size = 4, hasBackup = false } = {}) {
+  const {
+    site,
+    leader,
+    follower: survivor,
+  } = await RecoverySite.start(seed, { hasWitness: true, size, joins, hasBackup });
   survivor.stop();
   site.isolate(survivor);
   return { site, leader, survivor, majority: site.world.machines.filter((one) => one !== survivor) };
@@ -53,8 +57,8 @@ export async function partitionedSites({ joins = false, size = 4, hasBackup = fa
  * Returns a stopped pair whose witness was fenced by a recovery on an image of `leader`. The recovered cluster is
  * stopped too.
  */
-export async function fencedPair() {
-  const cluster = await RecoverySite.start(pair);
+export async function fencedPair(seed: number) {
+  const cluster = await RecoverySite.start(seed, pair);
   const { site, leader } = cluster;
   const survivor = forcedCopy(site, await outdatedImage(site, leader));
   site.stopAll();
@@ -66,8 +70,8 @@ export async function fencedPair() {
 /**
  * Returns a stopped cluster in which `survivor` has fenced the witness, and has crashed just before it changed its log.
  */
-export async function interruptedRecovery() {
-  const cluster = await partitionedSites();
+export async function interruptedRecovery(seed: number) {
+  const cluster = await partitionedSites(seed);
   const { site, survivor } = cluster;
   site.stopAll();
   const unchanged = survivor.volume.copy();
@@ -108,8 +112,8 @@ export async function grow(
 }
 
 /** Returns the `recovered` cluster of three voters, cut off from an old `majority` that waits as `fenced`. */
-export async function grownRecovery({ hasBackup = false } = {}) {
-  const { site, leader, survivor, majority } = await partitionedSites({ joins: true, hasBackup });
+export async function grownRecovery(seed: number, { hasBackup = false } = {}) {
+  const { site, leader, survivor, majority } = await partitionedSites(seed, { joins: true, hasBackup });
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await allWait(site, majority);
@@ -120,8 +124,8 @@ export async function grownRecovery({ hasBackup = false } = {}) {
  * Returns a `grownRecovery` that the old majority has given up. `survivor` and `early` wait as `abandoned`, and `late`
  * was stopped before it could notice.
  */
-export async function abandonedWithLateMember() {
-  const cluster = await grownRecovery();
+export async function abandonedWithLateMember(seed: number) {
+  const cluster = await grownRecovery(seed);
   const { site, survivor, majority, recovered } = cluster;
   const [, early, late] = recovered as [Machine, Machine, Machine];
 

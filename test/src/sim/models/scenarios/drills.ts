@@ -3,15 +3,15 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { backupUrl, witnessUrl } from "../../cluster/shared-storage.ts";
 import { dataDir } from "../../host/config-of.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { copyOn, degradedPair, forcedCopy, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
 
 for (const state of ["running", "stopped", "unreachable"]) {
-  test(`recover-quorum --drill leaves the witness to a cluster that is ${state}`, async () => {
-    const { site, leader, follower } = await RecoverySite.start(pair);
+  test(`recover-quorum --drill leaves the witness to a cluster that is ${state}`, async (seed) => {
+    const { site, leader, follower } = await RecoverySite.start(seed, pair);
     const drill = copyOn(site, await outdatedImage(site, follower));
     follower.stop();
     if (state === "stopped") leader.stop();
@@ -28,8 +28,8 @@ for (const state of ["running", "stopped", "unreachable"]) {
   });
 }
 
-test("a drill on a copy of a survivor does not take over its pending fence", async () => {
-  const { site, leader, follower } = await degradedPair();
+test("a drill on a copy of a survivor does not take over its pending fence", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
   site.world.storage.cutOff.add(follower.host);
   await site.recover(follower);
   await site.startAlone(follower);
@@ -42,8 +42,8 @@ test("a drill on a copy of a survivor does not take over its pending fence", asy
   await site.put(leader, "later");
 });
 
-test("a drill gives up its copy of the witness token, so that no later start of it can replace the original's", async () => {
-  const { site, follower } = await RecoverySite.start(pair);
+test("a drill gives up its copy of the witness token, so that no later start of it can replace the original's", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, pair);
   const drill = copyOn(site, follower.volume.copy());
   const path = `${dataDir}/member/witness-token`;
   assert.notEqual(await drill.volume.disk.stat(path), undefined);
@@ -53,8 +53,8 @@ test("a drill gives up its copy of the witness token, so that no later start of 
   assert.equal(await drill.volume.disk.stat(path), undefined);
 });
 
-test("a drill at the original member's address fails to start, and keeps its request", async () => {
-  const { site, follower } = await degradedPair();
+test("a drill at the original member's address fails to start, and keeps its request", async (seed) => {
+  const { site, follower } = await degradedPair(seed);
   await site.recover(follower, { isDrill: true });
   follower.expectedExits.push({
     name: "drill",
@@ -68,8 +68,8 @@ test("a drill at the original member's address fails to start, and keeps its req
   await site.startAlone(copyOn(site, follower.volume));
 });
 
-test("a drill with the original cluster's backup URL fails to start, also at a later start", async () => {
-  const { site, follower } = await RecoverySite.start({ hasBackup: true });
+test("a drill with the original cluster's backup URL fails to start, also at a later start", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, { hasBackup: true });
   site.stopAll();
   const drill = copyOn(site, follower.volume.copy(), [`--backup-url=${backupUrl}`]);
   await site.recover(drill, { isDrill: true });
@@ -94,8 +94,8 @@ test("a drill with the original cluster's backup URL fails to start, also at a l
   await site.logged(/must not write to the original cluster's backup/);
 });
 
-test("without --drill, a recovery on an outdated copy is refused beside a running cluster, and accepting the loss stops that cluster", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("without --drill, a recovery on an outdated copy is refused beside a running cluster, and accepting the loss stops that cluster", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const copy = copyOn(site, await outdatedImage(site, follower));
   assert.match((await site.recover(copy)).plan!.refusal!, /outdated copy: for a drill, use .*--as-copy/);
 
@@ -106,16 +106,16 @@ test("without --drill, a recovery on an outdated copy is refused beside a runnin
   assert.deepEqual([leader.process?.waiting?.code, follower.process?.waiting?.code], ["fenced", "fenced"]);
 });
 
-test("--force-new-cluster on a copy of the witness holder's disk does not stop the original from accepting writes", async () => {
-  const { site, leader } = await degradedPair();
+test("--force-new-cluster on a copy of the witness holder's disk does not stop the original from accepting writes", async (seed) => {
+  const { site, leader } = await degradedPair(seed);
   await site.startAlone(forcedCopy(site, leader.volume.copy()));
 
   await site.pass(20_000);
   await site.put(leader, "later");
 });
 
-test("--force-new-cluster on an image of a stopped member does not stop the holder of the witness", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("--force-new-cluster on an image of a stopped member does not stop the holder of the witness", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const image = await outdatedImage(site, follower);
   follower.stop();
   await site.put(leader, "new");
@@ -125,8 +125,8 @@ test("--force-new-cluster on an image of a stopped member does not stop the hold
   await site.put(leader, "later");
 });
 
-test("--force-new-cluster on a current copy of a stopped member does not stop the majority", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ ...pair, size: 4 });
+test("--force-new-cluster on a current copy of a stopped member does not stop the majority", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, size: 4 });
   follower.stop();
 
   await site.startAlone(forcedCopy(site, follower.volume.copy()));
@@ -134,8 +134,8 @@ test("--force-new-cluster on a current copy of a stopped member does not stop th
   await site.put(leader, "later");
 });
 
-test("--force-new-cluster on an image leaves the witness to a healthy pair in which the original cannot reach it", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("--force-new-cluster on an image leaves the witness to a healthy pair in which the original cannot reach it", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const image = await outdatedImage(site, follower);
   site.world.storage.cutOff.add(follower.host);
   await site.startAlone(forcedCopy(site, image));
@@ -144,8 +144,8 @@ test("--force-new-cluster on an image leaves the witness to a healthy pair in wh
   await site.put(leader, "later");
 });
 
-test("a pending fence does not take the original for stopped because an outage of the store kept it from renewing its token", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("a pending fence does not take the original for stopped because an outage of the store kept it from renewing its token", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const { cutOff } = site.world.storage;
   const drill = forcedCopy(site, await outdatedImage(site, follower));
   cutOff.add(drill.host);
@@ -165,8 +165,8 @@ test("a pending fence does not take the original for stopped because an outage o
   await site.put(leader, "later");
 });
 
-test("--force-new-cluster on an image leaves the witness to the running cluster if it reaches the witness only after a restart", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("--force-new-cluster on an image leaves the witness to the running cluster if it reaches the witness only after a restart", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const drill = forcedCopy(site, await outdatedImage(site, follower));
   site.world.storage.cutOff.add(drill.host);
   await site.startAlone(drill);
@@ -179,8 +179,8 @@ test("--force-new-cluster on an image leaves the witness to the running cluster 
   await site.put(leader, "later");
 });
 
-test("a running cluster is still noticed in a witness that it has replaced while a voter was down", async () => {
-  const { site, leader, survivor } = await partitionedSites();
+test("a running cluster is still noticed in a witness that it has replaced while a voter was down", async (seed) => {
+  const { site, leader, survivor } = await partitionedSites(seed);
   await site.put(leader, "new");
   await site.finish(leader.member!.witness.set(witnessUrl));
   assert.match((await site.recover(survivor)).plan!.refusal!, /are running/);

@@ -1,12 +1,12 @@
 /** Tests that a cluster which an operator has chosen commits nothing until the other one has stopped. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";
-import { formatId, MemoryWitnessStore } from "@etcd-ts/server/testing";
+import { formatId } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import {
   abandonedWithLateMember,
   allWait,
@@ -32,8 +32,8 @@ async function assertTakesOver(site: RecoverySite, chosen: Machine, others: read
   );
 }
 
-test("after rejoin --keep-data on either side, the first write commits only when the other side has stopped", async () => {
-  const { site, leader, survivor, majority, recovered } = await grownRecovery();
+test("after rejoin --keep-data on either side, the first write commits only when the other side has stopped", async (seed) => {
+  const { site, leader, survivor, majority, recovered } = await grownRecovery(seed);
 
   for (let round = 0; round < 2; round++) {
     await keepData(majority);
@@ -46,8 +46,8 @@ test("after rejoin --keep-data on either side, the first write commits only when
   }
 });
 
-test("a recovery that takes an old witness from a running cluster commits only when that has stopped", async () => {
-  const { site, majority, recovered } = await grownRecovery();
+test("a recovery that takes an old witness from a running cluster commits only when that has stopped", async (seed) => {
+  const { site, majority, recovered } = await grownRecovery(seed);
   await keepData(majority);
   await allWait(site, recovered, "abandoned");
 
@@ -57,8 +57,8 @@ test("a recovery that takes an old witness from a running cluster commits only w
   await assertTakesOver(site, heir, majority);
 });
 
-test("a restart repeats a pause that has not ended, but not one that has", async () => {
-  const { site, leader, majority, recovered } = await grownRecovery();
+test("a restart repeats a pause that has not ended, but not one that has", async (seed) => {
+  const { site, leader, majority, recovered } = await grownRecovery(seed);
   await keepData(majority);
   await site.logged(/automatic action .*overrule-fence/);
 
@@ -74,8 +74,8 @@ test("a restart repeats a pause that has not ended, but not one that has", async
   assert.doesNotMatch(site.log.join("\n"), /writes are paused/);
 });
 
-test("a member that was down during rejoin --keep-data cannot write through the leader before the other side has stopped", async () => {
-  const { site, survivor, majority, early, late } = await abandonedWithLateMember();
+test("a member that was down during rejoin --keep-data cannot write through the leader before the other side has stopped", async (seed) => {
+  const { site, survivor, majority, early, late } = await abandonedWithLateMember(seed);
 
   await keepData([survivor, early]);
   await site.logged(/automatic action .*fence-witness/);
@@ -84,16 +84,15 @@ test("a member that was down during rejoin --keep-data cannot write through the 
 });
 
 for (const fault of ["unreachable", "full", "unreachable right after the claim"]) {
-  test(`writes stay paused while the witness is ${fault}`, async (t) => {
-    const { site, leader, majority, recovered } = await grownRecovery();
+  test(`writes stay paused while the witness is ${fault}`, async (seed) => {
+    const { site, leader, majority, recovered } = await grownRecovery(seed);
     const { storage, machines, strangers } = site.world;
     const cutOffAll = () => {
       for (const { host } of [...machines, ...strangers]) storage.cutOff.add(host);
     };
 
     if (fault === "unreachable") cutOffAll();
-    if (fault === "full")
-      t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+    if (fault === "full") site.world.storage.isWitnessFull = true;
     await keepData(majority);
     if (fault === "unreachable right after the claim")
       await site.logged(/automatic action .*overrule-fence/).then(cutOffAll);
@@ -101,14 +100,13 @@ for (const fault of ["unreachable", "full", "unreachable right after the claim"]
     await site.pass(60_000);
     assert.match((await site.tryPut(leader, "early"))!.message, /writes are paused/);
 
-    t.mock.restoreAll();
     storage.heal();
     await assertTakesOver(site, leader, recovered);
   });
 }
 
-test("the commands that doctor names for a lost witness end the pause", async () => {
-  const { site, majority, recovered } = await grownRecovery();
+test("the commands that doctor names for a lost witness end the pause", async (seed) => {
+  const { site, majority, recovered } = await grownRecovery(seed);
   const terminal = new Terminal(site.world);
   for (const machine of recovered) machine.stop();
   for (const { host } of majority) site.world.storage.cutOff.add(host);
@@ -126,8 +124,8 @@ test("the commands that doctor names for a lost witness end the pause", async ()
   await site.put(follower, "kept");
 });
 
-test("a lease that is shorter than the pause has its whole TTL afterwards", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("a lease that is shorter than the pause has its whole TTL afterwards", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   site.stopAll();
   for (const machine of majority) machine.start();
   await site.put(leader, "new");
@@ -147,28 +145,24 @@ test("a lease that is shorter than the pause has its whole TTL afterwards", asyn
   await site.until(() => !leader.member!.lessor.exists(5n));
 });
 
-test("a recovery that has found a rival commits only when that has stopped, even if the store fails during its fence", async (t) => {
-  const { site, leader, recovered } = await grownRecovery();
+test("a recovery that has found a rival commits only when that has stopped, even if the store fails during its fence", async (seed) => {
+  const { site, leader, recovered } = await grownRecovery(seed);
   const { storage } = site.world;
   await site.recover(leader, { acceptsLoss: true });
 
-  const open = storage.openWitness.bind(storage);
-  t.mock.method(storage, "openWitness", (client: Parameters<typeof open>[0]) => {
-    const store = open(client);
-    if (client.host === leader.host && leader.member === undefined)
-      store.swap = () => Promise.reject(new Error("lost"));
-    return store;
-  });
+  storage.beforeWitness = (host, { kind }) => {
+    if (kind === "swap" && host === leader.host && leader.member === undefined) throw new Error("lost");
+  };
   leader.start();
   await assertTakesOver(site, leader, recovered);
 });
 
-test("a member that was down during rejoin --keep-data keeps the pause when it becomes the leader", async (t) => {
-  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember();
+test("a member that was down during rejoin --keep-data keeps the pause when it becomes the leader", async (seed) => {
+  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember(seed);
 
   // It cannot read the witness, and the others cannot write to it.
   site.world.storage.cutOff.add(late.host);
-  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  site.world.storage.isWitnessFull = true;
   await keepData([survivor, early]);
   late.start();
   await site.pass(20_000);
@@ -176,12 +170,12 @@ test("a member that was down during rejoin --keep-data keeps the pause when it b
   assert.ok(late.member!.isLeader);
   assert.match((await site.tryPut(late, "early"))!.message, /writes are paused/);
 
-  t.mock.restoreAll();
+  site.world.storage.isWitnessFull = false;
   await assertTakesOver(site, late, majority);
 });
 
-test("rejoin --keep-data on a straggler does not pause the cluster again", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
+test("rejoin --keep-data on a straggler does not pause the cluster again", async (seed) => {
+  const { site, survivor, majority, recovered } = await grownRecovery(seed);
   const [, early, late] = recovered as [Machine, Machine, Machine];
   await keepData(majority);
   await allWait(site, recovered, "abandoned");
@@ -195,8 +189,8 @@ test("rejoin --keep-data on a straggler does not pause the cluster again", async
   assert.doesNotMatch(site.log.join("\n"), new RegExp(`${survivor.name}@\\S+ writes are paused`));
 });
 
-test("writes stay paused while a witness that was replaced in good order, and then fenced, is unreachable", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("writes stay paused while a witness that was replaced in good order, and then fenced, is unreachable", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const copy = copyOn(site, await outdatedImage(site, follower));
   await site.finish(leader.member!.witness.set(witnessUrl));
   site.isolate(copy);
@@ -213,9 +207,9 @@ test("writes stay paused while a witness that was replaced in good order, and th
   await assertTakesOver(site, leader, [copy]);
 });
 
-test("a recovery is canceled if the witness is full, or with an accepted loss commits only when the others have stopped", async (t) => {
-  const { site, leader, survivor, majority } = await partitionedSites();
-  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+test("a recovery is canceled if the witness is full, or with an accepted loss commits only when the others have stopped", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
+  site.world.storage.isWitnessFull = true;
   await site.recover(survivor);
   survivor.start();
   await site.logged(/canceled the quorum recovery.*cannot show whether other members are running.*ENOSPC/);
@@ -226,36 +220,28 @@ test("a recovery is canceled if the witness is full, or with an accepted loss co
   await site.put(leader, "new");
   assert.match((await site.tryPut(survivor, "early"))!.message, /writes are paused/);
 
-  t.mock.restoreAll();
+  site.world.storage.isWitnessFull = false;
   await assertTakesOver(site, survivor, majority);
 });
 
-test("a recovery commits only when the running members have stopped, even if the store fails right after its fence", async (t) => {
-  const { site, survivor, majority } = await partitionedSites();
+test("a recovery commits only when the running members have stopped, even if the store fails right after its fence", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   const { storage, machines } = site.world;
   await site.recover(survivor, { acceptsLoss: true });
 
-  const { swap } = MemoryWitnessStore.prototype;
-  t.mock.method(
-    MemoryWitnessStore.prototype,
-    "swap",
-    async function (this: MemoryWitnessStore, ...args: Parameters<typeof swap>) {
-      const isStored = await swap.apply(this, args);
-      if (args[0].endsWith("/record")) for (const { host } of machines) storage.cutOff.add(host);
-      return isStored;
-    },
-  );
+  storage.afterWitness = (_host, { kind, name }) => {
+    if (kind === "swap" && name.endsWith("/record")) for (const { host } of machines) storage.cutOff.add(host);
+  };
   await site.startAlone(survivor);
   await site.pass(30_000);
   assert.match((await site.tryPut(survivor, "early"))!.message, /writes are paused/);
 
-  t.mock.restoreAll();
   storage.heal();
   await assertTakesOver(site, survivor, majority);
 });
 
-test("a member that was down follows the kept members although they cannot replace the fenced witness yet", async (t) => {
-  const { site, survivor, majority } = await partitionedSites({ size: 5 });
+test("a member that was down follows the kept members although they cannot replace the fenced witness yet", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed, { size: 5 });
   const [late, ...early] = majority as [Machine, ...Machine[]];
   site.stopAll();
   await site.recover(survivor);
@@ -263,7 +249,7 @@ test("a member that was down follows the kept members although they cannot repla
   for (const machine of early) machine.start();
   await allWait(site, early);
 
-  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  site.world.storage.isWitnessFull = true;
   await keepData(early);
   await site.logged(/automatic action failed .*replace-witness/);
   late.start();
@@ -271,8 +257,8 @@ test("a member that was down follows the kept members although they cannot repla
   assert.equal(late.member?.serving, true);
 });
 
-test("a recovery during a pause does not end it, although it cannot read the witness", async () => {
-  const { site, leader, majority, recovered } = await grownRecovery();
+test("a recovery during a pause does not end it, although it cannot read the witness", async (seed) => {
+  const { site, leader, majority, recovered } = await grownRecovery(seed);
   for (const { host } of majority) site.world.storage.cutOff.add(host);
   await keepData(majority);
   await site.pass(20_000);
@@ -289,8 +275,8 @@ test("a recovery during a pause does not end it, although it cannot read the wit
 
 for (const moment of ["before the request", "before the start"]) {
   for (const side of ["fenced", "abandoned"]) {
-    test(`a recovery on a member that waits as ${side} pauses if the witness fails ${moment}`, async () => {
-      const { site, majority, recovered } = await grownRecovery();
+    test(`a recovery on a member that waits as ${side} pauses if the witness fails ${moment}`, async (seed) => {
+      const { site, majority, recovered } = await grownRecovery(seed);
       const [chosen, others] = side === "fenced" ? [majority[0]!, recovered] : [recovered[1]!, majority];
       if (side === "abandoned") await keepData(majority).then(() => allWait(site, recovered, side));
 
@@ -308,8 +294,8 @@ for (const moment of ["before the request", "before the start"]) {
   }
 }
 
-test("a recovery that has seen running members pauses if the witness fails before its start", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("a recovery that has seen running members pauses if the witness fails before its start", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   site.world.storage.cutOff.add(survivor.host);
   await site.startAlone(survivor);
@@ -319,8 +305,8 @@ test("a recovery that has seen running members pauses if the witness fails befor
   await assertTakesOver(site, survivor, majority);
 });
 
-test("a recovery on a minority that has read a fence pauses if the witness is unreachable by then", async () => {
-  const { site, leader, survivor } = await partitionedSites();
+test("a recovery on a minority that has read a fence pauses if the witness is unreachable by then", async (seed) => {
+  const { site, leader, survivor } = await partitionedSites(seed);
   site.stopAll();
   await site.recover(survivor);
   await site.startAlone(survivor);

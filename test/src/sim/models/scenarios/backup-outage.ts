@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 
-test("after a backup outage, a leader that caught up by snapshot lets a member that has the entries upload them, so there is no gap", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+test("after a backup outage, a leader that caught up by snapshot lets a member that has the entries upload them, so there is no gap", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasBackup: true });
   const { storage, machines } = site.world;
   for (const { host } of machines) storage.cutOff.add(host);
 

@@ -3,32 +3,29 @@
  * tests check that the status is healthy when it should be.
  */
 import assert from "node:assert/strict";
-import { afterEach, test } from "node:test";
 import { nobody, obsoleteTimelines, standingOf } from "@etcd-ts/server/testing";
-import { operatorActions } from "./operator-actions.ts";
-import { isGreen, OperatorWorld } from "./operator-world.ts";
-import { intervalMs, readingOf, type Site } from "./site.ts";
+import { operatorActions } from "../backup-operator/operator-actions.ts";
+import { isGreen, OperatorWorld } from "../backup-operator/operator-world.ts";
+import { intervalMs, readingOf, type Site } from "../backup-operator/site.ts";
+import { checked, test } from "./scenario.ts";
 
 const yearMs = 365 * 86_400_000;
 const statusOf = (site: Site, at = 0) => site.hosts[at]!.process!.member!.backupStatus()!;
 
-const worlds: OperatorWorld[] = [];
-afterEach(() => {
-  for (const { complaints } of worlds.splice(0)) assert.deepEqual(complaints, []);
-});
-
 /** Starts a production cluster with an encrypted backup, and writes to it. */
-async function fixture(size = 1) {
-  const world = new OperatorWorld(1);
-  worlds.push(world);
+async function fixture(seed: number, size = 1) {
+  const world = checked(new OperatorWorld(seed));
   world.keys = ["key0"];
   world.archive.keys = world.keys;
   const production = world.addSite("production", size);
   world.production = production;
   const idle = (intervals: number) => world.until(() => false, intervals);
   const write = async (site = production) => {
+    const { length } = site.acknowledged;
+    await world.until(() => site.hosts.every(({ process }) => process?.isListening && process.member?.serving), 50);
     site.write();
     await idle(5);
+    assert.equal(site.acknowledged.length, length + 1);
   };
   const act = async (name: string) => {
     await operatorActions[name]!(world);
@@ -42,8 +39,8 @@ async function fixture(size = 1) {
   return { world, production, idle, write, act, standings };
 }
 
-test("a restore defaults to production's timeline, not a restore drill's, even if production is idle or was killed", async () => {
-  const { world, production, write, act, standings } = await fixture();
+test("a restore defaults to production's timeline, not a restore drill's, even if production is idle or was killed", async (seed) => {
+  const { world, production, write, act, standings } = await fixture(seed);
   const drill = await act("drill");
   await write(drill);
   assert.match(statusOf(drill).error!, /another cluster was running/);
@@ -53,8 +50,8 @@ test("a restore defaults to production's timeline, not a restore drill's, even i
   assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
 });
 
-test("a cluster restored beside a running one is not green at any time before it has that one's response", async () => {
-  const { world, production } = await fixture();
+test("a cluster restored beside a running one is not green at any time before it has that one's response", async (seed) => {
+  const { world, production } = await fixture(seed);
   await operatorActions["drill"]!(world);
   const drill = world.sites.at(-1)!;
   production.hosts[0]!.isCutOffFromArchive = true;
@@ -66,8 +63,8 @@ test("a cluster restored beside a running one is not green at any time before it
   assert.match(statusOf(drill).error!, /another cluster was running/);
 });
 
-test("a restore drill's timeline is a side branch even if the first heartbeat that announces the drill to production is lost", async () => {
-  const { world, act, standings } = await fixture();
+test("a restore drill's timeline is a side branch even if the first heartbeat that announces the drill to production is lost", async (seed) => {
+  const { world, act, standings } = await fixture(seed);
   const { objects } = world.archive;
   const set = objects.set.bind(objects);
   objects.set = (name, bytes) => {
@@ -79,8 +76,8 @@ test("a restore drill's timeline is a side branch even if the first heartbeat th
   assert.deepEqual(await standings(), ["default", "side branch"]);
 });
 
-test("a restored cluster's timeline becomes the default; if the old cluster returns, an operator must choose one", async () => {
-  const { world, production, idle, act, standings } = await fixture();
+test("a restored cluster's timeline becomes the default; if the old cluster returns, an operator must choose one", async (seed) => {
+  const { world, production, idle, act, standings } = await fixture(seed);
   const restored = await act("restore after a disaster");
   assert.deepEqual([await standings(), statusOf(restored).error], [["superseded", "default"], undefined]);
   await idle(130);
@@ -103,8 +100,8 @@ test("a restored cluster's timeline becomes the default; if the old cluster retu
   );
 });
 
-test("when a clone of production uploads to the same archive, production, the clone and the replica all report the conflict", async () => {
-  const { production, act } = await fixture();
+test("when a clone of production uploads to the same archive, production, the clone and the replica all report the conflict", async (seed) => {
+  const { production, act } = await fixture(seed);
   const replica = await act("add a replica");
   const clone = await act("clone");
   for (const problem of [
@@ -119,8 +116,8 @@ test("when a clone of production uploads to the same archive, production, the cl
     assert.match(statusOf(site).error!, /more than one history/, "a new key decides nothing");
 });
 
-test("if a clone boots before production, a restore warns and a promotion needs --force, until an operator has chosen", async () => {
-  const { world, production, idle, write, act, standings } = await fixture();
+test("if a clone boots before production, a restore warns and a promotion needs --force, until an operator has chosen", async (seed) => {
+  const { world, production, idle, write, act, standings } = await fixture(seed);
   const { replica } = (await act("add a replica")).members[0]!;
   await world.finish(production.stop(production.hosts[0]!));
   const clone = await act("clone");
@@ -153,8 +150,8 @@ test("if a clone boots before production, a restore warns and a promotion needs 
   }
 });
 
-test("an empty cluster beside a lost cluster's backup advises a restore, and a cluster restored from a file does not", async () => {
-  const { world, production, write, act } = await fixture();
+test("an empty cluster beside a lost cluster's backup advises a restore, and a cluster restored from a file does not", async (seed) => {
+  const { world, production, write, act } = await fixture(seed);
   const lost = statusOf(production).timeline;
   const empty = await act("wipe and bootstrap");
   await write(empty);
@@ -165,8 +162,8 @@ test("an empty cluster beside a lost cluster's backup advises a restore, and a c
   assert.equal((await world.archive.timelines()).length, 3);
 });
 
-test("a leader without the backup key reports that it is missing, and another member takes over the backup", async () => {
-  const { world, production, idle, write } = await fixture(3);
+test("a leader without the backup key reports that it is missing, and another member takes over the backup", async (seed) => {
+  const { world, production, idle, write } = await fixture(seed, 3);
   const at = production.hosts.findIndex(({ process }) => process!.member!.isLeader);
   production.hosts[at]!.keys = [];
   await write();
@@ -178,8 +175,8 @@ test("a leader without the backup key reports that it is missing, and another me
   assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
 });
 
-test("a backup key rotation keeps the timeline and its restore points, and a replica without the new key reports the missing key", async () => {
-  const { world, production, idle, write, act, standings } = await fixture();
+test("a backup key rotation keeps the timeline and its restore points, and a replica without the new key reports the missing key", async (seed) => {
+  const { world, production, idle, write, act, standings } = await fixture(seed);
   const replica = await act("add a replica");
   const { replica: role } = replica.members[0]!;
   production.hosts[0]!.keys = ["key1", "key0"];
@@ -195,8 +192,8 @@ test("a backup key rotation keeps the timeline and its restore points, and a rep
   assert.deepEqual(await standings(), ["default"]);
 });
 
-test("replacing the backup key without keeping the old one starts a new timeline, which a replica with the new key follows", async () => {
-  const { world, production, idle, write, act, standings } = await fixture();
+test("replacing the backup key without keeping the old one starts a new timeline, which a replica with the new key follows", async (seed) => {
+  const { world, production, idle, write, act, standings } = await fixture(seed);
   const replica = await act("add a replica");
   for (const site of [production, replica]) site.hosts[0]!.keys = ["key1"];
   await idle(5).then(() => write());
@@ -209,8 +206,8 @@ test("replacing the backup key without keeping the old one starts a new timeline
 });
 
 for (const suffix of [".segment", ".part", ".checkpoint"]) {
-  test(`the archive of an idle cluster becomes restorable again after a ${suffix} object is deleted`, async () => {
-    const { world, production, idle } = await fixture();
+  test(`the archive of an idle cluster becomes restorable again after a ${suffix} object is deleted`, async (seed) => {
+    const { world, production, idle } = await fixture(seed);
     world.archive.objects.delete(world.archive.names(suffix)[0]!);
     await idle(20);
     assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
@@ -218,8 +215,8 @@ for (const suffix of [".segment", ".part", ".checkpoint"]) {
 }
 
 for (const wallOffsetMs of [yearMs, -yearMs]) {
-  test(`a member that restarts with its clock off by ${wallOffsetMs} ms does not prune old restore points`, async () => {
-    const { world, production, idle, write } = await fixture();
+  test(`a member that restarts with its clock off by ${wallOffsetMs} ms does not prune old restore points`, async (seed) => {
+    const { world, production, idle, write } = await fixture(seed);
     const [host] = production.hosts;
     await idle(55);
     production.kill(host!);
@@ -232,8 +229,8 @@ for (const wallOffsetMs of [yearMs, -yearMs]) {
   });
 }
 
-test("an idle primary's heartbeats bound a replica's lag; once the primary stops, the lag grows and primaryMayRun is false", async () => {
-  const { world, production, idle, act } = await fixture();
+test("an idle primary's heartbeats bound a replica's lag; once the primary stops, the lag grows and primaryMayRun is false", async (seed) => {
+  const { world, production, idle, act } = await fixture(seed);
   const { replica } = (await act("add a replica")).members[0]!;
   await idle(130);
   assert.ok(replica.status().lagMs <= 65 * intervalMs && replica.status().primaryMayRun);
@@ -242,8 +239,8 @@ test("an idle primary's heartbeats bound a replica's lag; once the primary stops
   assert.ok(replica.status().lagMs >= 80 * intervalMs && !replica.status().primaryMayRun);
 });
 
-test("a busy cluster averages at most 1.3 PUT and LIST requests per upload interval, and an idle cluster or replica at most 0.1", async () => {
-  const { world, production, idle, act } = await fixture(3);
+test("a busy cluster averages at most 1.3 PUT and LIST requests per upload interval, and an idle cluster or replica at most 0.1", async (seed) => {
+  const { world, production, idle, act } = await fixture(seed, 3);
   for (const host of production.hosts) production.kill(host);
   production.schedule = { snapshotIntervalMs: 21_600 * intervalMs, retentionMs: 604_800 * intervalMs };
   production.start();

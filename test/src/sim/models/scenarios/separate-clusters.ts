@@ -2,14 +2,14 @@
  * Tests that a running cluster finds a recovered one at its `--join` URLs, although the two have no member in common.
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { formatId } from "@etcd-ts/server/testing";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { allWait, copyOn, grow } from "./witness-site.ts";
 
-test("two recovered clusters do not both serve once their link is back", async () => {
-  const { site, leader, follower } = await RecoverySite.start();
+test("two recovered clusters do not both serve once their link is back", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed);
   site.stopAll();
   site.isolate(follower);
   for (const survivor of [leader, follower]) {
@@ -23,8 +23,8 @@ test("two recovered clusters do not both serve once their link is back", async (
   assert.ok([leader, follower].some(({ process }) => process?.waiting?.code === "generation"));
 });
 
-test("an old majority that has removed the survivor waits once the link is back, although the recovery accepted its loss", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("an old majority that has removed the survivor waits once the link is back, although the recovery accepted its loss", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   const survivorId = follower.member!.memberId;
   site.isolate(follower);
   await site.recover(follower, { acceptsLoss: true });
@@ -37,8 +37,8 @@ test("an old majority that has removed the survivor waits once the link is back,
   await allWait(site, [leader, second], "generation");
 });
 
-test("an old majority finds the members that have joined a survivor which is down", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("an old majority finds the members that have joined a survivor which is down", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   site.isolate(follower);
   await site.recover(follower);
   await site.startAlone(follower);
@@ -56,8 +56,8 @@ test("an old majority finds the members that have joined a survivor which is dow
   await site.until(() => [leader, second].some(({ process }) => process?.waiting?.code === "generation"));
 });
 
-test("a drill at an address that is left over in --join does not stop the cluster", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("a drill at an address that is left over in --join does not stop the cluster", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   const removedId = formatId(second.member!.memberId);
   second.stop();
   await new Terminal(site.world).etcdctlAt([leader], ["member", "remove", removedId]);

@@ -1,26 +1,26 @@
 /** Tests that the fence of a quorum recovery keeps the old members from serving. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { DiskError } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { allWait, degradedPair, forcedCopy, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
 
 function leaderNames({ world }: RecoverySite): string[] {
   return world.leaders.map(({ name }) => name);
 }
 
-test("a recovery that accepts the loss fences and stops a running witness holder before the survivor serves", async () => {
-  const { site, leader, follower } = await degradedPair();
+test("a recovery that accepts the loss fences and stops a running witness holder before the survivor serves", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
   await site.recover(follower, { acceptsLoss: true });
   await site.startAlone(follower);
   assert.ok(leader.member === undefined);
   await site.waits(leader, "fenced");
 });
 
-test("a recovery is refused while the witness shows a running majority, and accepting the loss stops it first", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("a recovery is refused while the witness shows a running majority, and accepting the loss stops it first", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   assert.match((await site.recover(survivor)).plan!.refusal!, /members m\d, m\d, m\d are running/);
 
   const { flags } = survivor;
@@ -36,8 +36,8 @@ test("a recovery is refused while the witness shows a running majority, and acce
   await allWait(site, majority);
 });
 
-test("a recovery request is canceled if a majority has started since, although it is cut off", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("a recovery request is canceled if a majority has started since, although it is cut off", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   site.stopAll();
   assert.equal((await site.recover(survivor)).outcome, "scheduled");
 
@@ -49,8 +49,8 @@ test("a recovery request is canceled if a majority has started since, although i
 });
 
 for (const size of [3, 4]) {
-  test(`a majority of ${size} voters that returns behind a partition after a recovery elects no leader, and waits for an operator`, async () => {
-    const { site, survivor, majority } = await partitionedSites({ size });
+  test(`a majority of ${size} voters that returns behind a partition after a recovery elects no leader, and waits for an operator`, async (seed) => {
+    const { site, survivor, majority } = await partitionedSites(seed, { size });
     site.stopAll();
     await site.recover(survivor);
     await site.startAlone(survivor);
@@ -62,8 +62,8 @@ for (const size of [3, 4]) {
   });
 }
 
-test("a member that has found the fence elects no leader after a restart without access to the witness", async () => {
-  const { site, survivor, majority } = await partitionedSites({ size: 3 });
+test("a member that has found the fence elects no leader after a restart without access to the witness", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed, { size: 3 });
   site.stopAll();
   await site.recover(survivor);
   await site.startAlone(survivor);
@@ -79,8 +79,8 @@ test("a member that has found the fence elects no leader after a restart without
   assert.deepEqual(leaderNames(site), [survivor.name]);
 });
 
-test("a recovery is refused if the witness fails while its members are watched", async () => {
-  const { site, survivor } = await partitionedSites();
+test("a recovery is refused if the witness fails while its members are watched", async (seed) => {
+  const { site, survivor } = await partitionedSites(seed);
   site.stopAll();
   const { clock, storage } = site.world;
   clock.setTimer(5_000, () => storage.cutOff.add(survivor.host));
@@ -92,8 +92,8 @@ test("a recovery is refused if the witness fails while its members are watched",
   assert.equal((await site.recover(survivor)).outcome, "scheduled");
 });
 
-test("a survivor that restarts right after its fence still waits for the running holder to stop", async () => {
-  const { site, leader, follower } = await degradedPair();
+test("a survivor that restarts right after its fence still waits for the running holder to stop", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
   await site.recover(follower, { acceptsLoss: true });
   follower.start();
   await site.logged(/planned a quorum recovery/);
@@ -104,16 +104,16 @@ test("a survivor that restarts right after its fence still waits for the running
   assert.ok(leader.member === undefined);
 });
 
-test("followers that find the fence stop a leader that cannot read the witness", async () => {
-  const { site, leader, survivor } = await partitionedSites();
+test("followers that find the fence stop a leader that cannot read the witness", async (seed) => {
+  const { site, leader, survivor } = await partitionedSites(seed);
   site.world.storage.cutOff.add(leader.host);
   await site.recover(survivor);
   await site.startAlone(survivor);
   assert.deepEqual(leaderNames(site), [survivor.name]);
 });
 
-test("a minority that finds the fence keeps running, and joins the recovered cluster by itself when it meets it", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+test("a minority that finds the fence keeps running, and joins the recovered cluster by itself when it meets it", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
   site.stopAll();
   await site.recover(follower);
   await site.startAlone(follower);
@@ -128,8 +128,8 @@ test("a minority that finds the fence keeps running, and joins the recovered clu
 });
 
 for (const place of ["its own address", "another address"]) {
-  test(`after a recovery on an image of a member at ${place}, its real disk can neither lead nor be recovered unnoticed`, async () => {
-    const { site, leader, follower } = await RecoverySite.start(pair);
+  test(`after a recovery on an image of a member at ${place}, its real disk can neither lead nor be recovered unnoticed`, async (seed) => {
+    const { site, leader, follower } = await RecoverySite.start(seed, pair);
     follower.stop();
     await site.put(leader, "new");
     const image = await outdatedImage(site, leader);
@@ -151,8 +151,8 @@ for (const place of ["its own address", "another address"]) {
   });
 }
 
-test("a survivor fences the witness even if its disk has no room to remember the fence", async () => {
-  const { site, leader, follower } = await degradedPair();
+test("a survivor fences the witness even if its disk has no room to remember the fence", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
   await site.recover(follower, { acceptsLoss: true });
 
   const { disk } = follower.volume;

@@ -2,17 +2,17 @@
  * Tests that a cluster keeps its old witnesses although members of release 1.1 neither write nor apply their records.
  */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { copyOn, countOld } from "./witness-site.ts";
 
-/** Makes running members treat old witnesses as release 1.1 does, until the test's mocks are restored. */
-function actAsOldRelease(t: TestContext, machines: readonly Machine[]): void {
+/** Makes running members treat old witnesses as release 1.1 does, until they restart. */
+function actAsOldRelease(machines: readonly Machine[]): void {
   for (const { member } of machines) {
-    t.mock.method(member!.membership, "applyOldWitness", () => {});
-    t.mock.method(member!.cluster.witness!, "changeOld", async () => undefined);
+    member!.membership.applyOldWitness = () => {};
+    member!.cluster.witness!.changeOld = async () => undefined;
   }
 }
 
@@ -36,10 +36,10 @@ async function catchUpBy(
 }
 
 for (const source of ["log", "snapshot"] as const) {
-  test(`a member that was down while release 1.1 changed the witness has all old witnesses after catching up by ${source}`, async (t) => {
-    const cluster = await RecoverySite.start({ hasWitness: true });
+  test(`a member that was down while release 1.1 changed the witness has all old witnesses after catching up by ${source}`, async (seed) => {
+    const cluster = await RecoverySite.start(seed, { hasWitness: true });
     const { site, leader, follower, second } = cluster;
-    actAsOldRelease(t, [leader, second]);
+    actAsOldRelease([leader, second]);
     await site.finish(follower.member!.witness.set(witnessUrl));
     await site.pass(1_000);
 
@@ -53,8 +53,8 @@ for (const source of ["log", "snapshot"] as const) {
     await site.until(() => site.world.machines.every((machine) => countOld(machine) === 2));
   });
 
-  test(`a member that was down during witness forget does not bring the witness back by ${source}`, async () => {
-    const cluster = await RecoverySite.start({ hasWitness: true });
+  test(`a member that was down during witness forget does not bring the witness back by ${source}`, async (seed) => {
+    const cluster = await RecoverySite.start(seed, { hasWitness: true });
     const { site, leader, follower } = cluster;
     const { witness } = leader.member!;
     const recorded = await site.finish(witness.set(witnessUrl));
@@ -70,8 +70,8 @@ for (const source of ["log", "snapshot"] as const) {
   });
 }
 
-test("a drill does not record the witness of the original", async () => {
-  const { site, follower } = await RecoverySite.start({ hasWitness: true });
+test("a drill does not record the witness of the original", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, { hasWitness: true });
   const drill = copyOn(site, follower.volume.copy());
   await site.recover(drill, { isDrill: true });
   await site.startAlone(drill);

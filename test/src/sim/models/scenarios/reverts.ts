@@ -3,17 +3,17 @@
  * histories.
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { MemberCluster } from "@etcd-ts/server/testing";
 import { Machine } from "../operations/machine.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 
 /**
  * Returns a stopped cluster in which only the leader still has the key `new`: `follower` was reverted, and `second` was
  * down.
  */
-async function revertedCluster({ isCommitStored }: { readonly isCommitStored: boolean }) {
-  const cluster = await RecoverySite.start({ joins: false });
+async function revertedCluster(seed: number, { isCommitStored }: { readonly isCommitStored: boolean }) {
+  const cluster = await RecoverySite.start(seed, { joins: false });
   const { site, leader, follower, second } = cluster;
   const image = follower.volume.copy();
   second.stop();
@@ -38,8 +38,8 @@ async function startSlowPeer(site: RecoverySite, machine: Machine) {
   return peer;
 }
 
-test("a peer that still has a reverted member's lost write wins the election, even if it forgot that the write committed", async () => {
-  const { site, leader, follower, second } = await revertedCluster({ isCommitStored: false });
+test("a peer that still has a reverted member's lost write wins the election, even if it forgot that the write committed", async (seed) => {
+  const { site, leader, follower, second } = await revertedCluster(seed, { isCommitStored: false });
   const peer = await startSlowPeer(site, leader);
   follower.start();
   second.start();
@@ -50,8 +50,8 @@ test("a peer that still has a reverted member's lost write wins the election, ev
   assert.ok(site.has(second, "new"));
 });
 
-test("members elect no leader while they lack a write that a peer has reported as committed", async () => {
-  const { site, leader, follower, second } = await revertedCluster({ isCommitStored: true });
+test("members elect no leader while they lack a write that a peer has reported as committed", async (seed) => {
+  const { site, leader, follower, second } = await revertedCluster(seed, { isCommitStored: true });
   await startSlowPeer(site, leader);
   follower.start();
   second.start();
@@ -64,8 +64,8 @@ test("members elect no leader while they lack a write that a peer has reported a
   assert.ok(site.has(second, "new"));
 });
 
-test("a majority that starts without its third member elects a leader within an election timeout", async () => {
-  const { site, follower, second } = await RecoverySite.start({ joins: false });
+test("a majority that starts without its third member elects a leader within an election timeout", async (seed) => {
+  const { site, follower, second } = await RecoverySite.start(seed, { joins: false });
   site.stopAll();
   follower.start();
   second.start();
@@ -78,8 +78,8 @@ for (const [way, writeCount] of [
   ["entries", 1],
   ["a snapshot", 60],
 ] as const) {
-  test(`a member with a write that its cluster has lost waits for an operator instead of catching up from ${way}`, async () => {
-    const { site, leader, follower, second } = await revertedCluster({ isCommitStored: true });
+  test(`a member with a write that its cluster has lost waits for an operator instead of catching up from ${way}`, async (seed) => {
+    const { site, leader, follower, second } = await revertedCluster(seed, { isCommitStored: true });
     follower.start();
     second.start();
     for (let count = 0; count < writeCount; count++) await site.put(follower, "later");
@@ -90,8 +90,8 @@ for (const [way, writeCount] of [
   });
 }
 
-test("if a copied witness has led to two leaders, one of them stops and keeps its writes when the partition heals", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ size: 2, hasWitness: true, joins: false });
+test("if a copied witness has led to two leaders, one of them stops and keeps its writes when the partition heals", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { size: 2, hasWitness: true, joins: false });
   site.world.invariants.witnessCopied();
   site.world.storage.mountCopy(follower.host);
   site.isolate(follower);
@@ -105,8 +105,8 @@ test("if a copied witness has led to two leaders, one of them stops and keeps it
   assert.ok(site.has(follower, "right"));
 });
 
-test("a clone of a running member is refused even in a cluster that does not use --join", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ joins: false });
+test("a clone of a running member is refused even in a cluster that does not use --join", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { joins: false });
   const clone = new Machine(site.world, { name: follower.name, host: "clone", flags: follower.flags });
   clone.volume = follower.volume.copy();
   clone.expectedExits.push({ name: "exit of a clone", errorClass: Error, message: /is a copy/ });
@@ -116,8 +116,8 @@ test("a clone of a running member is refused even in a cluster that does not use
   await site.put(leader, "later");
 });
 
-test("a member without --join that restarts empty as a single-member cluster stops when its former peers connect to it", async () => {
-  const { site, follower } = await RecoverySite.start({ joins: false });
+test("a member without --join that restarts empty as a single-member cluster stops when its former peers connect to it", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, { joins: false });
   follower.flags = () => [`--initial-cluster=${follower.name}=${follower.peerUrl}`];
   follower.replaceVolume();
 
@@ -128,8 +128,8 @@ test("a member without --join that restarts empty as a single-member cluster sto
  * Returns a cluster in which only the stopped former leader has the key `new`. It was written in a term that the
  * reverted follower has forgotten, so another leader has been elected in the same term.
  */
-async function clusterWithForgottenTerm({ writeCount = 1 } = {}) {
-  const cluster = await RecoverySite.start({ joins: false });
+async function clusterWithForgottenTerm(seed: number, { writeCount = 1 } = {}) {
+  const cluster = await RecoverySite.start(seed, { joins: false });
   const { site, leader, follower, second } = cluster;
   site.stopAll();
   const image = follower.volume.copy();
@@ -148,8 +148,8 @@ async function clusterWithForgottenTerm({ writeCount = 1 } = {}) {
 }
 
 for (const when of ["in that term", "in a later term"]) {
-  test(`after a term had two leaders, the first waits for an operator when it returns ${when}`, async () => {
-    const { site, leader, follower, second } = await clusterWithForgottenTerm();
+  test(`after a term had two leaders, the first waits for an operator when it returns ${when}`, async (seed) => {
+    const { site, leader, follower, second } = await clusterWithForgottenTerm(seed);
     for (let count = 0; count < 5; count++) await site.put(follower, "other");
     if (when === "in a later term") {
       for (const machine of [follower, second]) machine.crash();
@@ -163,8 +163,8 @@ for (const when of ["in that term", "in a later term"]) {
   });
 }
 
-test("after a term had two leaders, the first waits for an operator once the second sends it conflicting entries", async () => {
-  const { site, leader, follower } = await clusterWithForgottenTerm();
+test("after a term had two leaders, the first waits for an operator once the second sends it conflicting entries", async (seed) => {
+  const { site, leader, follower } = await clusterWithForgottenTerm(seed);
   leader.start();
   await site.pass(1_000);
 
@@ -172,8 +172,8 @@ test("after a term had two leaders, the first waits for an operator once the sec
   await site.waits(leader, "diverged");
 });
 
-test("after a term had two leaders, the first waits for an operator although it has committed more, and has compacted the term's start", async () => {
-  const { site, leader, follower } = await clusterWithForgottenTerm({ writeCount: 60 });
+test("after a term had two leaders, the first waits for an operator although it has committed more, and has compacted the term's start", async (seed) => {
+  const { site, leader, follower } = await clusterWithForgottenTerm(seed, { writeCount: 60 });
   await site.put(follower, "other");
 
   leader.start();

@@ -1,16 +1,16 @@
 /** Tests quorum recovery requests, and what happens to the other members after one member is recovered. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { requestRejoin, WalFailedError } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 
 const requestPath = `${dataDir}/member/RECOVER_QUORUM`;
 
 /** Isolates a follower, writes the key `new` on the other members, and then runs a quorum recovery on the follower. */
-async function splitCluster({ joins = true, acceptsLoss = false, usesFlag = false } = {}) {
-  const cluster = await RecoverySite.start({ joins });
+async function splitCluster(seed: number, { joins = true, acceptsLoss = false, usesFlag = false } = {}) {
+  const cluster = await RecoverySite.start(seed, { joins });
   const { site, leader, follower } = cluster;
   site.isolate(follower);
   follower.stop();
@@ -23,8 +23,8 @@ async function splitCluster({ joins = true, acceptsLoss = false, usesFlag = fals
 }
 
 for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag: true }]) {
-  test(`after a minority is recovered, the majority waits, and rejoin --keep-data resumes it with its writes (${JSON.stringify(setup)})`, async () => {
-    const { site, leader, follower, second } = await splitCluster(setup);
+  test(`after a minority is recovered, the majority waits, and rejoin --keep-data resumes it with its writes (${JSON.stringify(setup)})`, async (seed) => {
+    const { site, leader, follower, second } = await splitCluster(seed, setup);
     site.isolate();
     for (const machine of [leader, second]) await site.waits(machine, "generation");
 
@@ -35,8 +35,8 @@ for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag
   });
 }
 
-test("a majority that has kept its data waits again if the abandoned survivor returns, so that they do not both lead", async () => {
-  const { site, leader, follower, second } = await splitCluster();
+test("a majority that has kept its data waits again if the abandoned survivor returns, so that they do not both lead", async (seed) => {
+  const { site, leader, follower, second } = await splitCluster(seed);
   const keepData = async () => {
     for (const machine of [leader, second]) await site.until(() => machine.process?.waiting?.code === "generation");
     follower.stop();
@@ -52,8 +52,8 @@ test("a majority that has kept its data waits again if the abandoned survivor re
   assert.ok(site.has(leader, "new") && site.has(leader, "later"));
 });
 
-test("after a recovery, members with a newer write wait for etcdutl rejoin, even if they do not know that it was committed", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("after a recovery, members with a newer write wait for etcdutl rejoin, even if they do not know that it was committed", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   follower.stop();
   await site.put(leader, "new");
   site.stopAll();
@@ -70,15 +70,15 @@ test("after a recovery, members with a newer write wait for etcdutl rejoin, even
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
-test("the other members discard their newer writes and rejoin automatically if the recovery accepted the loss", async () => {
-  const { site, leader } = await splitCluster({ acceptsLoss: true });
+test("the other members discard their newer writes and rejoin automatically if the recovery accepted the loss", async (seed) => {
+  const { site, leader } = await splitCluster(seed, { acceptsLoss: true });
   site.isolate();
   await site.startAll();
   assert.equal(site.has(leader, "new"), false);
 });
 
-test("members that have no newer writes rejoin automatically after each of two consecutive recoveries", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("members that have no newer writes rejoin automatically after each of two consecutive recoveries", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   for (const survivor of [follower, second]) {
     await site.put(leader, survivor.name);
     await site.pass(100);
@@ -91,8 +91,8 @@ test("members that have no newer writes rejoin automatically after each of two c
 });
 
 for (const hasMore of [false, true]) {
-  test(`after a recovery, old members ${hasMore ? "with" : "without"} newer writes do not start, even if --join omits the survivor`, async () => {
-    const { site, leader, follower, second } = await RecoverySite.start();
+  test(`after a recovery, old members ${hasMore ? "with" : "without"} newer writes do not start, even if --join omits the survivor`, async (seed) => {
+    const { site, leader, follower, second } = await RecoverySite.start(seed);
     follower.stop();
     if (hasMore) await site.put(leader, "new");
     site.stopAll();
@@ -117,8 +117,8 @@ for (const hasMore of [false, true]) {
   });
 }
 
-test("a recovered member keeps serving after the old generation's leader has removed it from the old cluster", async () => {
-  const { site, leader, follower } = await splitCluster();
+test("a recovered member keeps serving after the old generation's leader has removed it from the old cluster", async (seed) => {
+  const { site, leader, follower } = await splitCluster(seed);
   await site.put(follower, "recovered");
   await site.pass(6_000);
   const outcome = await site.finish(leader.member!.cluster.changes.remove(follower.member!.memberId));
@@ -130,8 +130,8 @@ test("a recovered member keeps serving after the old generation's leader has rem
   assert.ok(site.has(follower, "recovered"));
 });
 
-test("if two members were recovered separately, the one that starts while the other runs waits for an operator", async () => {
-  const { site, leader, follower } = await RecoverySite.start();
+test("if two members were recovered separately, the one that starts while the other runs waits for an operator", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed);
   for (const survivor of [leader, follower]) {
     site.stopAll();
     await site.recover(survivor);
@@ -141,8 +141,8 @@ test("if two members were recovered separately, the one that starts while the ot
   await site.waits(leader, "generation");
 });
 
-test("a quorum recovery request is canceled if the log has advanced since, if it is for another member, or if its file is truncated", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("a quorum recovery request is canceled if the log has advanced since, if it is for another member, or if its file is truncated", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   await site.recover(follower);
   const request = follower.volume.disk.contents(requestPath);
   await site.startAll();
@@ -156,8 +156,8 @@ test("a quorum recovery request is canceled if the log has advanced since, if it
   assert.deepEqual(leader.member!.membership.generations, []);
 });
 
-test("a leftover recovery request is canceled if peers that start at the same time have newer writes", async () => {
-  const { site, leader, follower } = await RecoverySite.start();
+test("a leftover recovery request is canceled if peers that start at the same time have newer writes", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed);
   await site.recover(follower);
   await site.put(leader, "new");
   site.stopAll();
@@ -167,8 +167,8 @@ test("a leftover recovery request is canceled if peers that start at the same ti
   assert.ok(site.has(follower, "new"));
 });
 
-test("a recovery that is interrupted by a power cut at any step still records exactly one new generation", async () => {
-  const { site, follower } = await RecoverySite.start({ size: 2 });
+test("a recovery that is interrupted by a power cut at any step still records exactly one new generation", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, { size: 2 });
   site.stopAll();
   await site.recover(follower, { acceptsLoss: true });
   const image = follower.volume;
@@ -193,8 +193,8 @@ test("a recovery that is interrupted by a power cut at any step still records ex
   }
 });
 
-test("a leftover --force-new-cluster does not remove the members that have joined since", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ size: 2, joins: false });
+test("a leftover --force-new-cluster does not remove the members that have joined since", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { size: 2, joins: false });
   site.stopAll();
   addForceFlag(leader);
   await site.startAlone(leader);
@@ -207,8 +207,8 @@ test("a leftover --force-new-cluster does not remove the members that have joine
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
-test("a leftover --force-new-cluster is ignored after a power cut, although no other member responds", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start({ joins: false });
+test("a leftover --force-new-cluster is ignored after a power cut, although no other member responds", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed, { joins: false });
   site.stopAll();
   addForceFlag(leader);
   await site.startAlone(leader);
@@ -225,8 +225,8 @@ test("a leftover --force-new-cluster is ignored after a power cut, although no o
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
-test("a dry run reports whether the backup has newer data, and writes no recovery request", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+test("a dry run reports whether the backup has newer data, and writes no recovery request", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasBackup: true });
   await site.pass(10_000);
   follower.stop();
   await site.put(leader, "new");
@@ -242,8 +242,8 @@ test("a dry run reports whether the backup has newer data, and writes no recover
   assert.match(current.lines.join("\n"), /Backup: has nothing more/);
 });
 
-test("a dry run of a quorum recovery names the backup timeline that an earlier recovery on another member began", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+test("a dry run of a quorum recovery names the backup timeline that an earlier recovery on another member began", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasBackup: true });
   await site.pass(10_000);
   site.stopAll();
 
@@ -257,8 +257,8 @@ test("a dry run of a quorum recovery names the backup timeline that an earlier r
   assert.match(lines.join("\n"), /Backup: may have more on timeline \w+\//);
 });
 
-test("a member that restarts without a quorum reports that its backup has not started because it has not caught up with a leader", async () => {
-  const { site, leader } = await RecoverySite.start({ hasBackup: true });
+test("a member that restarts without a quorum reports that its backup has not started because it has not caught up with a leader", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { hasBackup: true });
   site.stopAll();
   leader.start();
   await site.until(() => leader.member !== undefined);
@@ -267,8 +267,8 @@ test("a member that restarts without a quorum reports that its backup has not st
   assert.match(leader.member!.backupStatus()!.error!, /has not caught up with a leader/);
 });
 
-test("recovering a former leader reports that writes after its commit index are lost, even though its own log is longer", async () => {
-  const { site, leader, follower } = await RecoverySite.start();
+test("recovering a former leader reports that writes after its commit index are lost, even though its own log is longer", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed);
   const commit = leader.member!.appliedIndex;
   site.isolate(leader);
   for (let count = 0; count < 5; count++) site.world.write(leader);
@@ -285,8 +285,8 @@ test("recovering a former leader reports that writes after its commit index are 
 });
 
 for (const archive of ["reachable", "unreachable"]) {
-  test(`a quorum recovery begins exactly one new backup timeline if the archive is ${archive} until the next restart`, async () => {
-    const { site, leader } = await RecoverySite.start({ hasBackup: true });
+  test(`a quorum recovery begins exactly one new backup timeline if the archive is ${archive} until the next restart`, async (seed) => {
+    const { site, leader } = await RecoverySite.start(seed, { hasBackup: true });
     const { storage } = site.world;
     const sharedRevision = leader.member!.store.currentRevision;
     const restart = async () => {

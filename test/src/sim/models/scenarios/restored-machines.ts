@@ -1,7 +1,6 @@
 /** Tests machines that return from their own backups, and waits that end once nothing is left to choose. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { standingOf } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { Volume } from "../../host/volume.ts";
@@ -10,11 +9,12 @@ import { type CopyMethod, copyMachine } from "../operations/machine-backups.ts";
 import type { Features } from "../operations/operations-world.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { allWait, copyOn, grownRecovery, outdatedImage, pair } from "./witness-site.ts";
 
 /** Returns stopped machines with their restored disks. Only the last disk has the key `last`, and none has `lost`. */
-async function restoredSite(method: CopyMethod, features: Partial<Features> = {}) {
-  const { site } = await RecoverySite.start({ joins: false, ...features });
+async function restoredSite(seed: number, method: CopyMethod, features: Partial<Features> = {}) {
+  const { site } = await RecoverySite.start(seed, { joins: false, ...features });
   const { world } = site;
   const last = world.machines.at(-1)!;
 
@@ -48,8 +48,8 @@ async function awaitDefaultTimeline(site: RecoverySite, machine: Machine): Promi
 
 for (const method of ["stopped", "walBeforeMark", "walBeforeStore"] as const) {
   for (const size of [1, 3]) {
-    test(`${size} restored machines go on with the newest copy by themselves (${method})`, async () => {
-      const { site, machines } = await restoredSite(method, { size });
+    test(`${size} restored machines go on with the newest copy by themselves (${method})`, async (seed) => {
+      const { site, machines } = await restoredSite(seed, method, { size });
       await site.startAll();
 
       await site.put(machines[0], "later");
@@ -64,8 +64,8 @@ for (const method of ["stopped", "walBeforeMark", "walBeforeStore"] as const) {
   }
 }
 
-test("restored machines wait for the one that may have a newer copy, also across a restart, and then take its data", async () => {
-  const { site, machines } = await restoredSite("walBeforeMark");
+test("restored machines wait for the one that may have a newer copy, also across a restart, and then take its data", async (seed) => {
+  const { site, machines } = await restoredSite(seed, "walBeforeMark");
   const early = machines.slice(0, 2);
   for (const machine of early) machine.start();
   await allWait(site, early, "reverted");
@@ -78,8 +78,8 @@ test("restored machines wait for the one that may have a newer copy, also across
   assert.ok(site.has(machines[0], "last"));
 });
 
-test("members that have gone on elect no leader without the newest copy, even after they restart", async () => {
-  const { site, machines, last } = await restoredSite("walBeforeMark");
+test("members that have gone on elect no leader without the newest copy, even after they restart", async (seed) => {
+  const { site, machines, last } = await restoredSite(seed, "walBeforeMark");
   const early = machines.slice(0, 2);
   for (const machine of machines) machine.start();
   await site.until(() => {
@@ -97,9 +97,9 @@ test("members that have gone on elect no leader without the newest copy, even af
   assert.ok(site.has(machines[0], "last"));
 });
 
-test("members whose copies look intact let a waiting member with a newer copy go on first", async () => {
+test("members whose copies look intact let a waiting member with a newer copy go on first", async (seed) => {
   for (let lateMs = 0; lateMs < 1_000; lateMs += 200) {
-    const { site, leader, follower, second } = await RecoverySite.start({ joins: false });
+    const { site, leader, follower, second } = await RecoverySite.start(seed, { joins: false });
     const early = [follower, second].map((machine) => ({ machine, image: machine.volume.copy() }));
     await site.put(leader, "last");
     const newest = await copyMachine(site.world, { machine: leader, method: "walBeforeMark" });
@@ -115,8 +115,8 @@ test("members whose copies look intact let a waiting member with a newer copy go
   }
 });
 
-test("a restored member takes part only in terms in which it cannot have voted", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ joins: false });
+test("a restored member takes part only in terms in which it cannot have voted", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { joins: false });
   const image = follower.volume.copy();
   await site.put(follower, "new");
   const { term } = leader.member!;
@@ -131,8 +131,8 @@ test("a restored member takes part only in terms in which it cannot have voted",
   assert.ok(follower.member!.store.currentRevision < 1e9, "nothing was lost");
 });
 
-test("if one machine is lost for good, --keep this on one of the two others is enough", async () => {
-  const { site, machines } = await restoredSite("walBeforeMark");
+test("if one machine is lost for good, --keep this on one of the two others is enough", async (seed) => {
+  const { site, machines } = await restoredSite(seed, "walBeforeMark");
   const [first, second] = machines;
   for (const machine of [first, second]) machine.start();
   await allWait(site, [first, second], "reverted");
@@ -142,8 +142,8 @@ test("if one machine is lost for good, --keep this on one of the two others is e
   assert.equal(second.member!.membership.voters.length, 3);
 });
 
-test("--keep this on the only machine that is left makes it the only member, without a restart", async () => {
-  const { site, last } = await restoredSite("walBeforeMark");
+test("--keep this on the only machine that is left makes it the only member, without a restart", async (seed) => {
+  const { site, last } = await restoredSite(seed, "walBeforeMark");
   last.start();
   await allWait(site, [last], "reverted");
   const { process } = last;
@@ -155,8 +155,8 @@ test("--keep this on the only machine that is left makes it the only member, wit
   assert.ok(last.member!.store.compactRevision > 1e9);
 });
 
-test("restored machines wait if the backup has more, and doctor lists both histories once", async () => {
-  const { site, machines } = await restoredSite("walBeforeMark", { hasBackup: true });
+test("restored machines wait if the backup has more, and doctor lists both histories once", async (seed) => {
+  const { site, machines } = await restoredSite(seed, "walBeforeMark", { hasBackup: true });
   for (const machine of machines) machine.start();
   await site.until(() => machines.every(({ process }) => process?.waiting?.reason.endsWith("backup has later writes")));
 
@@ -171,8 +171,8 @@ test("restored machines wait if the backup has more, and doctor lists both histo
   await awaitDefaultTimeline(site, machines[0]);
 });
 
-test("--keep cluster sets no data aside before there is a leader to join", async () => {
-  const { site, machines } = await restoredSite("walBeforeMark", { joins: true });
+test("--keep cluster sets no data aside before there is a leader to join", async (seed) => {
+  const { site, machines } = await restoredSite(seed, "walBeforeMark", { joins: true });
   const [first] = machines;
   first.start();
   await allWait(site, [first], "reverted");
@@ -182,8 +182,8 @@ test("--keep cluster sets no data aside before there is a leader to join", async
   assert.match(await first.volume.walText(), /old/);
 });
 
-test("a restored copy at another address does not take the place of its stopped original", async () => {
-  const { site, follower } = await RecoverySite.start({ joins: false });
+test("a restored copy at another address does not take the place of its stopped original", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, { joins: false });
   const image = await copyMachine(site.world, { machine: follower, method: "walBeforeMark" });
   follower.stop();
 
@@ -203,8 +203,8 @@ test("a restored copy at another address does not take the place of its stopped 
   assert.ok(!site.has(follower, "drill"));
 });
 
-test("a recovery at a new address is canceled while the other members have a leader", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ joins: false });
+test("a recovery at a new address is canceled while the other members have a leader", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { joins: false });
   await site.recover(follower);
   follower.host = site.world.newHost();
   follower.flags = () => [];
@@ -214,8 +214,8 @@ test("a recovery at a new address is canceled while the other members have a lea
   await site.put(leader, "later");
 });
 
-test("the old members go on once the recovered member has been emptied, but not while it is merely down", async () => {
-  const { site, leader, follower: survivor, second } = await RecoverySite.start();
+test("the old members go on once the recovered member has been emptied, but not while it is merely down", async (seed) => {
+  const { site, leader, follower: survivor, second } = await RecoverySite.start(seed);
   survivor.stop();
   await site.put(leader, "new");
   site.stopAll();
@@ -234,8 +234,8 @@ test("the old members go on once the recovered member has been emptied, but not 
   assert.ok(site.has(survivor, "new"));
 });
 
-test("a second cluster goes on once every member of the first has been emptied", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start();
+test("a second cluster goes on once every member of the first has been emptied", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed);
   follower.flags = () => [`--initial-cluster=${follower.name}=${follower.peerUrl}`];
   follower.replaceVolume();
   await allWait(site, [follower], "second-cluster");
@@ -250,8 +250,8 @@ test("a second cluster goes on once every member of the first has been emptied",
 });
 
 /** Returns stopped machines that were restored from snapshots of one instant. Only the backup has the key `lost`. */
-async function restoredAtOnce(size: number, { joins = false } = {}) {
-  const { site, leader } = await RecoverySite.start({ joins, size, hasBackup: true });
+async function restoredAtOnce(seed: number, size: number, { joins = false } = {}) {
+  const { site, leader } = await RecoverySite.start(seed, { joins, size, hasBackup: true });
   const { machines } = site.world;
   const images = machines.map(({ volume }) => volume.copy());
   await site.put(leader, "lost");
@@ -263,8 +263,8 @@ async function restoredAtOnce(size: number, { joins = false } = {}) {
 }
 
 for (const size of [1, 3]) {
-  test(`${size} machines from one instant wait for a backup with more, which one command for each restores`, async () => {
-    const { site, machines } = await restoredAtOnce(size);
+  test(`${size} machines from one instant wait for a backup with more, which one command for each restores`, async (seed) => {
+    const { site, machines } = await restoredAtOnce(seed, size);
     const [first, ...others] = machines;
     for (const machine of machines) machine.start();
     await allWait(site, machines, "reverted");
@@ -279,8 +279,8 @@ for (const size of [1, 3]) {
   });
 }
 
-test("--keep backup on a second waiting member is refused, also right after the first", async () => {
-  const { site, machines } = await restoredAtOnce(3);
+test("--keep backup on a second waiting member is refused, also right after the first", async (seed) => {
+  const { site, machines } = await restoredAtOnce(seed, 3);
   for (const machine of machines) machine.start();
   await allWait(site, machines, "reverted");
   await site.pass(3_000);
@@ -291,8 +291,8 @@ test("--keep backup on a second waiting member is refused, also right after the 
 });
 
 for (const joins of [true, false]) {
-  test(`a second member that has restored the backup waits beside the first, ${joins ? "with" : "without"} --join`, async () => {
-    const { site, machines } = await restoredAtOnce(3, { joins });
+  test(`a second member that has restored the backup waits beside the first, ${joins ? "with" : "without"} --join`, async (seed) => {
+    const { site, machines } = await restoredAtOnce(seed, 3, { joins });
     const [first, second] = machines as [Machine, Machine];
     for (const machine of [first, second]) await site.choose(machine, "backup");
 
@@ -313,9 +313,9 @@ for (const keeps of [
   ["backup", "this"],
   ["this", "backup"],
 ] as const) {
-  test(`--keep ${keeps.join(" and --keep ")} on two stopped members make at most one cluster`, async () => {
+  test(`--keep ${keeps.join(" and --keep ")} on two stopped members make at most one cluster`, async (seed) => {
     for (const delayMs of [0, 1, 5, 20, 100, 1_000, 10_000]) {
-      const { site, machines } = await restoredAtOnce(3, { joins: false });
+      const { site, machines } = await restoredAtOnce(seed, 3, { joins: false });
       const [first, second] = machines as [Machine, Machine];
       await site.choose(first, keeps[0]);
       await site.choose(second, keeps[1]);
@@ -331,8 +331,8 @@ for (const keeps of [
   });
 }
 
-test("restored machines that start one by one elect no leader beside a backup with more, until --keep this", async () => {
-  const { site, machines } = await restoredAtOnce(3);
+test("restored machines that start one by one elect no leader beside a backup with more, until --keep this", async (seed) => {
+  const { site, machines } = await restoredAtOnce(seed, 3);
   for (const machine of machines) {
     machine.start();
     await site.pass(10_000);
@@ -348,8 +348,8 @@ test("restored machines that start one by one elect no leader beside a backup wi
   await awaitDefaultTimeline(site, machines[0]);
 });
 
-test("a majority starts without a command if only one of its members is behind the backup", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start({ joins: false, hasBackup: true });
+test("a majority starts without a command if only one of its members is behind the backup", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed, { joins: false, hasBackup: true });
   follower.stop();
   await site.put(leader, "new");
   await site.pass(5_000);
@@ -361,8 +361,8 @@ test("a majority starts without a command if only one of its members is behind t
   await site.put(follower, "later");
 });
 
-test("--keep this for the old members makes their history the default again after a recovery", async () => {
-  const { site, leader, survivor, majority, recovered } = await grownRecovery({ hasBackup: true });
+test("--keep this for the old members makes their history the default again after a recovery", async (seed) => {
+  const { site, leader, survivor, majority, recovered } = await grownRecovery(seed, { hasBackup: true });
   await site.put(survivor, "given up");
   await site.pass(10_000);
   for (const machine of recovered) machine.stop();
@@ -372,8 +372,8 @@ test("--keep this for the old members makes their history the default again afte
 });
 
 for (const isHeld of [false, true]) {
-  test(`a restored pair gets its witness back by itself, which was ${isHeld ? "held" : "free"} at the disaster`, async () => {
-    const { site, machines, last } = await restoredSite("stopped", pair);
+  test(`a restored pair gets its witness back by itself, which was ${isHeld ? "held" : "free"} at the disaster`, async (seed) => {
+    const { site, machines, last } = await restoredSite(seed, "stopped", pair);
     const images = machines.map(({ volume }) => volume.copy());
     if (isHeld) {
       await site.startAll();
@@ -395,8 +395,8 @@ for (const isHeld of [false, true]) {
   });
 }
 
-test("a restored member does not take over a witness token that another process keeps renewing", async () => {
-  const { site, leader: original } = await RecoverySite.start({ size: 1, hasWitness: true, joins: false });
+test("a restored member does not take over a witness token that another process keeps renewing", async (seed) => {
+  const { site, leader: original } = await RecoverySite.start(seed, { size: 1, hasWitness: true, joins: false });
   const copy = copyOn(site, await outdatedImage(site, original));
   copy.start();
   await site.pass(60_000);
@@ -405,8 +405,8 @@ test("a restored member does not take over a witness token that another process 
   assert.match(copy.member!.witness.report().problem, /is a clone or a restored copy/);
 });
 
-test("--keep this on a reverted holder of the witness keeps both members and the witness", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("--keep this on a reverted holder of the witness keeps both members and the witness", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   follower.stop();
   await site.put(leader, "new");
   leader.replaceVolume(await outdatedImage(site, leader));
@@ -420,8 +420,8 @@ test("--keep this on a reverted holder of the witness keeps both members and the
   assert.ok(site.has(follower, "new"));
 });
 
-test("after --keep this on the survivor of a pair, the other joins without --join, and they have a witness again", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("after --keep this on the survivor of a pair, the other joins without --join, and they have a witness again", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   for (const machine of [leader, follower]) machine.stop();
   assert.match(await site.choose(follower), /^ {2}on m\d: revision \d+, last write at .* \(this one\)$/m);
   await site.choose(follower, "this");
@@ -433,8 +433,8 @@ test("after --keep this on the survivor of a pair, the other joins without --joi
   assert.equal((await site.finish(leader.member!.witness.status())).state, "ready");
 });
 
-test("--keep cluster on a new disk replaces a member that has no --join, even if it crashes while it joins", async () => {
-  const { site, follower } = await RecoverySite.start({ joins: false });
+test("--keep cluster on a new disk replaces a member that has no --join, even if it crashes while it joins", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed, { joins: false });
   follower.stop();
   follower.volume = new Volume(site.world.random);
   await follower.volume.disk.mkdir(dataDir);
@@ -447,8 +447,8 @@ test("--keep cluster on a new disk replaces a member that has no --join, even if
   assert.ok(site.has(follower, "old"));
 });
 
-test("doctor gives the last write of each history, which a restart does not change, and the actions of release 1.2", async () => {
-  const { site, leader, follower: survivor, second } = await RecoverySite.start();
+test("doctor gives the last write of each history, which a restart does not change, and the actions of release 1.2", async (seed) => {
+  const { site, leader, follower: survivor, second } = await RecoverySite.start(seed);
   const { clock } = site.world;
   survivor.stop();
   await site.put(leader, "new");
@@ -464,6 +464,8 @@ test("doctor gives the last write of each history, which a restart does not chan
   await allWait(site, [leader, second], "generation");
   await site.pass(3_000);
 
+  // A terminal would let the model's client write while it waits for `doctor`.
+  site.world.write = () => {};
   const { histories = [], findings } = await new Terminal(site.world).doctor();
   const ageMs = histories.map(({ isServing, lastWriteMs }) => (isServing ? otherMs : writtenMs) - lastWriteMs);
   assert.deepEqual(
@@ -475,8 +477,8 @@ test("doctor gives the last write of each history, which a restart does not chan
   assert.deepEqual(kinds, ["keepData", "keepData"]);
 });
 
-test("a survivor that is behind the backup lists that first, and can still restore it after --keep this", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ joins: false, hasBackup: true });
+test("a survivor that is behind the backup lists that first, and can still restore it after --keep this", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { joins: false, hasBackup: true });
   follower.stop();
   await site.put(leader, "new");
   await site.pass(5_000);

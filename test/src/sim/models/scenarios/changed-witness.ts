@@ -1,11 +1,11 @@
 /** Tests that a cluster still finds the fence in a witness that an operator has replaced or removed. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { formatId } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import {
   allWait,
   copyOn,
@@ -24,8 +24,8 @@ function hideWitness(site: RecoverySite, { member }: Machine): () => void {
 
 for (const change of ["set", "remove"]) {
   for (const moment of ["before", "after"]) {
-    test(`old members that ${change} their witness ${moment} a recovery behind a partition still find its fence`, async () => {
-      const { site, leader, survivor, majority } = await partitionedSites();
+    test(`old members that ${change} their witness ${moment} a recovery behind a partition still find its fence`, async (seed) => {
+      const { site, leader, survivor, majority } = await partitionedSites(seed);
       const { cutOff } = site.world.storage;
       await site.put(leader, "new");
       const { witness } = leader.member!;
@@ -48,8 +48,8 @@ for (const change of ["set", "remove"]) {
   }
 }
 
-test("a recovery on an image from before an orderly witness set is refused, or else stops the running cluster", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("a recovery on an image from before an orderly witness set is refused, or else stops the running cluster", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const copy = copyOn(site, await outdatedImage(site, follower));
   await site.finish(leader.member!.witness.set(witnessUrl));
   site.isolate(copy);
@@ -67,8 +67,8 @@ test("a recovery on an image from before an orderly witness set is refused, or e
   assert.match(await problemsAt(site, leader), /cannot read the old witness/);
 });
 
-test("a recovery on an image from before an orderly witness remove is refused, or else stops the running cluster", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("a recovery on an image from before an orderly witness remove is refused, or else stops the running cluster", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const copy = copyOn(site, await outdatedImage(site, follower));
   await site.finish(leader.member!.witness.remove());
   site.isolate(copy);
@@ -80,8 +80,8 @@ test("a recovery on an image from before an orderly witness remove is refused, o
 });
 
 for (const words of [["set", witnessUrl], ["remove"]]) {
-  test(`after an orderly witness ${words[0]}, doctor warns of a deleted folder until its command is run`, async () => {
-    const { site, leader } = await RecoverySite.start({ hasWitness: true });
+  test(`after an orderly witness ${words[0]}, doctor warns of a deleted folder until its command is run`, async (seed) => {
+    const { site, leader } = await RecoverySite.start(seed, { hasWitness: true });
     const terminal = new Terminal(site.world);
     const folder = `etcd-witness-${formatId(leader.member!.membership.witness!.id)}`;
     const { output } = await terminal.etcdctlAt([leader], ["witness", ...words]);
@@ -102,8 +102,8 @@ for (const words of [["set", witnessUrl], ["remove"]]) {
     assert.deepEqual((await terminal.doctor()).findings, []);
   });
 
-  test(`witness ${words[0]} says that the former witness cannot be read, and doctor does not repeat that`, async () => {
-    const { site, leader } = await RecoverySite.start({ hasWitness: true });
+  test(`witness ${words[0]} says that the former witness cannot be read, and doctor does not repeat that`, async (seed) => {
+    const { site, leader } = await RecoverySite.start(seed, { hasWitness: true });
     const terminal = new Terminal(site.world);
     hideWitness(site, leader);
 
@@ -118,8 +118,8 @@ for (const words of [["set", witnessUrl], ["remove"]]) {
   });
 }
 
-test("doctor warns of the loss of an old witness that had failed only during its change", async () => {
-  const { site, leader } = await RecoverySite.start({ hasWitness: true });
+test("doctor warns of the loss of an old witness that had failed only during its change", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { hasWitness: true });
   const record = `etcd-witness-${formatId(leader.member!.membership.witness!.id)}/record`;
   const restore = site.world.storage.hide(record);
   await site.finish(leader.member!.witness.set(witnessUrl));
@@ -130,8 +130,8 @@ test("doctor warns of the loss of an old witness that had failed only during its
   assert.match(await problemsAt(site, leader), /cannot read the old witness/);
 });
 
-test("doctor warns of an unreadable witness whose change a voter has missed, and offers to forget it once that is back", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
+test("doctor warns of an unreadable witness whose change a voter has missed, and offers to forget it once that is back", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasWitness: true });
   const doctor = async () => (await new Terminal(site.world).etcdctlAt([leader], ["doctor"])).output;
   const command = /--endpoints \S+ witness forget/;
   hideWitness(site, leader);
@@ -148,20 +148,22 @@ test("doctor warns of an unreadable witness whose change a voter has missed, and
 });
 
 for (const role of ["leader", "follower"] as const) {
-  test(`a ${role} that has skipped the entry of an old witness, as release 1.1 does, gets it from the others`, async (t) => {
-    const cluster = await RecoverySite.start({ hasWitness: true });
+  test(`a ${role} that has skipped the entry of an old witness, as release 1.1 does, gets it from the others`, async (seed) => {
+    const cluster = await RecoverySite.start(seed, { hasWitness: true });
     const { site, second } = cluster;
-    const skipping = t.mock.method(cluster[role].member!.membership, "applyOldWitness", () => {});
+    const { membership } = cluster[role].member!;
+    const { applyOldWitness } = membership;
+    membership.applyOldWitness = () => {};
     await site.finish(second.member!.witness.set(witnessUrl));
-    skipping.mock.restore();
+    membership.applyOldWitness = applyOldWitness;
     assert.equal(countOld(cluster[role]), 0);
 
     await site.until(() => countOld(cluster[role]) === 1);
   });
 }
 
-test("a member that is slow to apply witness forget does not bring the old witness back", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
+test("a member that is slow to apply witness forget does not bring the old witness back", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasWitness: true });
   const { witness } = leader.member!;
   const former = await site.finish(witness.set(witnessUrl));
   await site.pass(1_000);

@@ -1,6 +1,5 @@
 /** Tests that every kind of recovery replaces the old history alike, and `--bootstrap-from-backup`. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { locateTarget, setDefaultTimeline, standingOf } from "@etcd-ts/server/testing";
 import { backupUrl } from "../../cluster/shared-storage.ts";
 import { Machine } from "../operations/machine.ts";
@@ -8,6 +7,7 @@ import { runRecover } from "../operations/recover-tool.ts";
 import { returnAfterRecovery, type Source } from "../operations/recovery-incidents.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 
 const sequences: Source[][] = [
   ["this", "backup"],
@@ -16,8 +16,8 @@ const sequences: Source[][] = [
   ["snapshot", "this"],
 ];
 for (const [at, sources] of sequences.entries()) {
-  test(`a majority that returns after recoveries from ${sources.join(" and ")} displaces nothing`, async () => {
-    const { site, follower } = await RecoverySite.start({ hasBackup: true, joins: at % 2 === 0 });
+  test(`a majority that returns after recoveries from ${sources.join(" and ")} displaces nothing`, async (seed) => {
+    const { site, follower } = await RecoverySite.start(seed, { hasBackup: true, joins: at % 2 === 0 });
     await returnAfterRecovery(site.world, follower, sources).finally(() => assert.deepEqual(site.world.complaints, []));
     assert.ok(site.world.counts[`recoveries from ${sources[1]} before a return`]);
   });
@@ -49,8 +49,8 @@ async function standings({ world }: RecoverySite): Promise<string[]> {
   return all.map((one) => standingOf(one, all));
 }
 
-test("empty members all wait while their backup is unreachable, and then restore it, with their witness", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ size: 2, hasBackup: true, hasWitness: true });
+test("empty members all wait while their backup is unreachable, and then restore it, with their witness", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { size: 2, hasBackup: true, hasWitness: true });
   for (const { host } of [leader, follower]) site.world.storage.cutOff.add(host);
   wipe(site);
   for (const machine of [leader, follower]) await site.waits(machine, "backup");
@@ -61,8 +61,8 @@ test("empty members all wait while their backup is unreachable, and then restore
   await site.until(() => site.world.leaders[0]?.member?.cluster.witness?.role === "released");
 });
 
-test("an empty member waits while its backup is damaged, and bootstraps if that is empty", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("an empty member waits while its backup is damaged, and bootstraps if that is empty", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const { objects } = site.world.storage.archive;
   await site.finish(leader.shutDown());
   for (const name of objects.keys()) if (name.endsWith(".checkpoint")) objects.delete(name);
@@ -74,8 +74,8 @@ test("an empty member waits while its backup is damaged, and bootstraps if that 
   assert.equal(leader.member?.store.currentRevision, 1);
 });
 
-test("an empty member waits beside two histories, until one is the default", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("an empty member waits beside two histories, until one is the default", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   wipe(site, { restoresItself: false });
   await site.put(leader, "other");
   await site.pass(5_000);
@@ -88,8 +88,8 @@ test("an empty member waits beside two histories, until one is the default", asy
   await expectRestored(site);
 });
 
-test("a second cluster waits beside an idle one with the same backup, even while that restarts", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("a second cluster waits beside an idle one with the same backup, even while that restarts", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   site.world.restoresItself = true;
   const second = strangerOf(site);
   second.start();
@@ -101,8 +101,8 @@ test("a second cluster waits beside an idle one with the same backup, even while
   assert.deepEqual(await standings(site), ["default"]);
 });
 
-test("a practice restore replaces nothing, even when production stops later", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("a practice restore replaces nothing, even when production stops later", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const machine = strangerOf(site);
   const restore = { name: machine.name, peerUrls: [machine.peerUrl], backupUrl };
   await site.finish(runRecover(site.world, { machine, keep: "backup", restore }));
@@ -114,8 +114,8 @@ test("a practice restore replaces nothing, even when production stops later", as
   assert.deepEqual(await standings(site), ["default", "side branch"]);
 });
 
-test("a machine that was reverted while its backup was unreachable reports the backup's later writes", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("a machine that was reverted while its backup was unreachable reports the backup's later writes", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const image = leader.volume.copy();
   for (const key of "abcdefgh") await site.put(leader, key);
   await site.pass(3_000);
@@ -127,8 +127,8 @@ test("a machine that was reverted while its backup was unreachable reports the b
   await site.logged(/has later writes, which this cluster lacks, up to revision 10 .*--keep backup --timeline/);
 });
 
-test("a recovery behind a partition becomes the backup's default only once the other side has stopped", async () => {
-  const { site, leader, follower, second } = await RecoverySite.start({ hasBackup: true });
+test("a recovery behind a partition becomes the backup's default only once the other side has stopped", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed, { hasBackup: true });
   site.isolate(follower);
   await site.recover(follower);
   await site.startAlone(follower);
@@ -141,8 +141,8 @@ test("a recovery behind a partition becomes the backup's default only once the o
   assert.deepEqual(await standings(site), ["superseded", "default"]);
 });
 
-test("members report the progress of an automatic restore until they listen, and call for no operator", async () => {
-  const { site } = await RecoverySite.start({ hasBackup: true });
+test("members report the progress of an automatic restore until they listen, and call for no operator", async (seed) => {
+  const { site } = await RecoverySite.start(seed, { hasBackup: true });
   const { machines } = site.world;
   wipe(site);
   for (const machine of machines) machine.start();
@@ -158,8 +158,8 @@ test("members report the progress of an automatic restore until they listen, and
   assert.doesNotMatch(site.log.join(), /waiting for an operator/);
 });
 
-test("an automatic restore at another address leaves no default once production uploads again", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("an automatic restore at another address leaves no default once production uploads again", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   await site.finish(leader.shutDown());
   site.world.restoresItself = true;
   await site.startAlone(strangerOf(site));
@@ -178,8 +178,8 @@ async function restoreInPlace(site: RecoverySite, machine: Machine, toTimeMs?: n
   await site.pass(10_000);
 }
 
-test("a restore to an earlier time can be undone, from the timeline that was production", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("a restore to an earlier time can be undone, from the timeline that was production", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const { clock, storage } = site.world;
   const earlyMs = clock.wallMs();
   await restoreInPlace(site, leader);
@@ -199,8 +199,8 @@ test("a restore to an earlier time can be undone, from the timeline that was pro
   assert.ok(site.has(leader, "later"));
 });
 
-test("a restore to a time names a superseded timeline that may have been a drill, but does not use it", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1, hasBackup: true });
+test("a restore to a time names a superseded timeline that may have been a drill, but does not use it", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const { clock, storage } = site.world;
   const earlyMs = clock.wallMs();
   await site.finish(leader.shutDown());

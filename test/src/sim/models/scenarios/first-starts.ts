@@ -1,15 +1,15 @@
 /** Scripted scenarios of bootstrapping, joining and quorum recovery, on the hosts of the joining model. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { dataDir } from "../../host/config-of.ts";
-import type { JoiningHost } from "./joining-host.ts";
-import { JoiningWorld } from "./joining-world.ts";
+import type { JoiningHost } from "../joining/joining-host.ts";
+import { JoiningWorld } from "../joining/joining-world.ts";
+import { checked, test } from "./scenario.ts";
 
 type Three = [JoiningHost, JoiningHost, JoiningHost];
 
-function hostsOf(count: number, options: JoiningWorld["options"] = {}) {
-  const world = new JoiningWorld(1);
+function hostsOf(seed: number, count: number, options: JoiningWorld["options"] = {}) {
+  const world = checked(new JoiningWorld(seed));
   const log: string[] = [];
   world.print = (line) => void log.push(line);
   world.options = { ...world.options, ...options };
@@ -27,8 +27,8 @@ function hostsOf(count: number, options: JoiningWorld["options"] = {}) {
 }
 
 /** Returns a running cluster with one acknowledged write. */
-async function clusterOf(count: number, options: JoiningWorld["options"] = {}) {
-  const setting = hostsOf(count, options);
+async function clusterOf(seed: number, count: number, options: JoiningWorld["options"] = {}) {
+  const setting = hostsOf(seed, count, options);
   await setting.converge();
   setting.world.write();
   await setting.world.pass(1_000);
@@ -36,8 +36,8 @@ async function clusterOf(count: number, options: JoiningWorld["options"] = {}) {
   return setting;
 }
 
-test("members without data bootstrap only once all members listed in --join respond, and all start as voters", async () => {
-  const { world, hosts, logged, converge } = hostsOf(3);
+test("members without data bootstrap only once all members listed in --join respond, and all start as voters", async (seed) => {
+  const { world, hosts, logged, converge } = hostsOf(seed, 3);
   hosts[0].start();
   hosts[1].start();
   await logged(/h2:2380 cannot be asked/);
@@ -47,8 +47,8 @@ test("members without data bootstrap only once all members listed in --join resp
   assert.deepEqual(world.actions, { bootstrap: 3 });
 });
 
-test("a member that is missing from the others' --join list waits until they have bootstrapped, and then joins as a learner", async () => {
-  const { world, hosts, waitFor } = hostsOf(1);
+test("a member that is missing from the others' --join list waits until they have bootstrapped, and then joins as a learner", async (seed) => {
+  const { world, hosts, waitFor } = hostsOf(seed, 1);
   const stray = world.addStray("a");
   stray.start();
   hosts[0].start();
@@ -56,16 +56,16 @@ test("a member that is missing from the others' --join list waits until they hav
   assert.deepEqual(world.actions, { bootstrap: 1, "add-learner": 1, promote: 1 });
 });
 
-test("members with the same name do not bootstrap", async () => {
-  const { world, hosts, logged } = hostsOf(2);
+test("members with the same name do not bootstrap", async (seed) => {
+  const { world, hosts, logged } = hostsOf(seed, 2);
   hosts[1].options = { name: "m0" };
   for (const host of hosts) host.start();
   await logged(/two members are named m0/);
   assert.deepEqual(world.members, []);
 });
 
-test("a majority with wiped disks does not bootstrap a second cluster, whether the remaining member is down or up", async () => {
-  const { world, hosts, logged } = await clusterOf(3);
+test("a majority with wiped disks does not bootstrap a second cluster, whether the remaining member is down or up", async (seed) => {
+  const { world, hosts, logged } = await clusterOf(seed, 3);
   hosts[2].kill();
   for (const host of hosts.slice(0, 2)) {
     host.wipe();
@@ -77,8 +77,8 @@ test("a majority with wiped disks does not bootstrap a second cluster, whether t
   assert.deepEqual(world.members, [hosts[2].member]);
 });
 
-test("a member that lost its disk, or only its WAL and store, returns under a new ID", async () => {
-  const { world, hosts, converge } = await clusterOf(3);
+test("a member that lost its disk, or only its WAL and store, returns under a new ID", async (seed) => {
+  const { world, hosts, converge } = await clusterOf(seed, 3);
   const ids = hosts.map(({ member }) => member!.memberId);
   hosts[0].wipe();
   await converge(15_000);
@@ -92,8 +92,8 @@ test("a member that lost its disk, or only its WAL and store, returns under a ne
   assert.equal(world.missingKey(hosts[0].member!), undefined);
 });
 
-test("a new member cannot take the name of a running member, and takes it only after that member was unreachable for 30 s", async () => {
-  const { world, hosts, waitFor } = await clusterOf(3);
+test("a new member cannot take the name of a running member, and takes it only after that member was unreachable for 30 s", async (seed) => {
+  const { world, hosts, waitFor } = await clusterOf(seed, 3);
   const twin = world.addStray("m1");
   twin.start();
   await waitFor(() => twin.refusal !== undefined);
@@ -105,8 +105,8 @@ test("a new member cannot take the name of a running member, and takes it only a
   await waitFor(() => twin.member?.serving === true, 10_000);
 });
 
-test("a new member that reuses the peer URL of a dead member under a different name does not replace that member", async () => {
-  const { world, hosts, logged } = await clusterOf(3);
+test("a new member that reuses the peer URL of a dead member under a different name does not replace that member", async (seed) => {
+  const { world, hosts, logged } = await clusterOf(seed, 3);
   hosts[1].kill();
   const other = world.addStray("other");
   other.url = hosts[1].url;
@@ -116,8 +116,8 @@ test("a new member that reuses the peer URL of a dead member under a different n
   assert.equal(world.actions["replace"], undefined);
 });
 
-test("a wrong advertised peer URL is refused, both when a new member joins and when an existing member changes its URL", async () => {
-  const { world, hosts, logged } = await clusterOf(3);
+test("a wrong advertised peer URL is refused, both when a new member joins and when an existing member changes its URL", async (seed) => {
+  const { world, hosts, logged } = await clusterOf(seed, 3);
   const stray = world.addStray("a");
   stray.options = { advertisePeerUrls: ["http://typo:2380"] };
   stray.start();
@@ -129,8 +129,8 @@ test("a wrong advertised peer URL is refused, both when a new member joins and w
   assert.deepEqual(world.actions, { bootstrap: 3 });
 });
 
-test("members that all change their peer URLs at once find each other again, and none is replaced", async () => {
-  const { world, hosts, converge } = await clusterOf(3);
+test("members that all change their peer URLs at once find each other again, and none is replaced", async (seed) => {
+  const { world, hosts, converge } = await clusterOf(seed, 3);
   for (const host of hosts) {
     host.kill();
     host.url = world.newUrl();
@@ -139,8 +139,8 @@ test("members that all change their peer URLs at once find each other again, and
   assert.equal(world.actions["replace"], undefined);
 });
 
-test("a member that needs a snapshot updates its URL first, so that the snapshot can reach it", async () => {
-  const { world, hosts, converge } = await clusterOf(3);
+test("a member that needs a snapshot updates its URL first, so that the snapshot can reach it", async (seed) => {
+  const { world, hosts, converge } = await clusterOf(seed, 3);
   hosts[2].kill();
   hosts[2].url = world.newUrl();
   while (world.acknowledged.length < 100) {
@@ -153,8 +153,8 @@ test("a member that needs a snapshot updates its URL first, so that the snapshot
   assert.equal(world.missingKey(hosts[2].member!), undefined);
 });
 
-test("a member does not start on a copy of a running member's disk", async () => {
-  const { world, hosts, waitFor } = await clusterOf(3);
+test("a member does not start on a copy of a running member's disk", async (seed) => {
+  const { world, hosts, waitFor } = await clusterOf(seed, 3);
   const copy = world.addStray("m1");
   copy.volume = hosts[1].volume.copy();
   copy.start();
@@ -163,12 +163,13 @@ test("a member does not start on a copy of a running member's disk", async () =>
 });
 
 for (const walDir of [undefined, "wal"]) {
-  test(`a removed member keeps its old data and joins again, after a power cut at any step (WAL directory ${walDir})`, async () => {
-    const { world, hosts, waitFor, converge } = await clusterOf(3, { walDir });
+  test(`a removed member keeps its old data and joins again, after a power cut at any step (WAL directory ${walDir})`, async (seed) => {
+    const { world, hosts, waitFor, converge } = await clusterOf(seed, 3, { walDir });
     const [stays, , leaves] = hosts;
     // A removal needs peers that have been connected for five seconds.
     await world.pass(5_000);
     const { memberId } = leaves.member!;
+    world.leaving.add(memberId);
     leaves.kill();
     await waitFor(() => stays.member!.serving && stays.member!.leaderId !== memberId);
     void stays.member!.cluster.changes.remove(memberId, { cause: "automatic" });
@@ -189,9 +190,9 @@ for (const walDir of [undefined, "wal"]) {
   });
 }
 
-test("if the leader has a join token file, a joining member must present a token that matches one of its lines", async () => {
+test("if the leader has a join token file, a joining member must present a token that matches one of its lines", async (seed) => {
   const peerAuth = { tokenFile: "token", hasMutualTls: true, hasClientCertAuth: false };
-  const { world, hosts, waitFor, converge } = hostsOf(1, { peerAuth });
+  const { world, hosts, waitFor, converge } = hostsOf(seed, 1, { peerAuth });
   const place = (host: JoiningHost, text: string) => host.disk.place("token", new TextEncoder().encode(text));
   place(hosts[0], "new\r\nold\r\n");
   await converge();
@@ -210,8 +211,8 @@ test("if the leader has a join token file, a joining member must present a token
   await converge();
 });
 
-test("a quorum recovery with the same --once token takes effect only once, and members with old data join the survivor", async () => {
-  const { world, hosts, waitFor, converge } = await clusterOf(3);
+test("a quorum recovery with the same --once token takes effect only once, and members with old data join the survivor", async (seed) => {
+  const { world, hosts, waitFor, converge } = await clusterOf(seed, 3);
   const [survivor] = hosts;
   const recover = () => survivor.recover({ once: "first" });
   for (const host of hosts) host.kill();
@@ -227,8 +228,8 @@ test("a quorum recovery with the same --once token takes effect only once, and m
   assert.equal(world.missingKey(hosts[2].member!), undefined);
 });
 
-test("quorum recovery is canceled while the cluster has a leader", async () => {
-  const { world, hosts, converge } = await clusterOf(3);
+test("quorum recovery is canceled while the cluster has a leader", async (seed) => {
+  const { world, hosts, converge } = await clusterOf(seed, 3);
   hosts[0].kill();
   await world.pass(5_000);
   await hosts[0].recover();
@@ -236,8 +237,8 @@ test("quorum recovery is canceled while the cluster has a leader", async () => {
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
-test("quorum recovery on a member that has recorded its removal is canceled, so that it can join again", async () => {
-  const { world, hosts, waitFor, logged, converge } = await clusterOf(3);
+test("quorum recovery on a member that has recorded its removal is canceled, so that it can join again", async (seed) => {
+  const { world, hosts, waitFor, logged, converge } = await clusterOf(seed, 3);
   await world.pass(5_000);
   const removed = hosts.find(({ member }) => member!.isLeader)!;
   const { memberId, cluster, membership } = removed.member!;
@@ -256,8 +257,8 @@ test("quorum recovery on a member that has recorded its removal is canceled, so 
   assert.equal(world.missingKey(removed.member!), undefined);
 });
 
-test("quorum recovery on all members at once does not split the cluster", async () => {
-  const { world, hosts, converge } = await clusterOf(3);
+test("quorum recovery on all members at once does not split the cluster", async (seed) => {
+  const { world, hosts, converge } = await clusterOf(seed, 3);
   for (const host of hosts) {
     host.kill();
     await host.recover();
@@ -266,8 +267,8 @@ test("quorum recovery on all members at once does not split the cluster", async 
   assert.ok((world.actions["recover-quorum"] ?? 0) <= 1);
 });
 
-test("a quorum recovery requested while the member waits to start is canceled by that start, and does not affect the next start", async () => {
-  const { world, hosts, logged, converge } = await clusterOf(3);
+test("a quorum recovery requested while the member waits to start is canceled by that start, and does not affect the next start", async (seed) => {
+  const { world, hosts, logged, converge } = await clusterOf(seed, 3);
   hosts[0].kill();
   const lock = await hosts[0].disk.lockDirectory(dataDir);
   hosts[0].start();
@@ -280,8 +281,8 @@ test("a quorum recovery requested while the member waits to start is canceled by
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
-test("a recover-quorum --once token that was used on an empty volume cannot be used again", async () => {
-  const { hosts, converge } = hostsOf(1);
+test("a recover-quorum --once token that was used on an empty volume cannot be used again", async (seed) => {
+  const { hosts, converge } = hostsOf(seed, 1);
   await hosts[0].disk.mkdir(dataDir);
   assert.equal(await hosts[0].recover({ once: "t" }), "noData");
   await converge();

@@ -1,11 +1,11 @@
 /** Tests that a recovered cluster which has gained voters still stops when an operator chooses another history. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { formatId, requestRejoin } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
+import { test } from "./scenario.ts";
 import {
   abandonedWithLateMember,
   allWait,
@@ -19,15 +19,15 @@ import {
 const overruled = /automatic action .*overrule-fence/;
 
 /** Returns a recovered cluster that waits as `abandoned`, beside an old majority that serves. */
-async function abandonedRecovery() {
-  const cluster = await grownRecovery();
+async function abandonedRecovery(seed: number) {
+  const cluster = await grownRecovery(seed);
   await keepData(cluster.majority);
   await allWait(cluster.site, cluster.recovered, "abandoned");
   return cluster;
 }
 
-test("all running members of an abandoned recovery wait, and stay empty until they can join the old cluster", async () => {
-  const { site, leader, survivor, recovered } = await abandonedRecovery();
+test("all running members of an abandoned recovery wait, and stay empty until they can join the old cluster", async (seed) => {
+  const { site, leader, survivor, recovered } = await abandonedRecovery(seed);
   await site.put(leader, "kept");
 
   for (const { volume } of recovered) await requestRejoin(volume.disk, { dataDir, keepsData: false });
@@ -38,8 +38,8 @@ test("all running members of an abandoned recovery wait, and stay empty until th
   await site.until(() => survivor.member !== undefined && site.has(survivor, "kept"));
 });
 
-test("an abandoned recovery that is started again without its survivor elects no leader", async () => {
-  const { site, majority, recovered } = await grownRecovery();
+test("an abandoned recovery that is started again without its survivor elects no leader", async (seed) => {
+  const { site, majority, recovered } = await grownRecovery(seed);
   const heirs = recovered.slice(1);
   for (const machine of recovered) machine.stop();
   await keepData(majority);
@@ -51,8 +51,8 @@ test("an abandoned recovery that is started again without its survivor elects no
   assert.doesNotMatch(site.log.join("\n"), /elected leader/);
 });
 
-test("doctor does not wait for the next periodic check to find that its cluster is abandoned", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
+test("doctor does not wait for the next periodic check to find that its cluster is abandoned", async (seed) => {
+  const { site, survivor, majority, recovered } = await grownRecovery(seed);
   const { cutOff } = site.world.storage;
   for (const { host } of recovered) cutOff.add(host);
   await keepData(majority);
@@ -65,8 +65,8 @@ test("doctor does not wait for the next periodic check to find that its cluster 
   await allWait(site, recovered, "abandoned");
 });
 
-test("each rejoin --keep-data on a majority stops the other side, however often the operator changes sides", async () => {
-  const { site, leader, survivor, majority, recovered } = await abandonedRecovery();
+test("each rejoin --keep-data on a majority stops the other side, however often the operator changes sides", async (seed) => {
+  const { site, leader, survivor, majority, recovered } = await abandonedRecovery(seed);
 
   for (let round = 0; round < 2; round++) {
     await site.put(leader, `old ${round}`);
@@ -80,16 +80,16 @@ test("each rejoin --keep-data on a majority stops the other side, however often 
   }
 });
 
-test("rejoin --keep-data on a minority of an abandoned recovery leaves the old cluster alone", async () => {
-  const { site, leader, survivor } = await abandonedRecovery();
+test("rejoin --keep-data on a minority of an abandoned recovery leaves the old cluster alone", async (seed) => {
+  const { site, leader, survivor } = await abandonedRecovery(seed);
   await keepData([survivor]);
   await site.pass(45_000);
   await site.put(leader, "kept");
   assert.equal(survivor.member?.leaderId, 0n);
 });
 
-test("a member that was down while its cluster overruled the abandonment does not wait, and neither does a new one", async () => {
-  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember();
+test("a member that was down while its cluster overruled the abandonment does not wait, and neither does a new one", async (seed) => {
+  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember(seed);
   await keepData([survivor, early]);
   await allWait(site, majority);
 
@@ -103,8 +103,8 @@ test("a member that was down while its cluster overruled the abandonment does no
   assert.ok(recovered.every(({ member }) => member?.serving));
 });
 
-test("a later recovery on an old member stops the recovered cluster before it serves", async () => {
-  const { site, leader, recovered } = await grownRecovery();
+test("a later recovery on an old member stops the recovered cluster before it serves", async (seed) => {
+  const { site, leader, recovered } = await grownRecovery(seed);
   const { lines } = await site.recover(leader, { acceptsLoss: true });
   assert.match(lines.join(" "), /whose cluster would STOP/);
 
@@ -115,8 +115,8 @@ test("a later recovery on an old member stops the recovered cluster before it se
   );
 });
 
-test("a recovery on a member of an abandoned recovery is refused, and stops the old cluster if it accepts the loss", async () => {
-  const { site, majority, recovered } = await abandonedRecovery();
+test("a recovery on a member of an abandoned recovery is refused, and stops the old cluster if it accepts the loss", async (seed) => {
+  const { site, majority, recovered } = await abandonedRecovery(seed);
   const heir = recovered[1]!;
   assert.match((await site.recover(heir)).plan!.refusal!, /has abandoned .*--accept-data-loss/);
 
@@ -127,8 +127,8 @@ test("a recovery on a member of an abandoned recovery is refused, and stops the 
   await site.put(heir, "later");
 });
 
-test("a cluster that was recovered a second time still stops when its first recovery is abandoned", async () => {
-  const { site, majority, recovered } = await grownRecovery();
+test("a cluster that was recovered a second time still stops when its first recovery is abandoned", async (seed) => {
+  const { site, majority, recovered } = await grownRecovery(seed);
   const heir = recovered[1]!;
   for (const machine of recovered) machine.stop();
   await site.recover(heir);
@@ -138,8 +138,8 @@ test("a cluster that was recovered a second time still stops when its first reco
   await allWait(site, [heir], "abandoned");
 });
 
-test("a drill on a copy of an abandoned member serves, and leaves the old cluster alone", async () => {
-  const { site, leader, survivor } = await abandonedRecovery();
+test("a drill on a copy of an abandoned member serves, and leaves the old cluster alone", async (seed) => {
+  const { site, leader, survivor } = await abandonedRecovery(seed);
   const drill = copyOn(site, survivor.volume.copy());
   await site.recover(drill, { isDrill: true });
   await site.startAlone(drill);
@@ -149,8 +149,8 @@ test("a drill on a copy of an abandoned member serves, and leaves the old cluste
   await site.put(leader, "kept");
 });
 
-test("after witness forget, neither a member nor one that joins later stops for the old witness", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
+test("after witness forget, neither a member nor one that joins later stops for the old witness", async (seed) => {
+  const { site, survivor, majority, recovered } = await grownRecovery(seed);
   const folder = `etcd-witness-${formatId(survivor.member!.membership.oldWitnesses[0]!.id)}`;
   assert.equal((await new Terminal(site.world).etcdctlAt([survivor], ["witness", "forget", folder])).code, 0);
   await keepData(majority);
@@ -161,8 +161,8 @@ test("after witness forget, neither a member nor one that joins later stops for 
   assert.ok(recovered.every(({ member }) => member?.serving));
 });
 
-test("old members that overrule the fence during an outage of the store stop the recovered cluster later, even without a witness", async () => {
-  const { site, leader, majority, recovered } = await grownRecovery();
+test("old members that overrule the fence during an outage of the store stop the recovered cluster later, even without a witness", async (seed) => {
+  const { site, leader, majority, recovered } = await grownRecovery(seed);
   const { cutOff } = site.world.storage;
   for (const { host } of majority) cutOff.add(host);
   await keepData(majority);
@@ -178,8 +178,8 @@ test("old members that overrule the fence during an outage of the store stop the
   await allWait(site, majority);
 });
 
-test("members that were down while one of them was recovered from an abandonment do not serve beside it", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
+test("members that were down while one of them was recovered from an abandonment do not serve beside it", async (seed) => {
+  const { site, survivor, majority, recovered } = await grownRecovery(seed);
   const others = recovered.slice(1);
   for (const machine of others) machine.stop();
   await keepData(majority);
@@ -193,8 +193,8 @@ test("members that were down while one of them was recovered from an abandonment
   await allWait(site, others);
 });
 
-test("after a long hang of the old witness, an abandoned cluster stops as soon as after a short one", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
+test("after a long hang of the old witness, an abandoned cluster stops as soon as after a short one", async (seed) => {
+  const { site, survivor, majority, recovered } = await grownRecovery(seed);
   const { storage } = site.world;
   for (const machine of [...majority, ...recovered.slice(1)]) machine.stop();
   storage.cutOff.add(survivor.host);
@@ -212,8 +212,8 @@ test("after a long hang of the old witness, an abandoned cluster stops as soon a
   assert.equal(survivor.process?.waiting?.code, "abandoned");
 });
 
-test("old members that have kept their data twice do not follow the second recovery, although the first had accepted their loss", async () => {
-  const { site, leader, majority, recovered } = await abandonedRecovery();
+test("old members that have kept their data twice do not follow the second recovery, although the first had accepted their loss", async (seed) => {
+  const { site, leader, majority, recovered } = await abandonedRecovery(seed);
   const heir = recovered[1]!;
   await site.put(leader, "kept");
   await site.recover(heir, { acceptsLoss: true });
@@ -232,9 +232,14 @@ test("old members that have kept their data twice do not follow the second recov
   await allWait(site, majority, "generation");
 });
 
-test("followers that have overruled the fence stop the recovered cluster, although their leader cannot read the witness", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("followers that have overruled the fence stop the recovered cluster, although their leader cannot read the witness", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   const followers = majority.filter((one) => one !== leader);
+
+  // Give the member which will not read the fence the longest log, so that it leads again.
+  for (const machine of followers) machine.stop();
+  site.world.write(leader);
+  await site.pass(100);
   site.stopAll();
   site.world.storage.cutOff.add(leader.host);
   await site.recover(survivor, { acceptsLoss: true });
@@ -242,20 +247,15 @@ test("followers that have overruled the fence stop the recovered cluster, althou
   for (const machine of majority) machine.start();
   await allWait(site, followers);
 
-  // Give the followers a long election timeout, so that the member which has not read the fence leads.
-  for (const machine of followers) {
-    const flags = machine.flags();
-    machine.flags = () => [...flags, "--election-timeout=10000"];
-    machine.stop();
-  }
+  for (const machine of followers) machine.stop();
   await keepData(followers);
   for (const machine of followers) machine.start();
   await allWait(site, [survivor], "abandoned");
   assert.equal(leader.member?.isLeader, true);
 });
 
-test("doctor warns of an old witness that hangs, before any read has timed out", async () => {
-  const { site, survivor } = await grownRecovery();
+test("doctor warns of an old witness that hangs, before any read has timed out", async (seed) => {
+  const { site, survivor } = await grownRecovery(seed);
   site.world.storage.witnessLatencyMs = 60_000;
   assert.match(await problemsAt(site, survivor), /cannot read the old witness.*no response within 3 s/);
 });

@@ -18,6 +18,7 @@ import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
 import { runRecover, toolPortsOf } from "../operations/recover-tool.ts";
+import { checked } from "./scenario.ts";
 
 const stepMs = 10;
 const waitMsMax = 90_000;
@@ -30,8 +31,8 @@ export class RecoverySite {
   readonly world: OperationsWorld;
   readonly log: string[] = [];
 
-  private constructor(features: Partial<Features>) {
-    this.world = new OperationsWorld(1, { ...plain, ...features });
+  private constructor(seed: number, features: Partial<Features>) {
+    this.world = checked(new OperationsWorld(seed, { ...plain, ...features }));
     this.world.print = (line) => void this.log.push(line);
   }
 
@@ -39,8 +40,8 @@ export class RecoverySite {
    * Starts a cluster and writes the key `old`. In the result, `second` is the second follower, or undefined with two
    * members.
    */
-  static async start(features: Partial<Features> = {}) {
-    const site = new RecoverySite(features);
+  static async start(seed: number, features: Partial<Features> = {}) {
+    const site = new RecoverySite(seed, features);
     await site.startAll();
     if (features.hasWitness === true)
       await site.logged(site.world.features.size % 2 === 0 ? /the witness is ready/ : /the witness is usable/);

@@ -3,15 +3,15 @@
  * lost or reverted.
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { Volume } from "../../host/volume.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { degradedPair, outdatedImage, pair, problemsAt } from "./witness-site.ts";
 
 for (const way of ["tool", "flag"]) {
-  test(`quorum recovery (${way}) keeps the last write of a two-member cluster after a power cut and the loss of the witness`, async () => {
-    const { site, leader, follower } = await RecoverySite.start(pair);
+  test(`quorum recovery (${way}) keeps the last write of a two-member cluster after a power cut and the loss of the witness`, async (seed) => {
+    const { site, leader, follower } = await RecoverySite.start(seed, pair);
     await site.put(leader, "last");
     site.stopAll();
     site.world.storage.cutOff.add(follower.host);
@@ -23,8 +23,8 @@ for (const way of ["tool", "flag"]) {
   });
 }
 
-test("after a quorum recovery without data loss, the other member cannot become leader through the witness, and its own recovery is refused", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("after a quorum recovery without data loss, the other member cannot become leader through the witness, and its own recovery is refused", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   site.stopAll();
   assert.equal((await site.recover(follower)).plan?.loss, "none");
   await site.startAlone(follower);
@@ -36,8 +36,8 @@ test("after a quorum recovery without data loss, the other member cannot become 
   assert.match((await site.recover(leader)).plan!.refusal!, /already recovered on member/);
 });
 
-test("a quorum recovery that promised no data loss is canceled if the other member has run alone since the recovery was requested", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("a quorum recovery that promised no data loss is canceled if the other member has run alone since the recovery was requested", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   site.stopAll();
   await site.recover(follower);
   leader.start();
@@ -50,8 +50,8 @@ test("a quorum recovery that promised no data loss is canceled if the other memb
   assert.ok(site.has(follower, "new"));
 });
 
-test("recover-quorum and --force-new-cluster refuse a recovery while the witness holder is running", async () => {
-  const { site, leader, follower } = await degradedPair();
+test("recover-quorum and --force-new-cluster refuse a recovery while the witness holder is running", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
   assert.equal((await site.recover(follower)).outcome, "refused");
 
   addForceFlag(follower);
@@ -65,8 +65,8 @@ test("recover-quorum and --force-new-cluster refuse a recovery while the witness
   await site.logged(/--force-new-cluster is left over/);
 });
 
-test("a recovery without the witness holder reports a likely loss, and the holder waits for an operator when it returns", async () => {
-  const { site, leader, follower } = await degradedPair();
+test("a recovery without the witness holder reports a likely loss, and the holder waits for an operator when it returns", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
   leader.stop();
   assert.equal((await site.recover(follower)).plan?.loss, "likely");
   await site.startAlone(follower);
@@ -77,8 +77,8 @@ test("a recovery without the witness holder reports a likely loss, and the holde
 });
 
 for (const state of ["empty", "reverted"]) {
-  test(`no leader is elected while the witness holder's disk is ${state}, until the holder has its data back`, async () => {
-    const { site, leader, follower } = await degradedPair();
+  test(`no leader is elected while the witness holder's disk is ${state}, until the holder has its data back`, async (seed) => {
+    const { site, leader, follower } = await degradedPair(seed);
     const image = state === "empty" ? new Volume(site.world.random) : leader.volume.copy();
     await site.pass(12_000);
     await site.put(leader, "last");
@@ -98,8 +98,8 @@ for (const state of ["empty", "reverted"]) {
   });
 }
 
-test("doctor names a holder of the witness that has returned with --join and an empty disk", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+test("doctor names a holder of the witness that has returned with --join and an empty disk", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
   leader.replaceVolume();
@@ -113,8 +113,8 @@ test("doctor names a holder of the witness that has returned with --join and an 
   assert.doesNotMatch(messages, /Start or reconnect/);
 });
 
-test("doctor advises a recovery if the holder returns empty, even if the other member's token is outdated", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("doctor advises a recovery if the holder returns empty, even if the other member's token is outdated", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const image = await outdatedImage(site, follower);
   follower.stop();
   await site.put(leader, "new");
@@ -129,8 +129,8 @@ test("doctor advises a recovery if the holder returns empty, even if the other m
   assert.match(findings.flatMap(({ commands }) => commands).join("\n"), /etcdutl recover --data-dir \/data {2}#/);
 });
 
-test("two members that restart together elect a leader even if the witness does not respond", async () => {
-  const { site, follower } = await degradedPair();
+test("two members that restart together elect a leader even if the witness does not respond", async (seed) => {
+  const { site, follower } = await degradedPair(seed);
   site.stopAll();
   site.isolate();
   site.world.storage.witnessLatencyMs = 1e9;
@@ -140,8 +140,8 @@ test("two members that restart together elect a leader even if the witness does 
 });
 
 for (const role of ["leader", "follower"] as const) {
-  test(`no leader is elected if a ${role}'s disk is reverted to just before it became the witness holder`, async () => {
-    const { site, ...roles } = await RecoverySite.start(pair);
+  test(`no leader is elected if a ${role}'s disk is reverted to just before it became the witness holder`, async (seed) => {
+    const { site, ...roles } = await RecoverySite.start(seed, pair);
     const holder = roles[role];
     const other = role === "leader" ? roles.follower : roles.leader;
     const image = holder.volume.copy();
@@ -158,8 +158,8 @@ for (const role of ["leader", "follower"] as const) {
   });
 }
 
-test("a leader that restarts at once on a reverted disk does not use the witness to outvote its running follower", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
+test("a leader that restarts at once on a reverted disk does not use the witness to outvote its running follower", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
   const image = leader.volume.copy();
   await site.put(leader, "new");
 
@@ -172,8 +172,8 @@ for (const [code, hasLaterWrite] of [
   ["generation", true],
   ["reverted", false],
 ] as const) {
-  test(`after recovery from an image of the witness holder, its real disk waits for an operator (${code}) and never follows the new leader`, async () => {
-    const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+  test(`after recovery from an image of the witness holder, its real disk waits for an operator (${code}) and never follows the new leader`, async (seed) => {
+    const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
     follower.stop();
     await site.put(leader, "new");
     const image = leader.volume.copy();
@@ -194,8 +194,8 @@ for (const [code, hasLaterWrite] of [
   });
 }
 
-test("quorum recovery on a quarantined member reports a possible data loss, even where it would otherwise report none", async () => {
-  const { site, leader } = await RecoverySite.start({ size: 1 });
+test("quorum recovery on a quarantined member reports a possible data loss, even where it would otherwise report none", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1 });
   leader.stop();
   assert.equal((await site.recover(leader, { isDryRun: true })).plan?.loss, "none");
 
@@ -205,8 +205,8 @@ test("quorum recovery on a quarantined member reports a possible data loss, even
   assert.match(plan.lines.join(" "), /may have gone on with another timeline/);
 });
 
-test("a quorum recovery request is canceled if the backup has gained writes since etcdutl reported the possible loss", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+test("a quorum recovery request is canceled if the backup has gained writes since etcdutl reported the possible loss", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasBackup: true });
   assert.equal((await site.recover(follower)).plan?.loss, "possible");
   await site.put(leader, "new");
   await site.pass(5_000);
@@ -218,8 +218,8 @@ test("a quorum recovery request is canceled if the backup has gained writes sinc
   assert.ok(site.has(follower, "new"));
 });
 
-test("a quorum recovery request is canceled if a backup that already had more has grown again", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+test("a quorum recovery request is canceled if a backup that already had more has grown again", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasBackup: true });
   follower.stop();
   site.isolate(follower);
   await site.put(leader, "new");
@@ -232,8 +232,8 @@ test("a quorum recovery request is canceled if a backup that already had more ha
   await site.logged(/canceled the quorum recovery.*can now lose more writes/);
 });
 
-test("a witness holder with a reverted disk advises to list the choices, and to join only once there is a leader", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+test("a witness holder with a reverted disk advises to list the choices, and to join only once there is a leader", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
   const image = leader.volume.copy();
@@ -248,8 +248,8 @@ test("a witness holder with a reverted disk advises to list the choices, and to 
   await site.until(() => leader.process?.waiting?.command === "etcdutl recover --data-dir /data --keep cluster");
 });
 
-test("a member left behind by a quorum recovery advises to join only while the recovered cluster has a leader", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+test("a member left behind by a quorum recovery advises to join only while the recovered cluster has a leader", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
   leader.stop();
@@ -262,8 +262,8 @@ test("a member left behind by a quorum recovery advises to join only while the r
   await site.until(() => leader.process?.waiting?.command === "etcdutl recover --data-dir /data");
 });
 
-test("a second recovery is canceled while the first writes to the backup, and doctor says so", async () => {
-  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+test("a second recovery is canceled while the first writes to the backup, and doctor says so", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { hasBackup: true });
   site.stopAll();
   site.isolate(follower);
   await site.recover(leader);

@@ -1,16 +1,15 @@
 /** Tests what `etcdctl doctor` prints on one side of a partition. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { MemoryWitnessStore } from "@etcd-ts/server/testing";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { test } from "./scenario.ts";
 import { allWait, keepData, partitionedSites } from "./witness-site.ts";
 
-test("during a pause, doctor names its cause beside the split, and saves the side that is not among its endpoints", async (t) => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("during a pause, doctor names its cause beside the split, and saves the side that is not among its endpoints", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
-  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  site.world.storage.isWitnessFull = true;
   await keepData(majority);
   await site.pass(15_000);
 
@@ -19,8 +18,8 @@ test("during a pause, doctor names its cause beside the split, and saves the sid
   assert.match(output, new RegExp(`${survivor.clientUrl} snapshot save`));
 });
 
-test("doctor does not advise to remove a member whose endpoint says that it waits behind a partition", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("doctor does not advise to remove a member whose endpoint says that it waits behind a partition", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await keepData(majority);
@@ -31,8 +30,8 @@ test("doctor does not advise to remove a member whose endpoint says that it wait
   assert.doesNotMatch(output, /Start or reconnect it/);
 });
 
-test("doctor says that a member is cut off from the leader, instead of blaming the disks", async () => {
-  const { site, follower } = await RecoverySite.start();
+test("doctor says that a member is cut off from the leader, instead of blaming the disks", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed);
   site.isolate(follower);
   await site.pass(10_000);
 
@@ -41,8 +40,8 @@ test("doctor says that a member is cut off from the leader, instead of blaming t
   assert.doesNotMatch(output, /A full check needs/);
 });
 
-test("doctor exits with 2 on a member that is cut off, even if the checks that explain why are skipped", async () => {
-  const { site, follower } = await RecoverySite.start();
+test("doctor exits with 2 on a member that is cut off, even if the checks that explain why are skipped", async (seed) => {
+  const { site, follower } = await RecoverySite.start(seed);
   site.isolate(follower);
   await site.pass(10_000);
 
@@ -52,8 +51,8 @@ test("doctor exits with 2 on a member that is cut off, even if the checks that e
   assert.equal(code, 2);
 });
 
-test("doctor is critical if a recovered member serves, while members that cannot reach it wait with another history", async () => {
-  const { site, survivor, majority } = await partitionedSites();
+test("doctor is critical if a recovered member serves, while members that cannot reach it wait with another history", async (seed) => {
+  const { site, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await allWait(site, majority);
@@ -63,8 +62,8 @@ test("doctor is critical if a recovered member serves, while members that cannot
   assert.equal(code, 2);
 });
 
-test("doctor advises to export a waiting member that it finds only at its peer URL", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
+test("doctor advises to export a waiting member that it finds only at its peer URL", async (seed) => {
+  const { site, leader, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await allWait(site, majority);
