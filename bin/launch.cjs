@@ -43,7 +43,7 @@ module.exports = function launch(name, { isShortLived = false, ...options } = {}
  */
 function tuneForServing() {
   // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs
-  // a full collection whenever the old generation has grown by a third. Letting it grow fourfold costs about 50 MB.
+  // a full collection whenever the old generation has grown by a third.
   setFlagsFromString("--heap-growing-percent=300");
   // V8 would create log entries in the old generation, once it has seen most of them survive one collection. Each would
   // keep its buffer until the next full collection.
