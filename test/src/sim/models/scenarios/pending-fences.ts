@@ -4,7 +4,7 @@ import { formatId } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
-import { RecoverySite } from "./recovery-site.ts";
+import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 import { test } from "./scenario.ts";
 import {
   allWait,
@@ -161,6 +161,18 @@ for (const restarts of [0, 2]) {
     site.world.storage.heal();
     await site.waits(leader, "fenced");
     assert.doesNotMatch(await problemsAt(site, follower), /cannot fence/);
+  });
+}
+
+for (const isWitnessFull of [false, true]) {
+  test(`a forced start of the witness's holder is ${isWitnessFull ? "not lossless while its fence is pending" : "lossless"}`, async (seed) => {
+    const { site, leader } = await degradedPair(seed);
+    await site.finish(leader.shutDown());
+    site.world.storage.isWitnessFull = isWitnessFull;
+    addForceFlag(leader);
+    await site.startAlone(leader);
+
+    assert.equal(leader.member!.membership.generations.at(-1)!.loss, isWitnessFull ? "unknown" : "none");
   });
 }
 

@@ -64,6 +64,21 @@ test("members elect no leader while they lack a write that a peer has reported a
   assert.ok(site.has(second, "new"));
 });
 
+for (const listener of ["reverted", "lagging"]) {
+  test(`members elect no leader if only the ${listener} one has heard of a committed write that both lack`, async (seed) => {
+    const { site, leader, follower, second } = await revertedCluster(seed, { isCommitStored: true });
+    const [informed, other] = listener === "reverted" ? [follower, second] : [second, follower];
+    await startSlowPeer(site, leader);
+    informed.start();
+    await site.pass(1_000);
+    leader.stop();
+
+    other.start();
+    await site.pass(15_000);
+    assert.equal(site.world.leaders.length, 0);
+  });
+}
+
 test("a majority that starts without its third member elects a leader within an election timeout", async (seed) => {
   const { site, follower, second } = await RecoverySite.start(seed, { joins: false });
   site.stopAll();
