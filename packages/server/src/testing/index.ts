@@ -27,6 +27,7 @@ export {
   isArchiveDamage,
   isHeartbeatName,
   locateTarget,
+  makeDefault,
   obsoleteTimelines,
   parseCheckpointName,
   parseSegmentName,

@@ -30,7 +30,8 @@ export function drawWalCatchUp(plan: { seed: number; hosts: number; durationMs: 
   const getsSnapshot = hosts >= 5 && random.below(2) === 0;
   add(0, { kind: "moveLeader", to: first });
   add(300, { kind: "isolate", direction: "both", forMs: getsSnapshot ? 3_500 : 2_000 });
-  for (let write = 0; write < 5; write++) add(310, put());
+  // A long tail reaches beyond the snapshot that replaces it.
+  for (let write = 0; write < (getsSnapshot ? 150 : 5); write++) add(310, put());
   const deafen = { what: { kind: "isolate", direction: "in", forMs: 4_000 } } as const;
   add(400, { kind: "aim", moment: "vote", skip: 0, strikes: [deafen] });
   for (let write = 0; write < 40; write++) add(2_800 + 20 * write, put(), random.below(hosts));

@@ -103,7 +103,10 @@ export class StorageChecks {
     if (this.#hasDiskFailed || ++this.#syncCount % syncsPerRecovery !== 0) return;
 
     if (this.#syncCount % syncsPerDamage === 0) this.#checkDamage();
+    this.#checkRecovery();
+  }
 
+  #checkRecovery(): void {
     const copy = this.#disk.afterPowerCut(new SeededRandom(this.#syncCount));
     void faultOfRecovery(copy, this.#paths.wal, this.#observed.disk.copy())
       .catch((error: unknown) => `fail with ${String(error)}`)
@@ -160,6 +163,9 @@ export class StorageChecks {
     this.#snapshotIndex = snapshot.index;
     if (!this.#disk.durableEntries(this.#paths.snapshots)?.has(`${hex(snapshot.term)}-${hex(snapshot.index)}.snap`))
       this.#complain(`records the snapshot at entry ${snapshot.index} before its file is durable`);
+
+    // The next append would hide what a received snapshot has failed to replace.
+    if (snapshot.index > this.#observed.member.appliedIndex && !this.#hasDiskFailed) this.#checkRecovery();
   }
 
   /** Checks that the sync mark is not ahead of the WAL, which a restart would take for lost data. */

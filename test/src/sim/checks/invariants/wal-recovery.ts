@@ -15,7 +15,9 @@ export async function faultOfRecovery(copy: FakeDisk, dir: string, durable: Dura
   const { term, commit } = durable.hardState;
   if (hardState.term < term || hardState.commit < commit) return "lose its durable term or commit index";
 
-  const wrong = entries.find((entry) => entry.index <= commit && !durable.holds(entry.index, entry.term));
+  const wrong = entries.find(
+    (entry) => entry.term < snapshot.term || (entry.index <= commit && !durable.holds(entry.index, entry.term)),
+  );
   if (wrong !== undefined) return `replay entry ${wrong.index} of term ${wrong.term}, which was replaced`;
 
   // Only an entry of another term may take the place of a durable one and its successors.

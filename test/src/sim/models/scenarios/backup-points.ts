@@ -1,7 +1,7 @@
 /** Tests which point a restore reaches after a wrong clock or a recovery, and what the archive must not reveal. */
 
 import assert from "node:assert/strict";
-import { AuthUserAddRequest, etcdserverpb } from "@etcd-ts/proto";
+import { AuthUserAddRequest, AuthUserChangePasswordRequest, etcdserverpb } from "@etcd-ts/proto";
 import { isHeartbeatName, keyIdOfObject } from "@etcd-ts/server/testing";
 import { isGreen, OperatorWorld } from "../backup-operator/operator-world.ts";
 import { RecoverySite } from "./recovery-site.ts";
@@ -87,6 +87,7 @@ test("the archive has no token of a login, and no password of an older member's 
   const user = AuthUserAddRequest.create({ name: "user", password: "secret", hashedPassword: btoa("hash") });
   const login = { name: "user", password: "secret", simpleToken: "secret" };
   leader.member!.propose("authUserAdd", AuthUserAddRequest.encode(user), () => {});
+  leader.member!.propose("authUserChangePassword", AuthUserChangePasswordRequest.encode(user), () => {});
   leader.member!.propose("authenticate", etcdserverpb.InternalAuthenticateRequest.encode(login), () => {});
   await site.pass(3_000);
 
@@ -138,4 +139,27 @@ test("a member without a leader does not report its backup as healthy", async (s
   await site.put(follower, "later");
 
   assert.notEqual(leader.member!.backupStatus()!.error, undefined);
+});
+
+test("a restore warns if the archive's newest segment is missing, and uses an older snapshot for a damaged one", async (seed) => {
+  const { world, site, idle } = await backedUpMember(seed);
+  const { archive } = world;
+  for (let count = 0; count < 3; count++) {
+    site.write();
+    await idle(25);
+  }
+  const { revision } = site.acknowledged.at(-1)!;
+  await world.finish(site.stop(site.hosts[0]!));
+
+  const newest = archive.names(".checkpoint").at(-1)!;
+  const part = archive.names(".part").at(-1)!;
+  if (world.random.below(2) === 0) archive.objects.delete(part);
+  else archive.objects.set(part, archive.objects.get(part)!.slice(0, -20));
+  assert.equal((await archive.restore()).point.revision, revision);
+  assert.match(archive.warnings.join(), /An older snapshot was used/);
+  await assert.rejects(archive.verify(), /is missing|is damaged/);
+
+  for (const name of [newest, archive.names(".segment").at(-1)!]) archive.objects.delete(name);
+  await archive.restore();
+  assert.match(archive.warnings.join(), /newest objects of .* are missing/);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { RangeRequest } from "@etcd-ts/proto";
-import { isArchiveDamage, isFailure } from "@etcd-ts/server/testing";
+import { isArchiveDamage, isFailure, type MemoryArchive, makeDefault } from "@etcd-ts/server/testing";
 import { Machine } from "../operations/machine.ts";
 import { historyOf, keyOf, requestOf } from "../operations/operations-world.ts";
 import { RecoverySite } from "./recovery-site.ts";
@@ -74,6 +74,16 @@ async function twins(seed: number) {
   return { site, leader, clone };
 }
 
+/** Resolves with the writes that a restore has, and with none if it is refused. */
+async function restoredHistory(archive: MemoryArchive, target: Parameters<MemoryArchive["restore"]>[0]) {
+  const replay = await archive.restore(target).catch((error: unknown) => {
+    if (!isArchiveDamage(error)) throw error;
+  });
+  const history = replay === undefined ? [] : historyOf(replay.state);
+  replay?.close();
+  return history;
+}
+
 for (const ending of ["go on", "lose power"]) {
   test(`no restore mixes the writes of two copies of a member that share a backup, and then ${ending}`, async (seed) => {
     const { site, leader, clone } = await twins(seed);
@@ -85,11 +95,7 @@ for (const ending of ["go on", "lose power"]) {
     const reached = new Set<number | undefined>();
     for (const { timeline, end } of await archive.timelines()) {
       for (let toIndex = 1; toIndex <= end.index; toIndex++) {
-        const replay = await archive.restore({ timeline: timeline.path, toIndex }).catch((error: unknown) => {
-          if (!isArchiveDamage(error)) throw error;
-        });
-        const restored = replay === undefined ? [] : historyOf(replay.state);
-        replay?.close();
+        const restored = await restoredHistory(archive, { timeline: timeline.path, toIndex });
         assert.ok(
           histories.some((history) => restored.every((write, at) => history[at] === write)),
           `entry ${toIndex} of ${timeline.path} restores ${restored.map(keyOf)}`,
@@ -102,3 +108,24 @@ for (const ending of ["go on", "lose power"]) {
     if (ending === "go on") assert.ok(histories.some((history) => reached.has(history.at(-1))));
   });
 }
+
+test("a restore of the copy that has left a shared timeline has no write of the other from after the branch point", async (seed) => {
+  const { site, leader, clone } = await twins(seed);
+  const { archive } = site.world.storage;
+  await site.pass(10_000);
+  const endMs = site.world.clock.wallMs();
+  for (const machine of [leader, clone]) machine.stop();
+
+  const fork = (await archive.timelines()).find(({ heartbeat }) => heartbeat?.header.reason === "fork");
+  if (fork === undefined) return;
+  await makeDefault(archive.connect(), fork.timeline.path);
+  const own = await restoredHistory(archive, {});
+  const shared = await restoredHistory(archive, { timeline: fork.parent!.timeline, toIndex: fork.parent!.index });
+
+  for (let step = 0; step < 150; step++) {
+    for (const target of [{ toTimeMs: endMs - 10_000 - 100 * step }, { toRevision: 1 + (step % 15) }]) {
+      const restored = await restoredHistory(archive, target);
+      assert.ok([own, shared].some((history) => restored.every((write, at) => history[at] === write)));
+    }
+  }
+});

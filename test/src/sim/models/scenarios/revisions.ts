@@ -94,3 +94,24 @@ for (const hasUploaded of [true, false]) {
     }
   });
 }
+
+test("a recovery goes on above an earlier one, although the old majority has written to the backup since", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed, { hasBackup: true });
+  const write = client(site);
+  site.stopAll();
+  await site.recover(leader);
+  await site.startAlone(leader);
+  await writeSome(write, leader);
+  await site.pass(5_000);
+  leader.stop();
+
+  for (const machine of [follower, second]) machine.start();
+  await site.put(follower, "uncounted");
+  await site.pass(15_000);
+  site.stopAll();
+
+  await site.recover(follower);
+  await site.startAlone(follower);
+  await site.until(() => follower.process!.isReady);
+  await write(follower);
+});

@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { formatId, ObjectStoreError } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
+import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { test } from "./scenario.ts";
-import { degradedPair, outdatedImage, pair } from "./witness-site.ts";
+import { degradedPair, grow, outdatedImage, pair } from "./witness-site.ts";
 
 function recordOf({ member }: Machine): string {
   return `etcd-witness-${formatId(member!.membership.witness!.id)}/record`;
@@ -186,4 +187,28 @@ test("a holder reports that it runs alone, and its partner is not ready before i
   await site.pass(12_000);
   assert.notEqual(await site.finish(follower.member!.witness.whyNotReady()), undefined);
   assert.notEqual((await site.finish(leader.member!.witness.status())).state, "ready");
+});
+
+test("a member that was reverted to before a change of voters elects no leader with its former partner", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
+  const terminal = new Terminal(site.world);
+  const [image, formerImage] = [leader.volume.copy(), follower.volume.copy()];
+  const formerId = formatId(follower.member!.memberId);
+  follower.stop();
+  await site.put(leader, "alone");
+  assert.equal((await terminal.etcdctlAt([leader], ["member", "remove", formerId])).code, 0);
+
+  const [, partner] = (await grow(site, leader, { count: 1 })) as [Machine, Machine];
+  await site.pass(10_000);
+  partner.stop();
+  await site.put(leader, "held");
+  partner.start();
+  await site.pass(25_000);
+
+  for (const machine of [leader, partner]) machine.stop();
+  site.isolate();
+  leader.replaceVolume(image);
+  follower.replaceVolume(formerImage);
+  await site.pass(20_000);
+  assert.equal(site.world.leaders.length, 0);
 });
