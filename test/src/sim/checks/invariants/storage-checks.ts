@@ -31,6 +31,8 @@ export class StorageChecks {
   #snapshotIndex: number;
   /** The last applied entry, until it is durable. */
   #ahead: Entry | undefined;
+  /** The names before and after its rename of the segment that was begun last. */
+  #begun: readonly string[] = [];
   #isMarkWritten = false;
   #hasDiskFailed = false;
   #syncCount = 0;
@@ -118,6 +120,7 @@ export class StorageChecks {
     if (!path.startsWith(wal) && !path.startsWith(snapshots)) return;
 
     if (kind === "write" && path === this.#markPath) this.#isMarkWritten = true;
+    else if (kind === "write" && this.#begun.includes(path)) this.#checkBegun();
     else if (kind === "datasync" && path.startsWith(wal)) this.#checkSync();
     else if (kind === "rename") this.#checkRename(path);
     else if (kind === "remove") this.#checkRemoval(path);
@@ -129,6 +132,7 @@ export class StorageChecks {
     if (this.#isUnsynced(from)) this.#complain(`publishes ${to} before its content is durable`);
     if (!to.endsWith(".wal")) return;
 
+    this.#begun = [from, to];
     this.#requireSyncedTail("begins a WAL segment");
     this.#checkRecords();
     this.onSegmentBegun();
@@ -136,6 +140,14 @@ export class StorageChecks {
     const { last } = this.#observed.disk;
     if (firstIndexOf(to.slice(to.lastIndexOf("/") + 1)) <= last.index)
       this.#complain(`begins the segment ${to}, although an earlier one has entry ${last.index}`);
+  }
+
+  /** Checks that a segment takes its first records only once its name is durable. */
+  #checkBegun(): void {
+    const name = this.#begun[1]!.slice(this.#paths.wal.length + 1);
+    this.#begun = [];
+    if (!this.#disk.durableEntries(this.#paths.wal)?.has(name))
+      this.#complain(`writes to ${name} before that name is durable`);
   }
 
   /** Checks that a restart from the newest durable snapshot does not need a file. */

@@ -212,3 +212,19 @@ test("a member that was reverted to before a change of voters elects no leader w
   await site.pass(20_000);
   assert.equal(site.world.leaders.length, 0);
 });
+
+test("the free record of the cluster's former witness grants no vote in the place of the current one", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
+  const { storage } = site.world;
+  let former: Uint8Array | undefined;
+  storage.alter(recordOf(leader), (bytes) => (former = bytes));
+  assert.equal((await new Terminal(site.world).etcdctlAt([leader], ["witness", "set", `${witnessUrl}/next`])).code, 0);
+  await site.pass(15_000);
+
+  follower.stop();
+  await site.put(leader, "new");
+  storage.alter(recordOf(leader), () => former!);
+  leader.stop();
+  follower.start();
+  await assertNeverLeads(site, follower);
+});
