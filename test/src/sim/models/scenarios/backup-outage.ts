@@ -1,3 +1,5 @@
+/** Tests who uploads after an outage of the backup, so that the archive has no gap. */
+
 import assert from "node:assert/strict";
 import { RecoverySite } from "./recovery-site.ts";
 import { test } from "./scenario.ts";

@@ -28,7 +28,7 @@ import "./witness-store.ts";
 import "./write-pause.ts";
 import { declared, type Scenario } from "./scenario.ts";
 
-/** All scenarios. */
+/** The scenarios of all files, in the order of the imports. */
 export const scenarios: readonly Scenario[] = declared;
 
 /** The number of consecutive seeds that together play each scenario once. */

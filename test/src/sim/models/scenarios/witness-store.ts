@@ -192,7 +192,8 @@ test("a holder reports that it runs alone, and its partner is not ready before i
 test("a member that was reverted to before a change of voters elects no leader with its former partner", async (seed) => {
   const { site, leader, follower } = await RecoverySite.start(seed, { ...pair, joins: true });
   const terminal = new Terminal(site.world);
-  const [image, formerImage] = [leader.volume.copy(), follower.volume.copy()];
+  const image = leader.volume.copy();
+  const formerImage = follower.volume.copy();
   const formerId = formatId(follower.member!.memberId);
   follower.stop();
   await site.put(leader, "alone");

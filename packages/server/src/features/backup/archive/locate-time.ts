@@ -20,7 +20,7 @@ export interface TimeLocation {
   readonly checkpoints: readonly CheckpointInfo[];
   /** All entries up to this index count as earlier than the target time, whatever their timestamps say. */
   readonly throughIndex: number;
-  /** Whether the entries after `throughIndex` count as later, although a clock that was behind has dated them earlier. */
+  /** Whether the entries after `throughIndex` count as later, although a slow clock has dated them earlier. */
   readonly endsThere: boolean;
   /** A message for the operator, set if a wrong clock makes the result an estimate. */
   readonly warning: string | undefined;
