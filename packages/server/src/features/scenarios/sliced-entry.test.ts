@@ -58,11 +58,14 @@ test("while an entry is applied in slices, reads and hashKv() see the state befo
   await beginDelete(cluster, member);
   const saving = member.stateReader.view();
   const hashing = member.store.hash();
-  const during = await cluster.finish(hashOf(member));
+  // A hash of all keys takes as many slices as their delete, so only that of the empty store ends earlier.
+  const hashingKv = hashOf(member);
+  await cluster.finish(hashOf(member, 1));
   assert.ok(member.store.isWriteSuspended);
   assert.equal(countOf(member), keyCount + 1);
+
   assert.deepEqual(contentOf(await cluster.finish(saving)), { index: index + 3, records: 2 * keyCount + 2 });
-  assert.deepEqual(during, await cluster.finish(hashOf(member, 3)));
+  assert.deepEqual(await cluster.finish(hashingKv), await cluster.finish(hashOf(member, 3)));
   assert.equal(await cluster.finish(hashing), await cluster.finish(member.store.hash()));
 });
 

@@ -75,6 +75,11 @@ export class RaftInvariants {
     this.#observe(observed);
     if (this.#history.isForked) return;
 
+    // The follower of two voters commits stored entries before its leader does, and may stop before it applies them.
+    const index = observed.disk.hardState.commit;
+    const term = observed.disk.termAt(index);
+    if (index > this.#history.commit && term !== undefined) this.#acceptUnannounced(observed, { index, term });
+
     checkWalReads(observed, disk, this.#history).catch((error: unknown) =>
       this.#complain(`${observed.name}: ${error}`),
     );
@@ -148,7 +153,7 @@ export class RaftInvariants {
   }
 
   /** Checks an entry that is applied before its leader has committed it. That is safe only if no voter can lack it. */
-  #acceptUnannounced(observed: ObservedMember, { index, term }: Entry): void {
+  #acceptUnannounced(observed: ObservedMember, { index, term }: Pick<Entry, "index" | "term">): void {
     const isEverywhere = (voters: readonly bigint[]) =>
       voters.length > 0 && voters.every((id) => this.#history.isOnDisk(id, index, term));
     if (!observed.voterSets.some(isEverywhere))

@@ -2,13 +2,26 @@
  * Checks that a WAL would recover from a power failure at this moment, by opening a copy that has lost some of its
  * unsynced sectors. A schedule has a few real power failures, and most of them meet no write in progress.
  */
-import { type DurableLog, DurableWal, FakeClock, type FakeDisk, unreadMetrics, Wal } from "@etcd-ts/server/testing";
+import {
+  type DurableLog,
+  DurableWal,
+  FakeClock,
+  type FakeDisk,
+  unreadMetrics,
+  Wal,
+  WalCorruptionError,
+} from "@etcd-ts/server/testing";
 import { bugReportingLogger } from "../bugs.ts";
 
 /** Resolves with what is wrong once the WAL in `dir` of `copy` has been opened. `durable` is what it must keep. */
 export async function faultOfRecovery(copy: FakeDisk, dir: string, durable: DurableLog): Promise<string | undefined> {
   const deps = { disk: copy, clock: new FakeClock(), metrics: unreadMetrics, log: bugReportingLogger(() => {}) };
-  const snapshot = (await Wal.validSnapshots(deps, { dir })).at(-1) ?? { index: 0, term: 0 };
+  // A start need not read the segments before its snapshot, so a flipped bit there does not stop it.
+  const snapshots = await Wal.validSnapshots(deps, { dir }).catch((error: unknown) => {
+    if (!(error instanceof WalCorruptionError)) throw error;
+    return [durable.snapshot];
+  });
+  const snapshot = snapshots.at(-1) ?? { index: 0, term: 0 };
   const { wal, hardState, entries } = await Wal.open(deps, { dir, snapshot });
   await wal.close();
 
