@@ -94,7 +94,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a compaction removes a live revision",
     hosts: 1,
-    seed: 1,
+    seed: 2,
     complaint: /hash of revision \d+ is \d+, expected/,
     ports: (ports) => withBackend(ports, (backend) => ({ delete: deletingTwo(backend) })),
   },

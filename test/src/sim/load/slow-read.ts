@@ -1,5 +1,5 @@
 /** A range that stays open while the member goes on, like that of a client which reads a large response slowly. */
-import { RangeRequest } from "@etcd-ts/proto";
+import { EtcdError, etcdError, RangeRequest } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { isFailure } from "@etcd-ts/server/testing";
 import type { Complain } from "../checks/bugs.ts";
@@ -20,8 +20,16 @@ export function readSlowly(member: Member, { forMs, complain }: { forMs: number;
     if (member.stopping) return cursor.close();
 
     const found: Uint8Array[] = [];
-    while (!cursor.done) found.push(...cursor.next(noLimit));
-    cursor.close();
+    try {
+      while (!cursor.done) found.push(...cursor.next(noLimit));
+    } catch (error) {
+      // A received snapshot has replaced the records.
+      if (error instanceof EtcdError && error.message === etcdError("compacted").message) return;
+      throw error;
+    } finally {
+      cursor.close();
+    }
+
     if (!expected.equals(Buffer.concat(found)))
       complain(`${options.name} has changed revision ${revision} under an open read`);
   });

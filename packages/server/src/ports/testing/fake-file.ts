@@ -29,6 +29,8 @@ interface Change {
 /** An in-memory file that tracks which of its changes have not been synced. */
 export class FakeFile {
   readonly kind = "file";
+  /** Whether a sync has failed since the last power cut, so that reads may not show what is durable. */
+  hasFailedSync = false;
   #current: SparseBytes;
   #durable: SparseBytes;
   #unsynced: Change[] = [];
@@ -87,6 +89,7 @@ export class FakeFile {
    * to reads.
    */
   forgetUnsynced(): void {
+    this.hasFailedSync = true;
     this.#unsynced = [];
   }
 

@@ -44,10 +44,13 @@ export async function faultOfRecovery(copy: FakeDisk, dir: string, durable: Dura
   return hasBytesAfter(copy, dir, reader.end) ? "keep a torn write" : undefined;
 }
 
-/** Returns whether a segment has data after its last record, where later records could make it readable again. */
+/**
+ * Returns whether a segment has data after its last record, where later records could make it readable again. After a
+ * failed sync, a start cannot see such data, so it does not count.
+ */
 export function hasBytesAfter(disk: FakeDisk, dir: string, { name, offset }: DurableWal["end"]): boolean {
   const file = disk.nodeAt(`${dir}/${name}`);
-  if (file?.kind !== "file") return false;
+  if (file?.kind !== "file" || file.hasFailedSync) return false;
 
   const rest = new Uint8Array(Math.max(0, file.sizeBytes - offset));
   file.readDurable(rest, offset);
