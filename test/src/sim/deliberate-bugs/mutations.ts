@@ -270,7 +270,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is appended in a later term than it was forwarded for",
     hosts: 3,
-    seed: 46,
+    seed: 14,
     complaint: /a proposal was applied twice/,
     ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
   },

@@ -31,7 +31,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "index <= this.committed || !this.matchesTerm(index, term)",
     replace: "index <= this.committed",
     hosts: 3,
-    seed: 10,
+    seed: 8,
     complaint: /by counting its replicas/,
   },
   {
@@ -67,7 +67,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "raft.log.matchesTerm(raft.log.committed, raft.term)",
     replace: "true",
     hosts: 3,
-    seed: 8,
+    seed: 1,
     complaint: /gets the read index \d+, but \d+ was committed/,
   },
   {
@@ -95,7 +95,7 @@ export const sourceBugs: readonly SourceBug[] = [
     replace: "Math.min(request.commit, this.lastIndex())",
     hosts: 3,
     seconds: 20,
-    seed: 2,
+    seed: 19,
     complaint: /beyond what a leader's message has matched/,
   },
   {
