@@ -2,7 +2,7 @@
  * Avoids requests that trigger known Go etcd bugs, and removes wrong responses from a round's history. These bugs also
  * occur in pure Go clusters, so they say nothing about etcd-ts.
  */
-import type { TxnRequest } from "@etcd-ts/proto";
+import { type RangeRequest, SortTarget, type TxnRequest } from "@etcd-ts/proto";
 import type { AnyCall, Request } from "../../sim/index.ts";
 
 /**
@@ -11,10 +11,19 @@ import type { AnyCall, Request } from "../../sim/index.ts";
 export function withoutEtcdsMistakes(asked: Request): Request | undefined {
   // Do not send LeaseLeases, because an etcd 3.4 member lists its local leases, which may be stale.
   if (asked.kind === "leases") return undefined;
-  // Turn off `keysOnly`, because etcd 3.7 omits the lease from a keys-only range.
-  if (asked.kind === "range") asked.request.keysOnly = false;
-  if (asked.kind === "txn") tame(asked.request);
+  if (asked.kind === "range") tameRange(asked.request);
+  if (asked.kind === "txn") tameTxn(asked.request);
   return asked;
+}
+
+/** Removes the options with which Go etcd's response to a range differs from the model's. */
+function tameRange(request: RangeRequest): void {
+  // etcd 3.7 omits the lease from a keys-only range.
+  request.keysOnly = false;
+
+  // Go's sort keeps the order of ties only for up to 12 keys. Only a range without an end can have more.
+  const hasNoEnd = request.rangeEnd.length === 1 && request.rangeEnd[0] === 0;
+  if (hasNoEnd) request.sortTarget = SortTarget.KEY;
 }
 
 /**
@@ -22,11 +31,14 @@ export function withoutEtcdsMistakes(asked: Request): Request | undefined {
  * the one that received the request changes nothing, and the others apply it (etcd-io/etcd#18667). And a put with
  * `ignore_lease` or `ignore_value` crashes all members if an earlier open-ended delete removed the key.
  */
-function tame({ success, failure }: TxnRequest): void {
+function tameTxn({ success, failure }: TxnRequest): void {
   for (const { requestRange, requestPut, requestTxn } of [...success, ...failure]) {
-    if (requestRange !== undefined) Object.assign(requestRange, { revision: 0, keysOnly: false });
+    if (requestRange !== undefined) {
+      requestRange.revision = 0;
+      tameRange(requestRange);
+    }
     if (requestPut !== undefined) Object.assign(requestPut, { ignoreLease: false, ignoreValue: false });
-    if (requestTxn !== undefined) tame(requestTxn);
+    if (requestTxn !== undefined) tameTxn(requestTxn);
   }
 }
 
