@@ -42,6 +42,8 @@ export class LinkNetwork {
   readonly unplugged = new Set<string>();
   /** Returns the extra delay of the next request or response: infinity loses it. */
   nextDelayMs: () => number = () => 0;
+  /** The time that a streamed request, such as a snapshot, takes to reach a host. By default, it takes none. */
+  readonly uploadMs = new Map<string, number>();
   /** Called when a host has begun to handle a request, and when it has finished, so that a fault can strike there. */
   onStep: (path: string, hosts: readonly string[]) => void = () => {};
   readonly #clock: Clock;
@@ -102,6 +104,9 @@ function exchange(route: Route, request: LinkRequest): Promise<LinkResponse> {
     });
 
   const roundTrip = async () => {
+    const uploadMs = request.body instanceof Uint8Array ? 0 : (network.uploadMs.get(to) ?? 0);
+    if (uploadMs > 0) await new Promise<void>((resolve) => clock.setTimer(uploadMs, resolve));
+
     await travel();
     const listener = network.listeners.get(to);
     if (listener === undefined) throw Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" });

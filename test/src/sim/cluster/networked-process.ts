@@ -70,8 +70,8 @@ export function startNetworkedProcess(world: Infrastructure, launch: NetworkedLa
     witness: { open: async () => checkedStore(storage.openWitness({ host, clock }), identity) },
   };
 
-  // The fake disk has no modification times, so a request file never looks old.
-  const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, config);
+  const modifiedMs = async (path: string) => volume.modifiedMs.get(path) ?? 0;
+  const trigger = new RecoveryTrigger({ ...ports, modifiedMs }, config);
   const choice = { keep: "backup", timeoutMs: lockTimeoutMs, onReport() {} } as const;
   const keepBackup = () => chooseInDirectory(dataDir, choice, ports);
 

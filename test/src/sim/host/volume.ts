@@ -18,6 +18,8 @@ export class Volume {
   disk: FakeDisk;
   /** Identifies the member's data for the invariants. It changes when a store is created. */
   data: object = {};
+  /** The modification times of the files for which a script has set one. The fake disk has none. */
+  readonly modifiedMs = new Map<string, number>();
   /** All stores. A file in each store's folder holds its index in this list, so a store moves with its folder. */
   #stores: MemoryDisk[] = [];
   #isHung = false;

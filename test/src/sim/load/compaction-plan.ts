@@ -20,12 +20,18 @@ const plainRange = {
 
 const plainWatch = { kind: "watch", ...everything, filters: [], progressNotify: false, slow: 0 } as const;
 
+/** A hash of the current revision, whose slices last until after a compaction that is requested next. */
+const slowHash = [
+  { kind: "slowCpu", turnMs: 3, forMs: 300 },
+  { kind: "hashKv", back: 0 },
+] as const;
+
 /** A watch lasts until the end of its schedule, so only the first compactions get some. */
 const watchedMax = 3;
 
 /**
- * Starts a slow read before each compaction among `steps`. Afterwards, it reads, hashes and watches at the compacted
- * revision and just below.
+ * Starts a slow read or a slow hash before each compaction among `steps`. Afterwards, it reads, hashes and watches at
+ * the compacted revision and just below.
  */
 export function drawAroundCompactions(seed: number, steps: readonly Step[]): Drawn[] {
   const random = new SeededRandom(seed * 23 + 29_000_000);
@@ -35,6 +41,7 @@ export function drawAroundCompactions(seed: number, steps: readonly Step[]): Dra
     const drawn: Drawn[] = [];
     const add = (afterMs: number, what: Drawn["what"]) => drawn.push({ atMs: Math.max(0, atMs + afterMs), host, what });
     if (random.below(2) === 0) add(-1, { kind: "slowRead", forMs: 50 + random.below(300) });
+    else for (const what of slowHash) add(-1, what);
 
     for (const back of [0, 1]) {
       const afterMs = 20 + random.below(400);

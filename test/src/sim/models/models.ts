@@ -4,6 +4,7 @@ import type { Mutation } from "../cluster/simulated-host.ts";
 import { simulateBackup } from "./backup/backup-simulation.ts";
 import { simulateOperator } from "./backup-operator/simulate-operator.ts";
 import { simulateBystanders } from "./bystander/bystander-simulation.ts";
+import { simulateCatchUp } from "./catch-up/simulate-catch-up.ts";
 import { simulateJoining } from "./joining/simulate-joining.ts";
 import { runJournalOperator } from "./journal-operator/journal-operator.ts";
 import { runJournalService } from "./journal-operator/journal-service.ts";
@@ -105,6 +106,13 @@ export const models: Readonly<Record<string, Model>> = {
     faults: "slow disks or links, then a power failure",
     checks: "latency, elections and lease expiry",
     run: async ({ seed }) => ({ complaints: listOf(await simulateSlowness(seed)) }),
+  },
+  "--catch-up": {
+    topology: "3 or 5 members with tiny WAL segments",
+    load: "steady writes",
+    faults: "followers that return with slow snapshots, and late or rare acknowledgements; a short disk",
+    checks: "a follower that makes progress gets at most one snapshot, and the WAL keeps nothing for any other",
+    run: ({ seed }, print) => simulateCatchUp(seed, print),
   },
   "--quotas": {
     topology: "3 or 5 members",

@@ -6,7 +6,7 @@ import type { Complain } from "../bugs.ts";
 import type { AnyCall } from "../v3/history.ts";
 import { checkAtMostOnce } from "./at-most-once.ts";
 import { checkCatchUps } from "./catch-up-checks.ts";
-import { checkCompactions } from "./compaction-checks.ts";
+import { checkCompactions, checkHashes } from "./compaction-checks.ts";
 import { Histories, type Origin } from "./histories.ts";
 import type { WitnessSupport } from "./leadership.ts";
 import { LeasePromises } from "./lease-promises.ts";
@@ -61,6 +61,7 @@ export class ClusterInvariants {
     this.#leases.follow(member);
     checkAtMostOnce(member, this.#complain);
     checkCompactions(member, this.#complain);
+    checkHashes(member, this.#complain);
     if (!(member.cluster instanceof MemberCluster)) return undefined;
 
     const observed = new ObservedMember(member, disk);

@@ -4,7 +4,7 @@
  */
 import { KeyValue } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
-import { buckets, decodeRevisionKey } from "@etcd-ts/server/testing";
+import { buckets, decodeRevisionKey, isFailure } from "@etcd-ts/server/testing";
 import type { Complain } from "../bugs.ts";
 
 interface StoredChange {
@@ -41,6 +41,23 @@ export function checkCompactions(member: Member, complain: Complain): void {
   };
   check();
   events.backendCommitted.subscribe(check);
+}
+
+/** Checks that no compaction ends under a hash that began before it. That changes the hash only in a rare race. */
+export function checkHashes({ store, options }: Member, complain: Complain): void {
+  const hashKv = store.hashKv.bind(store);
+
+  store.hashKv = async (revision, isWanted) => {
+    const result = await hashKv(revision, isWanted);
+
+    // The hash of a compaction is kept, and names the compaction before.
+    const mayBeKept = revision > 0 && revision <= store.compactRevision;
+    if (isFailure(result) || mayBeKept || store.isCompacting) return result;
+
+    if (store.compactRevision > Math.max(0, result.compactRevision))
+      complain(`${options.name} has compacted at ${store.compactRevision} under a running hash`);
+    return result;
+  };
 }
 
 function changesIn({ state }: Member): StoredChange[] {

@@ -8,7 +8,7 @@ import type { LogFields, ServerConfig } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError } from "../../checks/bugs.ts";
 import type { Excuse } from "../../checks/excuses.ts";
 import { type Infrastructure, startNetworkedProcess } from "../../cluster/networked-process.ts";
-import { configOf } from "../../host/config-of.ts";
+import { configOf, type Settings } from "../../host/config-of.ts";
 import type { ServerProcess } from "../../host/server-process.ts";
 import { Volume } from "../../host/volume.ts";
 
@@ -43,6 +43,8 @@ export class Machine {
   readonly name: string;
   host: string;
   flags: MachineSpec["flags"];
+  /** Takes precedence over the flags from the next start on. */
+  settings: Settings = {};
   volume: Volume;
   process: ServerProcess | undefined;
   /**
@@ -144,7 +146,7 @@ export class Machine {
       ...this.#startFlags,
     ];
 
-    const config = configOf(argv);
+    const config = { ...configOf(argv), ...this.settings };
     const pod = this.#pod;
 
     this.process = startNetworkedProcess(world, {

@@ -48,6 +48,28 @@ test("a recovery request is canceled if a majority has started since, although i
   await site.logged(/canceled the quorum recovery.*are running/);
 });
 
+test("a recovery is canceled if the other member takes the witness between the consultation and the fence", async (seed) => {
+  const { site, leader, follower } = await RecoverySite.start(seed, pair);
+  const { world } = site;
+  site.stopAll();
+  site.isolate(follower);
+  assert.equal((await site.recover(follower)).outcome, "scheduled");
+
+  // The survivor sees the witness as it is now, until it has planned the recovery.
+  world.storage.mountCopy(follower.host);
+  world.print = (line) => {
+    site.log.push(line);
+    if (line.includes("planned a quorum recovery")) world.storage.unmountCopies();
+  };
+  leader.start();
+  await site.put(leader, "new");
+
+  follower.start();
+  await site.logged(/canceled the quorum recovery.*another member is using the witness/);
+  await site.put(leader, "later");
+  assert.deepEqual(leaderNames(site), [leader.name]);
+});
+
 for (const size of [3, 4]) {
   test(`a majority of ${size} voters that returns behind a partition after a recovery elects no leader, and waits for an operator`, async (seed) => {
     const { site, survivor, majority } = await partitionedSites(seed, { size });

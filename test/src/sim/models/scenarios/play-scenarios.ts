@@ -1,4 +1,5 @@
 /** The model that plays the scripted scenarios with other seeds than their tests do. */
+import "./auto-compaction.ts";
 import "./backup-mistakes.ts";
 import "./backup-outage.ts";
 import "./backup-points.ts";

@@ -39,15 +39,28 @@ for (const choice of ["", "this\n", "accept-data-loss"]) {
   });
 }
 
-test("a misspelled choice in the file recovers nothing", async (seed) => {
-  const { site, follower } = await laggingFollower(seed);
-  request(follower, "clutser");
-  follower.start();
-  await site.pass(10_000);
+for (const { what, choice, ageMs } of [
+  { what: "a misspelled choice in the file", choice: "clutser", ageMs: 0 },
+  { what: "a file that is a minute older than the log", choice: "", ageMs: 60_000 },
+]) {
+  test(`${what} recovers nothing`, async (seed) => {
+    const { site, follower } = await laggingFollower(seed);
+    request(follower, choice);
+    follower.volume.modifiedMs.set(path, -ageMs);
+    follower.start();
+    await site.pass(10_000);
 
-  await site.startAll();
-  assert.ok(site.has(follower, "new"));
-  assert.deepEqual(follower.member!.membership.generations, []);
+    await site.startAll();
+    assert.ok(site.has(follower, "new"));
+    assert.deepEqual(follower.member!.membership.generations, []);
+  });
+}
+
+test("a file that is older than the log only by a shutdown recovers", async (seed) => {
+  const { site, follower } = await laggingFollower(seed);
+  request(follower, "");
+  follower.volume.modifiedMs.set(path, -10_000);
+  await site.startAlone(follower);
 });
 
 test("a member without a quorum keeps the file until it restarts", async (seed) => {

@@ -1,6 +1,7 @@
 /** Tests that no choice of a history goes on at a revision or a v2 index that clients have seen in another. */
 
 import assert from "node:assert/strict";
+import { backupUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { test } from "./scenario.ts";
@@ -50,6 +51,29 @@ test("a recovery that accepts the loss goes on above an earlier one, which it ca
     await site.until(() => survivor.process!.isReady);
     await writeSome(write, survivor);
   }
+});
+
+test("a recovery goes on above every timeline of the backup, although the newest has the lowest revisions", async (seed) => {
+  const { site, leader, follower, second } = await RecoverySite.start(seed, { hasBackup: true });
+  const write = client(site);
+  site.stopAll();
+  await site.recover(leader);
+  await site.startAlone(leader);
+  await site.until(() => leader.process!.isReady);
+  await writeSome(write, leader);
+  await site.pass(10_000);
+  leader.stop();
+
+  second.flags = () => [`--initial-cluster=${second.name}=${second.peerUrl}`, `--backup-url=${backupUrl}`];
+  second.replaceVolume();
+  await site.put(second, "of a new cluster");
+  await site.pass(10_000);
+  second.stop();
+
+  await site.recover(follower);
+  await site.startAlone(follower);
+  await site.until(() => follower.process!.isReady);
+  await write(follower);
 });
 
 test("a recovery goes on above an earlier one that only the backup shows", async (seed) => {
