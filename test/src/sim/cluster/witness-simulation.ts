@@ -5,7 +5,13 @@
 
 import { decodeWitnessRecord } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
-import { MemoryWitnessStore, SeededRandom, type WitnessOperation, WitnessRecord } from "@etcd-ts/server/testing";
+import {
+  MemberCluster,
+  MemoryWitnessStore,
+  SeededRandom,
+  type WitnessOperation,
+  WitnessRecord,
+} from "@etcd-ts/server/testing";
 import type { WitnessSpec } from "../models/schedule/step.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
@@ -61,7 +67,10 @@ export class WitnessSimulation {
    */
   connecting(index: number, mutation: Mutation | undefined): Mutation {
     const member: Mutation["member"] = (started, life) => {
-      started.cluster.witness!.connect(({ id }, step) => this.#recordFor(id, { index, life }).update(step));
+      started.cluster.witness!.connect(({ id }, step) => {
+        this.#checkRelease(started, step(new Uint8Array(0)));
+        return this.#recordFor(id, { index, life }).update(step);
+      });
       this.#bootstrap(started, life);
       mutation?.member?.(started, life);
     };
@@ -82,6 +91,19 @@ export class WitnessSimulation {
   heal(): void {
     this.#cutUntilMs.length = 0;
     this.#weather.untilMs = 0;
+  }
+
+  /** Checks that a majority has every committed entry if `payload`, which a member asks to store, frees the witness. */
+  #checkRelease(member: Member, payload: Uint8Array | undefined): void {
+    const { cluster, membership, options } = member;
+    const isRelease = payload !== undefined && decodeWitnessRecord(payload)?.isHeld === false;
+    if (!isRelease || !member.isLeader || !(cluster instanceof MemberCluster)) return;
+
+    const { commit } = member.raftStatus();
+    const held = cluster.heldIndexes();
+    const count = membership.voters.filter(({ id }) => (held.get(id) ?? 0) >= commit).length;
+    if (2 * count <= membership.voters.length)
+      this.#parts.world.complain(`${options.name} releases the witness before a majority has entry ${commit}`);
   }
 
   #create(): { id: bigint; url: string } {

@@ -43,10 +43,18 @@ export function checkCompactions(member: Member, complain: Complain): void {
   events.backendCommitted.subscribe(check);
 }
 
-/** Checks that no compaction ends under a hash that began before it. That changes the hash only in a rare race. */
-export function checkHashes({ store, options }: Member, complain: Complain): void {
-  const hashKv = store.hashKv.bind(store);
+/**
+ * Checks that no compaction ends under a hash that began before it, and that a resumed one keeps no hash. Either would
+ * change a hash only in a rare race.
+ */
+export function checkHashes({ store, options, events }: Member, complain: Complain): void {
+  const resumedRevision = store.isCompacting ? store.compactRevision : 0;
+  events.backendCommitted.subscribe(() => {
+    if (store.compactionHashes.some(({ hashRevision }) => hashRevision === resumedRevision))
+      complain(`${options.name} keeps a hash of its resumed compaction at ${resumedRevision}`);
+  });
 
+  const hashKv = store.hashKv.bind(store);
   store.hashKv = async (revision, isWanted) => {
     const result = await hashKv(revision, isWanted);
 

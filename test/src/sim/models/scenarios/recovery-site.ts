@@ -5,6 +5,7 @@
 
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
+import type { Message } from "@etcd-ts/raft";
 import {
   isFailure,
   type Keep,
@@ -83,10 +84,10 @@ export class RecoverySite {
     return this.finish(runRecover(this.world, { machine, keep }));
   }
 
-  /** Makes the running member of a machine drop all Raft messages. It still responds to status requests. */
-  dropMessages({ member }: Machine): void {
+  /** Makes the running member of a machine drop Raft messages, by default all. It still responds to status requests. */
+  dropMessages({ member }: Machine, isDropped: (message: Message) => boolean = () => true): void {
     assert.ok(member?.cluster instanceof MemberCluster);
-    member.cluster.filterMessages({ admits: () => false, onGone() {} });
+    member.cluster.filterMessages({ admits: (message) => !isDropped(message), onGone() {} });
   }
 
   /** Starts a machine, and waits until it serves as the only member. */

@@ -1,6 +1,7 @@
 /** Tests a pair whose witness store loses responses, ignores conditions, is damaged, or is not the same for both. */
 
 import assert from "node:assert/strict";
+import { MessageType } from "@etcd-ts/raft";
 import { formatId, ObjectStoreError } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import type { Machine } from "../operations/machine.ts";
@@ -45,6 +46,29 @@ for (const lost of ["requests", "responses"]) {
     assert.doesNotMatch(site.log.join("\n"), /is a clone or a restored copy/);
   });
 }
+
+test("a holder that fails while it gives the witness up loses no write that its partner lacks", async (seed) => {
+  const { site, leader, follower } = await degradedPair(seed);
+  site.isolate();
+  follower.start();
+  await site.until(() => follower.member?.serving === true);
+  const { witness } = leader.member!.cluster;
+
+  // The partner is healthy, but mostly a few entries behind.
+  let count = 0;
+  site.dropMessages(follower, ({ type }) => type === MessageType.app && count % 17 > 4);
+  for (; witness!.role === "holding"; count++) {
+    await site.put(leader, `key ${count}`);
+    await site.pass(10);
+    assert.ok(count < 1_000, "the holder never gives the witness up");
+  }
+
+  site.isolate(follower);
+  await site.pass(100);
+  leader.stop({ isPowerCut: true });
+  await site.pass(10_000);
+  assert.ok(!follower.member!.isLeader || site.has(follower, `key ${count - 2}`));
+});
 
 test("a leader whose write to the witness is lost does not commit alone", async (seed) => {
   const { site, leader, follower } = await RecoverySite.start(seed, pair);
