@@ -48,7 +48,9 @@ export function checkCompactions(member: Member, complain: Complain): void {
  * change a hash only in a rare race.
  */
 export function checkHashes({ store, options, events }: Member, complain: Complain): void {
-  const resumedRevision = store.isCompacting ? store.compactRevision : 0;
+  // A recovery begins a new compaction, at the current revision, while the member starts.
+  const isResumed = store.isCompacting && store.compactRevision < store.currentRevision;
+  const resumedRevision = isResumed ? store.compactRevision : 0;
   events.backendCommitted.subscribe(() => {
     if (store.compactionHashes.some(({ hashRevision }) => hashRevision === resumedRevision))
       complain(`${options.name} keeps a hash of its resumed compaction at ${resumedRevision}`);
