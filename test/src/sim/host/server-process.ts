@@ -67,6 +67,7 @@ export class ServerProcess {
   readonly #cluster: Cluster;
   readonly #launch: Launch;
   readonly #streams: ByteStream[] = [];
+  readonly #resumedRevisions = new Set<unknown>();
   #server: RunningServer | undefined;
   #joining: Joining<MemberPorts, Member> | undefined;
   #clientPort: ClientPort | undefined;
@@ -151,7 +152,8 @@ export class ServerProcess {
     if (this.clock.dead) return new Promise(() => {});
 
     this.#forgetServer();
-    const { config, clock, random, disk, log, memory, openBackend, adaptPorts } = this.#launch;
+    const { config, clock, random, disk, memory, openBackend, adaptPorts } = this.#launch;
+    const log = this.#tapLog(this.#launch.log);
 
     return startServer({
       config,
@@ -199,9 +201,20 @@ export class ServerProcess {
 
   #observe(member: Member, raftLog?: Storage): Member {
     const { disk, origin } = this.#launch;
-    if (!this.clock.dead)
-      this.#observation = this.#cluster.invariants.started(member, { disk, origin: origin(), raftLog });
+    if (this.clock.dead) return member;
+
+    const startedOn = { disk, origin: origin(), raftLog, resumedRevisions: this.#resumedRevisions };
+    this.#observation = this.#cluster.invariants.started(member, startedOn);
     return member;
+  }
+
+  /** Returns a logger that records the resumed compactions, which the store does not tell from new ones. */
+  #tapLog(log: Logger): Logger {
+    const info: Logger["info"] = (message, fields) => {
+      if (message === "resume scheduled compaction") this.#resumedRevisions.add(fields?.["scheduled-compact-revision"]);
+      log.info(message, fields);
+    };
+    return { ...log, info };
   }
 
   /** Makes a transport show each outgoing Raft message to the invariants. It loses those that they cannot check. */
@@ -224,6 +237,7 @@ export class ServerProcess {
   #forgetServer(): void {
     this.#observation?.end();
     this.#observation = undefined;
+    this.#resumedRevisions.clear();
     this.#server = undefined;
     this.member = undefined;
   }

@@ -33,6 +33,8 @@ interface StartedOn {
   readonly disk: FakeDisk;
   readonly origin: Origin;
   readonly raftLog?: Pick<Storage, "firstIndex"> | undefined;
+  /** The revisions of the compactions that the member has resumed, according to its log. */
+  readonly resumedRevisions: ReadonlySet<unknown>;
 }
 
 /** The invariant checks of one simulated cluster. */
@@ -55,13 +57,13 @@ export class ClusterInvariants {
   }
 
   /** Starts checking a member. Returns undefined on a journal, where Raft and the WAL are not checked. */
-  started(member: Member, { disk, origin, raftLog }: StartedOn): Observation | undefined {
+  started(member: Member, { disk, origin, raftLog, resumedRevisions }: StartedOn): Observation | undefined {
     // A forced start may discard entries that other members have committed, and renewals with them.
     if (member.options.forceNewCluster === true) this.#leases = new LeasePromises(this.#complain);
     this.#leases.follow(member);
     checkAtMostOnce(member, this.#complain);
     checkCompactions(member, this.#complain);
-    checkHashes(member, this.#complain);
+    checkHashes(member, resumedRevisions, this.#complain);
     if (!(member.cluster instanceof MemberCluster)) return undefined;
 
     const observed = new ObservedMember(member, disk);

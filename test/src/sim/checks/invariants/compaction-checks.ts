@@ -47,13 +47,11 @@ export function checkCompactions(member: Member, complain: Complain): void {
  * Checks that no compaction ends under a hash that began before it, and that a resumed one keeps no hash. Either would
  * change a hash only in a rare race.
  */
-export function checkHashes({ store, options, events }: Member, complain: Complain): void {
-  // A recovery begins a new compaction, at the current revision, while the member starts.
-  const isResumed = store.isCompacting && store.compactRevision < store.currentRevision;
-  const resumedRevision = isResumed ? store.compactRevision : 0;
+export function checkHashes(member: Member, resumedRevisions: ReadonlySet<unknown>, complain: Complain): void {
+  const { store, options, events } = member;
   events.backendCommitted.subscribe(() => {
-    if (store.compactionHashes.some(({ hashRevision }) => hashRevision === resumedRevision))
-      complain(`${options.name} keeps a hash of its resumed compaction at ${resumedRevision}`);
+    const kept = store.compactionHashes.find(({ hashRevision }) => resumedRevisions.has(hashRevision));
+    if (kept !== undefined) complain(`${options.name} keeps a hash of its resumed compaction at ${kept.hashRevision}`);
   });
 
   const hashKv = store.hashKv.bind(store);

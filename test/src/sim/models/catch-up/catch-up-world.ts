@@ -16,9 +16,9 @@ const walDir = `${dataDir}/member/wal`;
 
 /** The machines of one run, and the settings that decide what their leader's WAL keeps. */
 export class CatchUpWorld extends OperationsWorld {
-  /** `--max-wals`; 0 keeps all segments. */
+  /** The value of `--max-wals`, where 0 keeps all segments. */
   readonly maxWals = this.pick([0, 1, 2, 6]);
-  /** False stands for `--snapshot-catchup-entries`. */
+  /** False if the members run with `--snapshot-catchup-entries`. */
   readonly catchesUpFromWal = !this.oneIn(3);
   /** Whether the leader's disk has no room to keep segments for a follower. */
   readonly isDiskShort = this.oneIn(6);

@@ -32,7 +32,7 @@ export class ReturningFollower {
   #givenUpMs = Number.POSITIVE_INFINITY;
   #nextAcknowledgementMs = 0;
 
-  /** Stops the machine. */
+  /** Stops the machine, and draws the pace of its return. */
   constructor(world: CatchUpWorld, machine: Machine) {
     this.#world = world;
     this.machine = machine;

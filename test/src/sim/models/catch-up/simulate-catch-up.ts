@@ -4,7 +4,6 @@
  */
 
 import { MemberCluster } from "@etcd-ts/server/testing";
-import type { SeedResult } from "../models.ts";
 import { RunFailedError } from "../operations/operations-world.ts";
 import { CatchUpWorld, snapshotCount, stepMs } from "./catch-up-world.ts";
 import { ReturningFollower } from "./returning-follower.ts";
@@ -13,8 +12,14 @@ import { ReturningFollower } from "./returning-follower.ts";
 const releaseMs = 2 * snapshotCount * stepMs;
 const finishMsMax = 20_000;
 
+/** The violations of one run, and how its followers have caught up. */
+export interface CatchUpResult {
+  readonly complaints: readonly string[];
+  readonly counts: Readonly<Record<string, number>>;
+}
+
 /** Lets one or two followers miss writes and return, while the writes go on. */
-export async function simulateCatchUp(seed: number, print?: (line: string) => void): Promise<SeedResult> {
+export async function simulateCatchUp(seed: number, print?: (line: string) => void): Promise<CatchUpResult> {
   const world = new CatchUpWorld(seed);
   const followers: ReturningFollower[] = [];
   world.print = print;
