@@ -35,6 +35,11 @@ test("the members, the removed members and the cluster version of a v2 tree are 
   assert.deepEqual([membership.isRemoved(0xcn), membership.clusterVersion], [true, "3.4.0"]);
 });
 
+test("a removed member whose late attributes etcd-ts 1.5 has recorded is not a member", () => {
+  const tree = treeOf({ "members/c/attributes": '{"name":"gone"}', "removed_members/c": "" });
+  assert.deepEqual(membersIn(tree), { members: [], removed: [0xcn] });
+});
+
 test("a tree without members gives an empty membership without a version", () => {
   const { members, clusterVersion } = membershipOf({});
   assert.deepEqual([members, clusterVersion], [[], undefined]);

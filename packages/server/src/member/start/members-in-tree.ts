@@ -14,14 +14,18 @@ type Peekable = Pick<V2Store, "peek">;
 /** Returns the members recorded in the v2 tree, and the IDs of removed members. */
 export function membersIn(tree: Peekable): { members: ReadonlyMember[]; removed: bigint[] } {
   const path = namespaces.members;
-  const members = idsBelow(tree, `${path}/members`).map(({ id, at }) => {
+  const removed = idsBelow(tree, `${path}/removed_members`).map(({ id }) => id);
+
+  // etcd-ts 1.5 and earlier also record attributes that are committed after their member's removal.
+  const current = idsBelow(tree, `${path}/members`).filter(({ id }) => !removed.includes(id));
+  const members = current.map(({ id, at }) => {
     const { peerURLs, isLearner } = jsonAt(tree, `${at}/raftAttributes`);
     const { name, clientURLs } = jsonAt(tree, `${at}/attributes`);
     const peerUrls = textsOf(peerURLs);
     const clientUrls = textsOf(clientURLs);
     return { id, name: String(name ?? ""), peerUrls, clientUrls, isLearner: isLearner === true };
   });
-  return { members, removed: idsBelow(tree, `${path}/removed_members`).map(({ id }) => id) };
+  return { members, removed };
 }
 
 /** Copies the members, removed members and cluster version from the v2 tree into an empty membership. */

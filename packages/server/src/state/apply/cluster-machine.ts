@@ -30,6 +30,7 @@ import {
   recordAddedMember,
   recordAttributes,
   recordClusterVersion,
+  recordRemovalAgain,
   recordRemovedMember,
   recordUpdatedMember,
   UnknownV2MethodError,
@@ -165,10 +166,14 @@ export class ClusterMachine {
     this.#record(requestsOf(change, this.#membership));
   }
 
-  /** Sets a member's published attributes in the membership and records them in the v2 tree. */
+  /** Sets a member's published attributes in the membership and records them in the v2 tree, unless it was removed. */
   #setAttributes(id: bigint, attributes: MemberAttributes): void {
     this.#membership.setAttributes(id, attributes);
-    if (this.#recordsMembers) this.#record([recordAttributes({ id, ...attributes })]);
+    if (!this.#recordsMembers) return;
+    if (!this.#membership.isRemoved(id)) return this.#record([recordAttributes({ id, ...attributes })]);
+
+    // All members must keep the same v2 index. Go etcd writes nothing here, but etcd-ts 1.5 and earlier write once.
+    if (!this.#mayHaveGoTrees) this.#record([recordRemovalAgain(id)]);
   }
 
   /** Sets the cluster version in the membership and records it in the v2 tree. */
@@ -186,9 +191,14 @@ export class ClusterMachine {
     if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
     // Do not renumber after a downgrade: Go etcd members that keep a v2 tree would not do the same, and their v2 index
     // would diverge.
-    if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
+    if (this.#mayHaveGoTrees) return;
     this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
     this.#v2.renumber(changesPerEntryMax * entryIndex);
+  }
+
+  /** Whether the cluster version allows Go etcd members that keep a v2 tree. */
+  get #mayHaveGoTrees(): boolean {
+    return compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0;
   }
 
   get #recordsMembers(): boolean {

@@ -18,6 +18,7 @@ export {
   recordClusterVersion,
   recordMachine,
   recordMachineGone,
+  recordRemovalAgain,
   recordRemovedMember,
   recordUpdatedMember,
 } from "./member-records.ts";

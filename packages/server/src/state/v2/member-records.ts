@@ -35,12 +35,13 @@ export function recordUpdatedMember(member: Pick<RecordedMember, "id" | "peerUrl
 export function recordRemovedMember(id: bigint): Request[] {
   return [
     Request.create({ method: "DELETE", path: memberPath(id), dir: true, recursive: true }),
-    Request.create({
-      method: "PUT",
-      path: `${namespaces.members}/removed_members/${id.toString(16)}`,
-      prevExist: false,
-    }),
+    Request.create({ method: "PUT", path: removedPath(id), prevExist: false }),
   ];
+}
+
+/** Returns the request that writes the record of a member's removal again. Its only effect is on the v2 index. */
+export function recordRemovalAgain(id: bigint): Request {
+  return Request.create({ method: "PUT", path: removedPath(id) });
 }
 
 /**
@@ -99,6 +100,10 @@ export const clusterConfigPath: string = `${namespaces.keys}/_etcd/config`;
 
 function memberPath(id: bigint): string {
   return `${namespaces.members}/members/${id.toString(16)}`;
+}
+
+function removedPath(id: bigint): string {
+  return `${namespaces.members}/removed_members/${id.toString(16)}`;
 }
 
 function raftAttributes(id: bigint): string {
