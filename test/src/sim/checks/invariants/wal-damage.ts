@@ -47,6 +47,9 @@ export async function overlookedDamage(wal: SyncedWal, random: SeededRandom): Pr
   // The records after the mark may be lost without notice.
   const files = new Map(wal.files).set(markedSegment, wal.files.get(markedSegment)!.slice().fill(0, markedBytes));
   const intact = await contentOf(files, random);
+  // The schedule has flipped a bit in a segment that the member no longer reads.
+  if (intact === undefined) return undefined;
+
   const segments = [...files.keys()].filter((name) => name.endsWith(".wal") && name <= markedSegment).sort();
 
   for (const [name, damage] of Object.entries(damages)) {
