@@ -8,8 +8,11 @@ import { OperationsWorld, RunFailedError } from "../operations/operations-world.
 
 /** The time between two writes. */
 export const stepMs = 400;
-/** The entries between two Raft snapshots. The log in memory has at most a few more. */
+/** The entries between two Raft snapshots. */
 export const snapshotCount = 20;
+const snapshotCatchupEntries = 2;
+/** The most applied entries that the log in memory has. */
+export const cachedCountMax = snapshotCount + snapshotCatchupEntries;
 
 const plain = { joins: false, hasWitness: false, hasBackup: false, removesDeadMembers: false };
 const walDir = `${dataDir}/member/wal`;
@@ -29,7 +32,7 @@ export class CatchUpWorld extends OperationsWorld {
 
     const settings = {
       snapshotCount,
-      snapshotCatchupEntries: 2,
+      snapshotCatchupEntries,
       maxWals: this.maxWals,
       catchesUpFromWal: this.catchesUpFromWal,
       walTuning: { segmentSizeBytes: 4096 },

@@ -2,7 +2,7 @@
 
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Machine } from "../operations/machine.ts";
-import { type CatchUpWorld, stepMs } from "./catch-up-world.ts";
+import { type CatchUpWorld, cachedCountMax, stepMs } from "./catch-up-world.ts";
 
 /** The time without progress after which a leader gives a follower up (ADR 0041). */
 const patienceMs = 30_000;
@@ -31,6 +31,8 @@ export class ReturningFollower {
   #phaseEndMs: number;
   #givenUpMs = Number.POSITIVE_INFINITY;
   #nextAcknowledgementMs = 0;
+  /** Whether it may have reached the log in memory. That ends a catch-up, and what follows is a new one. */
+  #mayHaveCaughtUp = false;
 
   /** Stops the machine, and draws the pace of its return. */
   constructor(world: CatchUpWorld, machine: Machine) {
@@ -54,13 +56,14 @@ export class ReturningFollower {
   }
 
   /** Returns whether a message of this follower reaches the leader. */
-  admits({ type, reject }: Message): boolean {
+  admits({ type, reject, index }: Message): boolean {
     if (type !== MessageType.appResp || reject || this.phase === "down" || this.phase === "free") return true;
     if (this.phase === "return") this.#fallSilent();
 
     const nowMs = this.#world.clock.nowMs();
     if (this.phase === "silence" || nowMs < this.#nextAcknowledgementMs) return false;
     this.#nextAcknowledgementMs = nowMs + tricklePeriodMs;
+    this.#mayHaveCaughtUp ||= index >= this.#world.leading.appliedIndex - cachedCountMax;
     return true;
   }
 
@@ -77,8 +80,8 @@ export class ReturningFollower {
 
     world.network.uploadMs.delete(this.machine.host);
     const hasFailed = this.#crashes || (this.#stalls && world.clock.nowMs() >= this.#givenUpMs - stepMs);
-    const isGivenUp = world.isDiskShort || hasFailed;
-    if (!isGivenUp) world.complain(`${name} gets a snapshot, although its catch-up makes progress`);
+    const hasEnded = world.isDiskShort || hasFailed || this.#mayHaveCaughtUp;
+    if (!hasEnded) world.complain(`${name} gets a snapshot, although its catch-up makes progress`);
   }
 
   /** Enters the next phase if that is due. */
