@@ -29,7 +29,8 @@ export function buildPage() {
   const tool = join(root, "node_modules/vite/bin/vite.js");
   const done = spawnSync(process.execPath, [tool, "build", "--logLevel=warn"], { cwd: source, stdio: "inherit" });
   if (done.error) throw done.error;
-  if (done.status !== 0) throw new Error("the dashboard's page could not be made");
+  if (done.status !== 0)
+    throw new Error(`cannot build the dashboard on Node ${process.versions.node}; Vite supports 20.19+ and 22.12+`);
 }
 
 /** Copies the page into a folder, and adds `x.br` and `x.gz` for each file `x` that gets smaller when compressed. */
