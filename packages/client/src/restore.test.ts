@@ -32,7 +32,7 @@ class FakeCluster {
   stored = { value: "lost", modRevision: 30 };
   raftIndex = 100;
   hasQuorum = true;
-  readonly counts = { logins: 0, puts: 0, reads: 0, watches: 0 };
+  readonly counts = { logins: 0, puts: 0, loads: 0, watches: 0 };
   #notify: (() => void)[] = [];
   #wakers: (() => void)[] = [];
 
@@ -90,8 +90,9 @@ class FakeCluster {
     });
     server.unary(KV.Range.path, (call) => {
       if (this.#hangs(call.metadata)) return;
-      this.counts.reads++;
-      const header = this.#header(RangeRequest.decode(call.message).serializable ? this.lag : 0);
+      const { serializable, countOnly, keysOnly } = RangeRequest.decode(call.message);
+      if (!serializable && !countOnly && !keysOnly) this.counts.loads++;
+      const header = this.#header(serializable ? this.lag : 0);
       call.reply(RangeResponse.encode(RangeResponse.create({ header, kvs: [this.#pair()], count: 1 })));
     });
   }
@@ -193,7 +194,7 @@ test("an older revision from a lagging member or a serializable read does not fa
   assert.equal((await watcher.next()).value?.value, "new");
   await mirror.sync();
   assert.equal(mirror.get("k")?.value, "new");
-  assert.equal(cluster.counts.reads, 6);
+  assert.equal(cluster.counts.loads, 1);
 });
 
 test("a watch that starts at a future revision resumes at that revision after a reconnect", async () => {
