@@ -186,6 +186,13 @@ async function replacesFolder({ cluster, layout }: Site): Promise<void> {
 
   cluster.distribute(...members, "admin");
   await cluster.healthy(2);
+
+  // The health check does not show whether the peer ports have their new certificates too.
+  const hasOnlyNewCas = async () => {
+    const { stdout, stderr } = await cluster.tryEtcdutl("cert check DIR");
+    return !/has a certificate of a CA/.test(stderr + stdout) || undefined;
+  };
+  await eventually("the members use the new CAs", hasOnlyNewCas, 60_000);
   await expectCheck(cluster, 1, /lacked revocations/, " --update-folder");
   cluster.distribute(...members);
   await expectCheck(cluster, 0, /^OK/);
