@@ -36,6 +36,8 @@ export interface Setup {
   readonly tokenTtlSeconds: number;
   /** The TTL of leases and locks. Every application renews them after a third of it. */
   readonly leaseTtlSeconds: number;
+  /** Whether the applications go on reading and writing after the event, and so keep a valid token. */
+  readonly staysBusy: boolean;
 }
 
 /** A member or proxy to measure. Its process may have exited. */
@@ -52,6 +54,7 @@ const defaultSetup: Setup = {
   auth: "simple",
   tokenTtlSeconds: 600,
   leaseTtlSeconds: 30,
+  staysBusy: false,
 };
 const timeoutMs = 60_000;
 

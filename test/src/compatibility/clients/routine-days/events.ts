@@ -69,7 +69,13 @@ const table = {
   "packet loss everywhere": { ...lossy, steps: [(day) => dropPackets(day, allPorts(day))] },
   "paused reader for 90 s": { leaseTtlSeconds: 180, steps: [pauseReaders(90)] },
   "paused reader for 50 s": { leaseTtlSeconds: 120, steps: [pauseReaders(50)] },
-  "paused reader with an expired token": { ...expiring, isInSample: true, steps: [outliveTokens, pauseReaders(5)] },
+  "paused reader with an expired token": {
+    ...expiring,
+    // Otherwise the next token expires at about the time of the first renewal, and npm's etcd3 keeps a lease by chance.
+    staysBusy: true,
+    isInSample: true,
+    steps: [outliveTokens, pauseReaders(5)],
+  },
   "expired token": { ...expiring, steps: [outliveTokens] },
   "expired JWT": { auth: "jwt", tokenTtlSeconds: 20, steps: [underLoad(outliveTokens)] },
 

@@ -37,7 +37,7 @@ export class Observer {
   async #poll(): Promise<Outcome[]> {
     const outcomes: Outcome[] = [];
     for (const app of this.#day.apps) {
-      if (!app.hasPassed("after")) app.startRound("after");
+      if (this.#day.setup.staysBusy || !app.hasPassed("after")) app.startRound("after");
 
       for (const ability of abilities) {
         const loss = app.errorOf("lost", ability) ?? (await this.#findLoss(app, ability));
