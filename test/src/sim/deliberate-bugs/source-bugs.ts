@@ -67,7 +67,7 @@ export const sourceBugs: readonly SourceBug[] = [
     find: "raft.log.matchesTerm(raft.log.committed, raft.term)",
     replace: "true",
     hosts: 3,
-    seed: 1,
+    seed: 16,
     complaint: /gets the read index \d+, but \d+ was committed/,
   },
   {
