@@ -4,7 +4,6 @@ require("./signals.cjs");
 
 const { existsSync, writeFileSync } = require("node:fs");
 const { basename, join } = require("node:path");
-const { setFlagsFromString } = require("node:v8");
 
 /**
  * Runs the command `name`. Unless `isShortLived` is set, the command is a server, and V8 is tuned when the server emits
@@ -20,12 +19,11 @@ module.exports = function launch(name, { isShortLived = false, ...options } = {}
     return;
   }
 
-  // Reset this flag to its default; Node has already used it to size the heap. V8 accepts the precompiled code of
-  // Node's own modules only while all flags have their defaults, and compiling those modules again would take as long
-  // as the rest of startup.
-  setFlagsFromString("--max-semi-space-size=0");
-
   if (!isShortLived) {
+    // Reset this flag to its default; Node has already used it to size the heap. V8 accepts the precompiled code of
+    // Node's own modules only while all flags have their defaults, and compiling those modules again would take as long
+    // as the rest of startup.
+    require("node:v8").setFlagsFromString("--max-semi-space-size=0");
     setProcessName("etcd");
     // The CRC addon has an allocator of its own, which would take a huge page of 2 MB.
     process.env.MIMALLOC_ALLOW_THP ??= "0";
@@ -42,6 +40,8 @@ module.exports = function launch(name, { isShortLived = false, ...options } = {}
  * measurements.
  */
 function tuneForServing() {
+  const { setFlagsFromString } = require("node:v8");
+
   // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs
   // a full collection whenever the old generation has grown by a third.
   setFlagsFromString("--heap-growing-percent=300");

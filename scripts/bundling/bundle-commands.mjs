@@ -2,11 +2,14 @@
 // `bin/launch.cjs` loads. `etcdctl` has further files for the code that it imports on demand. Only libraries with
 // native code are loaded from their installed packages. All others are bundled. Their list and their licenses, with
 // those of the dashboard, are written next to the bundles. See docs/adr/0010-one-package.md.
+import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 import { rolldown } from "rolldown";
+import { minify } from "rolldown/utils";
+import { splitCodecs } from "./split-codecs.mjs";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 /** The libraries of optional features. Each is a file in `vendor/`, which all commands share and load on first use. */
@@ -51,18 +54,20 @@ const forRolldown = {
     const file = vendoredFile(specifier);
     return file && { id: file.path, external: true, moduleSideEffects: file.sideEffects };
   },
-  async load(path) {
-    if (!ownModules.test(path)) return undefined;
-
-    // The generated codecs are half of what `etcdctl get` has to parse.
-    const code = readOwnModule(path);
-    return path.includes("/proto/dist/generated/")
-      ? (await transform(code, { minify: true, format: "esm" })).code
-      : code;
-  },
+  load: (path) => (ownModules.test(path) ? readOwnModule(path) : undefined),
   renderChunk(code) {
     const { target, minifyWhitespace, lineLimit } = common;
     return transform(code, { target, minifyWhitespace, lineLimit, legalComments: "none", sourcemap: true });
+  },
+};
+
+/** Minifies the code, which V8 then parses sooner. Functions and classes keep their names, for stack traces. */
+const minifier = {
+  name: "minifier",
+  renderChunk(code, { fileName }) {
+    const keepNames = { function: true, class: true };
+    const compress = { keepNames, target: common.target };
+    return minify(fileName, code, { compress, mangle: { keepNames, toplevel: true }, sourcemap: true });
   },
 };
 
@@ -77,7 +82,7 @@ const common = {
   supported: { "dynamic-import": false },
   logLevel: "warning",
   // Strip comments, because V8 keeps the source in memory, and one non-Latin-1 character would double its size.
-  // Identifiers are not minified, so that stack traces stay readable.
+  // esbuild minifies no identifiers, so that stack traces stay readable.
   minifyWhitespace: true,
   lineLimit: 160,
   outExtension: { ".js": ".cjs" },
@@ -137,7 +142,7 @@ async function bundleInParts(input) {
     external: Object.keys(dependencies),
     makeAbsoluteExternalsRelative: false,
     resolve: { conditionNames: ["etcd-ts-workspace", "node", "import", "require", "default"] },
-    plugins: [forRolldown],
+    plugins: [splitCodecs(), minifier, forRolldown],
   });
   const { output } = await bundle.write({
     dir: folder,
@@ -145,15 +150,23 @@ async function bundleInParts(input) {
     strict: true,
     dynamicImportInCjs: false,
     entryFileNames: "[name].cjs",
-    // The version keeps a running command from loading a file of another release. A `[hash]` would not work, because
-    // `lineLimit` can split its placeholder.
-    chunkFileNames: `etcdctl-[name]-${version}.cjs`,
+    chunkFileNames: partName,
     minify: false,
     sourcemap: true,
     sourcemapExcludeSources: true,
   });
   await bundle.close();
   return output.flatMap(({ moduleIds = [] }) => moduleIds.map((path) => relative(root, path)));
+}
+
+/**
+ * Returns the unique name of a file that `etcdctl` loads on demand. The version keeps a running command from loading a
+ * file of another release. Rolldown's `[hash]` would not work, because `lineLimit` can split its placeholder.
+ */
+function partName({ name, isDynamicEntry, moduleIds }) {
+  const modules = moduleIds.map((path) => relative(root, path)).sort();
+  const digest = createHash("sha256").update(modules.join("\n")).digest("hex").slice(0, 6);
+  return `etcdctl-${isDynamicEntry ? name : "shared"}-${digest}-${version}.cjs`;
 }
 
 /** Returns the sorted folders of the npm packages that contain the files in `paths`. */

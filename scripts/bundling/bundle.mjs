@@ -106,9 +106,8 @@ function indentWithTabs(folder) {
 function isFresh() {
   const madeMs = Math.min(...[made, clientBundle].map((folder) => modifiedMs(join(folder, "types"))));
   const compiled = readdirSync(packages).map((name) => join(packages, name, "tsconfig.tsbuildinfo"));
-  const ours = ["", "-client", "-commands", "-libraries"].map((name) =>
-    join(root, "scripts/bundling", `bundle${name}.mjs`),
-  );
+  const scripts = join(root, "scripts/bundling");
+  const ours = readdirSync(scripts).map((name) => join(scripts, name));
   const protoFiles = readdirSync(protoFolder).map((name) => join(protoFolder, name));
   return [...compiled, ...ours, ...protoFiles, madePage].every((path) => modifiedMs(path) < madeMs);
 }

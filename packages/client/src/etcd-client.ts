@@ -1,17 +1,13 @@
 /** `EtcdClient`, the entry point of the client library. */
 import type { MethodInfo } from "@etcd-ts/proto";
-import { emitWarning, nodePorts } from "./adapters/index.ts";
 import { Access, Maintenance, Members } from "./admin/index.ts";
-import { checkedMethod, Warnings } from "./arguments/index.ts";
-import { checkClientOptions, checkIdentity, type EtcdClientOptions, unusedClientOptions } from "./client-options.ts";
+import { checkIdentity, type EtcdClientOptions } from "./client-options.ts";
 import { KeyClient, type SharedParts } from "./key-client.ts";
-import { KeySpace, serializable } from "./kv/index.ts";
+import { KeySpace } from "./kv/index.ts";
 import { LeaseKeeper } from "./lease/index.ts";
-import { retryUnavailable } from "./lock/index.ts";
-import { Caller, type CallOptions, callUsage, type Identity, type MessageStream } from "./rpc/index.ts";
+import { createCaller, RawClient } from "./raw-client.ts";
+import type { Caller, CallOptions, Identity, MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
-
-const rawUsage = callUsage("a raw call");
 
 /** The result of `EtcdClient.close`: a promise that never rejects, and so need not be awaited. */
 export type ClientClosing = Promise<void>;
@@ -27,8 +23,9 @@ export class EtcdClient extends KeyClient {
   readonly maintenance: Maintenance;
   /** Manages users, their roles and permissions. */
   readonly access: Access;
-  readonly #caller: Caller;
 
+  readonly #caller: Caller;
+  readonly #raw: RawClient;
   readonly #keys: KeySpace;
   readonly #parts: SharedParts;
   #closing: ClientClosing | undefined;
@@ -38,6 +35,7 @@ export class EtcdClient extends KeyClient {
     const keys = new KeySpace(options.namespace ?? "");
     super(parts, keys);
     this.#caller = caller;
+    this.#raw = new RawClient(options, caller);
     this.#keys = keys;
     this.#parts = parts;
     this.members = new Members(caller);
@@ -91,10 +89,7 @@ export class EtcdClient extends KeyClient {
     request: Partial<Request>,
     options?: CallOptions,
   ): Promise<Response> {
-    const { warnings } = this.#caller;
-    warnings.checkUnused(options, rawUsage);
-
-    return serializable(await this.#caller.call(checkedMethod(method, warnings), request, options));
+    return await this.#raw.call(method, request, options);
   }
 
   /** Opens any streaming method of etcd. Write requests with `send`, and read responses with `for await`. */
@@ -102,10 +97,7 @@ export class EtcdClient extends KeyClient {
     method: MethodInfo<Request, Response>,
     options?: CallOptions,
   ): MessageStream<Request, Response> {
-    const { warnings } = this.#caller;
-    warnings.checkUnused(options, rawUsage);
-
-    return this.#caller.stream(checkedMethod(method, warnings), options);
+    return this.#raw.stream(method, options);
   }
 
   /**
@@ -142,7 +134,7 @@ export class EtcdClient extends KeyClient {
    * @internal
    */
   retry<Result>(run: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
-    return retryUnavailable(this.#caller, { run, signal });
+    return this.#raw.retry(run, signal);
   }
 
   /**
@@ -160,26 +152,4 @@ export class EtcdClient extends KeyClient {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-function createCaller(given: EtcdClientOptions): Caller {
-  const options = checkClientOptions(given);
-  const { endpoints, tls, ports } = options;
-
-  const warnings = new Warnings(options.onWarning ?? emitWarning, { wantsNotices: options.onWarning !== undefined });
-  warnings.warn(...unusedClientOptions(given));
-
-  const settings = {
-    warnings,
-    endpoints,
-    isSecure: tls !== undefined,
-    identity: options.auth,
-    connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
-    retryTimeoutMs: options.retryTimeoutMs ?? 10_000,
-    keepaliveIntervalMs: options.keepaliveIntervalMs ?? 10_000,
-    keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 5_000,
-    keepaliveWithoutCalls: options.keepaliveWithoutCalls ?? false,
-    requestIds: options.requestIds ?? true,
-  };
-  return new Caller(settings, { ...nodePorts(tls), ...ports });
 }

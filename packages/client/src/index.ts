@@ -58,6 +58,7 @@ export type {
   TurnOptions,
 } from "./lock/index.ts";
 export type { ClientPorts, ClockJumps, Target, Transport } from "./ports/index.ts";
+export { RawClient } from "./raw-client.ts";
 export type {
   JsonMirrorOptions,
   Mirror,

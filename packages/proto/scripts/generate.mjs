@@ -14,6 +14,7 @@ export function generate(schemaFolder = join(packageFolder, "schema")) {
   const files = new Map(packages.map((pkg) => [`${pkg.name}.ts`, fileOf(pkg)]));
   files.set("index.ts", indexFile(packages));
   files.set("services.ts", servicesFile(packages));
+  files.set("service-names.ts", serviceNamesFile(packages));
   files.set("message-types.ts", messageTypesFile(packages));
   return files;
 }
@@ -424,6 +425,19 @@ function serviceCode(pkg, service) {
   return `  /** ${service.protoName} */\n  ${service.name}: {\n${methods.join("")}  },\n`;
 }
 
+function serviceNamesFile(packages) {
+  const lines = packages.flatMap((pkg) => pkg.services.map(({ name, protoName }) => `  ${name}: "${protoName}",\n`));
+  return `${banner}
+
+/**
+ * The full name of every gRPC service, by its short name. Unlike \`services\`, it depends on no codec.
+ * @internal
+ */
+export const serviceNames = {
+${lines.join("")}} as const;
+`;
+}
+
 function messageTypesFile(packages) {
   // The `raw` package is skipped, because it only has alternative views of messages that are already listed.
   const listed = packages.filter((pkg) => pkg.name !== "raw");
@@ -451,7 +465,10 @@ function indexFile(packages) {
       const names = [...pkg.enums, ...pkg.messages].map((one) => one.name).sort();
       return `export {\n${names.map((name) => `  ${name},\n`).join("")}} from "./${pkg.name}.ts";\n`;
     });
-  const lists = 'export { messageTypes } from "./message-types.ts";\nexport { services } from "./services.ts";\n';
+  const lists = `export { messageTypes } from "./message-types.ts";
+export { serviceNames } from "./service-names.ts";
+export { services } from "./services.ts";
+`;
   return `${banner}\n${namespaces.join("")}${flat.join("")}${lists}`;
 }
 

@@ -5,6 +5,7 @@
 //
 // The `write` and `sizeOf` functions assemble messages from encoded parts. They write backward: each value ends at
 // `end`, and its start offset is returned.
+export { allMethods } from "./all-methods.ts";
 export {
   allocateBytes,
   DecodeError,
@@ -58,7 +59,6 @@ export * from "./generated/index.ts";
 export * from "./go/index.ts";
 export { isGoClient } from "./go-client.ts";
 export {
-  allMethods,
   type MethodRules,
   methodRulesOf,
   needsQuorum,

@@ -2,8 +2,7 @@
  * The rules of every gRPC method, for the server, the gateway, the proxy and the client. A method without a row is a
  * compile error.
  */
-import type { MethodInfo } from "./codec/index.ts";
-import { services } from "./generated/index.ts";
+import { MemberListRequest, RangeRequest, serviceNames, services, TxnRequest } from "./generated/index.ts";
 
 /**
  * The effect of a request. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream
@@ -261,15 +260,10 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
   },
 };
 
-/** Every method of every service. */
-export const allMethods: readonly MethodInfo<unknown, unknown>[] = Object.values(services).flatMap((methods) =>
-  Object.values<MethodInfo<unknown, unknown>>(methods),
-);
-
 const rulesByPath: ReadonlyMap<string, MethodRules> = new Map(
   Object.entries(table).flatMap(([service, rows]) => {
-    const methods: Record<string, { path: string }> = services[service as ServiceName];
-    return Object.entries<MethodRules>(rows).map(([name, rules]) => [methods[name]!.path, rules] as const);
+    const prefix = `/${serviceNames[service as ServiceName]}/`;
+    return Object.entries<MethodRules>(rows).map(([name, rules]) => [prefix + name, rules] as const);
   }),
 );
 const strictest: MethodRules = { permission: "root", kind: "admin", ...writes };
@@ -281,13 +275,13 @@ export function methodRulesOf(path: string): MethodRules {
 
 /** Returns whether a member needs a quorum to serve an encoded request. A malformed read needs none. */
 export function needsQuorum(path: string, message: Uint8Array): boolean {
-  const { KV, Cluster } = services;
   try {
-    if (path === KV.Range.path || path === KV.RangeStream.path) return !KV.Range.request.decode(message).serializable;
-    if (path === Cluster.MemberList.path) return Cluster.MemberList.request.decode(message).linearizable;
-    if (path !== KV.Txn.path) return methodRulesOf(path).isLocal !== true;
+    const isRange = path === services.KV.Range.path || path === services.KV.RangeStream.path;
+    if (isRange) return !RangeRequest.decode(message).serializable;
+    if (path === services.Cluster.MemberList.path) return MemberListRequest.decode(message).linearizable;
+    if (path !== services.KV.Txn.path) return methodRulesOf(path).isLocal !== true;
 
-    const { success, failure } = KV.Txn.request.decode(message);
+    const { success, failure } = TxnRequest.decode(message);
     return [...success, ...failure].some(({ requestRange }) => requestRange?.serializable !== true);
   } catch {
     return false;

@@ -8,7 +8,6 @@ import { errorCodeOfText, grpcCodes, needsQuorum, quorumProbe, services } from "
 import { type ClientCall, type GrpcClient, Metadata, type UnaryResult, type WireClock } from "@etcd-ts/wire";
 import { FailureDetector, type ProbeResult, stepMs } from "./failure-detector.ts";
 
-const { Range } = services.KV;
 const probeOptions = { metadata: Metadata.of([["hasleader", "true"]]) };
 /** The traffic from which a probe uses a second connection, because on a slow network it would queue behind that. */
 const backlogBytes = 8 * 1024;
@@ -152,7 +151,7 @@ export class LinkMonitor {
     };
     const send = (link: GrpcClient): void => {
       if (this.#probes.get(route) !== probe) return;
-      probe.call = link.unary(Range.path, quorumProbe, probeOptions, (result) => end(classify(result)));
+      probe.call = link.unary(services.KV.Range.path, quorumProbe, probeOptions, (result) => end(classify(result)));
     };
     route.open().then(send, () => end("failed"));
   }

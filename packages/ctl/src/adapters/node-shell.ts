@@ -1,9 +1,9 @@
 /**
  * The `Shell` of a real process. Modules that few commands need are loaded on first use, so that `etcdctl put a b`
  * starts quickly. That excludes what a command may need after a long wait, when an upgrade can have replaced the files.
+ * Node loads `fs.promises` on first use too, unlike an import of `node:fs/promises`.
  */
-import { existsSync, readFileSync } from "node:fs";
-import { open, readFile, rename, rm, stat } from "node:fs/promises";
+import { existsSync, promises as files, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
@@ -179,7 +179,7 @@ export class NodeShell implements Shell {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return readFile(path);
+    return files.readFile(path);
   }
 
   async openInput(path: string): Promise<InputFile> {
@@ -197,9 +197,9 @@ export class NodeShell implements Shell {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await rename(from, to);
+    await files.rename(from, to);
     // Fsync the directory, so that the rename survives a power failure. Some systems cannot open or sync a directory.
-    const directory = await open(dirname(to), "r").catch(() => undefined);
+    const directory = await files.open(dirname(to), "r").catch(() => undefined);
     try {
       await directory?.sync();
     } catch (error) {
@@ -210,12 +210,12 @@ export class NodeShell implements Shell {
   }
 
   async isSpecialFile(path: string): Promise<boolean> {
-    const stats = await stat(path).catch(() => undefined);
+    const stats = await files.stat(path).catch(() => undefined);
     return stats !== undefined && !stats.isFile();
   }
 
   removeFile(path: string): Promise<void> {
-    return rm(path, { force: true, recursive: true });
+    return files.rm(path, { force: true, recursive: true });
   }
 
   async discover(domain: string, serviceName: string): Promise<string[]> {
@@ -251,8 +251,11 @@ function wordsOfProcess(): string[] {
  * its bytes from /proc.
  */
 function environmentOfProcess(): Shell["env"] {
+  const isLossy = (name: string) => name.startsWith("ETCDCTL_") && process.env[name]?.includes("\ufffd");
+  const lossy = Object.keys(process.env).filter(isLossy);
+  if (lossy.length === 0) return process.env;
+
   const env = { ...process.env };
-  const lossy = Object.keys(env).filter((name) => name.startsWith("ETCDCTL_") && env[name]?.includes("\ufffd"));
   for (const name of lossy) {
     const entry = readProcList("environ")?.find((one) => one.startsWith(`${name}=`));
     if (entry !== undefined) env[name] = entry.slice(name.length + 1);

@@ -24,12 +24,6 @@ export function findCommand<Context>(root: Command<Context>, words: readonly str
   }
 }
 
-/** Returns whether `words` select a subcommand of `root` by its full name. */
-export function namesCommand<Context>(root: Command<Context>, words: readonly string[]): boolean {
-  const name = words[firstArgument([root], words)];
-  return (root.commands ?? []).some((command) => nameOf(command) === name);
-}
-
 /**
  * Returns the subcommand with this name, or else the only one that `name` abbreviates. Hidden and `isWhole` ones need
  * full names.

@@ -14,7 +14,7 @@ export {
   spellPath,
   withSingleFlags,
 } from "./command.ts";
-export { findCommand, namesCommand } from "./find-command.ts";
+export { findCommand, firstArgument } from "./find-command.ts";
 export { countFlag, durationFlag, listFlag, numberFlag, switchFlag, textFlag } from "./flag.ts";
 export { FlagValues } from "./flag-values.ts";
 export { type Arguments, parseFlags } from "./parse-flags.ts";

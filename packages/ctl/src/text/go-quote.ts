@@ -15,8 +15,11 @@ const named: Readonly<Record<string, string>> = {
   "\\": "\\\\",
   '"': '\\"',
 };
-/** Matches a character that Go prints unescaped: a letter, mark, number, punctuation, symbol or the ASCII space. */
-const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
+
+/** Returns whether Go prints a character unescaped: a letter, mark, number, punctuation, symbol or the ASCII space. */
+function isPrintable(rune: string): boolean {
+  return /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(rune);
+}
 
 /** Returns a string or bytes as a double-quoted Go string literal, with all non-printable characters escaped. */
 export function goQuote(value: string | Uint8Array): string {
@@ -24,7 +27,7 @@ export function goQuote(value: string | Uint8Array): string {
   let text = '"';
   for (const { rune, at } of runesOf(bytes)) {
     if (rune === undefined) text += `\\x${hex(bytes[at]!, 2)}`;
-    else text += named[rune] ?? (printable.test(rune) ? rune : escapeRune(rune.codePointAt(0)!));
+    else text += named[rune] ?? (isPrintable(rune) ? rune : escapeRune(rune.codePointAt(0)!));
   }
   return `${text}"`;
 }

@@ -1,6 +1,6 @@
 /** The table of `etcdctl top` that shows the busiest users, certificates and addresses, summed over all members. */
 
-import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { EtcdError, type RawClient, services } from "@etcd-ts/client";
 import { type BusyClient, busiestClients } from "@etcd-ts/data";
 import type { quotapb } from "@etcd-ts/proto";
 import { formatBinaryBytes, formatTable, printable } from "../print/index.ts";
@@ -36,7 +36,7 @@ export async function readClientReports(session: Session): Promise<ClientReports
   return { reports: [...reports.values()], missing };
 }
 
-async function ask(client: EtcdClient, urls: readonly string[]): Promise<quotapb.ClientsResponse | undefined> {
+async function ask(client: RawClient, urls: readonly string[]): Promise<quotapb.ClientsResponse | undefined> {
   for (const endpoint of urls) {
     try {
       return await client.call(services.Quota.Clients, {}, { timeoutMs, endpoint });

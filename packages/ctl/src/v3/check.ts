@@ -1,5 +1,5 @@
 /** `etcdctl check`: runs a write load against a cluster, and reports its performance or memory usage. */
-import { type EtcdClient, services } from "@etcd-ts/client";
+import { type RawClient, services } from "@etcd-ts/client";
 import { type Command, type Flag, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, ExitError, exitCodes } from "../ports/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
@@ -39,7 +39,7 @@ function loadFlags(kind: string, prefix: string): Flag[] {
 }
 
 interface Load {
-  readonly client: EtcdClient;
+  readonly client: RawClient;
   readonly prefix: string;
   readonly keyBytes: number;
   readonly valueBytes: number;

@@ -1,7 +1,7 @@
 /**
  * Creates a client from the endpoint, TLS and authentication flags.
  */
-import { EtcdClient, type TlsOptions, type Transport } from "@etcd-ts/client";
+import { RawClient, type TlsOptions, type Transport } from "@etcd-ts/client";
 import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, failCommand, type Shell, usageError } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
@@ -98,7 +98,7 @@ export interface Timeouts {
 export async function connectTo(
   cluster: Cluster,
   { shell, patience }: { shell: Shell; patience: Timeouts },
-): Promise<EtcdClient> {
+): Promise<RawClient> {
   if (cluster.endpoints.length === 0) {
     throw new ExitError(exitCodes.badConnection, "etcdclient: no available endpoints");
   }
@@ -121,7 +121,7 @@ export async function connectTo(
     onWarning: () => {},
   };
   try {
-    return new EtcdClient(options);
+    return new RawClient(options);
   } catch (error) {
     // A RangeError means invalid endpoints. Anything else is a bug.
     if (!(error instanceof RangeError)) throw error;

@@ -2,7 +2,7 @@
  * The connections of `etcdctl doctor` and `witness status`. They log in at each endpoint separately, because a token
  * from one endpoint is not valid at another that has no quorum or belongs to another cluster.
  */
-import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { EtcdError, type RawClient, services } from "@etcd-ts/client";
 import type { MethodInfo, StatusResponse } from "@etcd-ts/proto";
 import { diagnosticLogin } from "@etcd-ts/server";
 import { errorText } from "./error-text.ts";
@@ -71,7 +71,7 @@ export class Contacts {
     }
   }
 
-  async #logIn(endpoint: string): Promise<EtcdClient> {
+  async #logIn(endpoint: string): Promise<RawClient> {
     const session = this.#session;
     const cluster = await session.cluster();
     const { auth } = cluster;

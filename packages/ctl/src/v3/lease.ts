@@ -1,5 +1,5 @@
 /** `etcdctl lease`: grants, renews, lists and revokes leases. */
-import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { EtcdError, type RawClient, services } from "@etcd-ts/client";
 import { grpcCodes, type LeaseKeepAliveResponse } from "@etcd-ts/proto";
 import { inUnit } from "@etcd-ts/server";
 import { type Command, onlyArgument, switchFlag } from "../cli/index.ts";
@@ -96,7 +96,7 @@ const keepAliveCommand: Command<Session> = {
 
 /** Makes one attempt to renew a lease. */
 async function renewLease(
-  client: EtcdClient,
+  client: RawClient,
   { id, timeoutMs }: { readonly id: bigint; readonly timeoutMs: number | undefined },
 ): Promise<LeaseKeepAliveResponse> {
   const stream = client.stream(services.Lease.LeaseKeepAlive, { requireLeader: true, timeoutMs });

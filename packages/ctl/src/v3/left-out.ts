@@ -1,13 +1,13 @@
 /** Warns of the state that a copy leaves out. The copy table in `@etcd-ts/proto` decides which state that is. */
 import type { BoltFile } from "@etcd-ts/bbolt";
-import { type EtcdClient, services } from "@etcd-ts/client";
+import { type RawClient, services } from "@etcd-ts/client";
 import { type CopyWay, describeLeftOut, type OptionalKind, optionalKinds, stateNames } from "@etcd-ts/proto";
 import { readV2Summary, type V2Summary } from "@etcd-ts/server";
 import type { Shell } from "../ports/index.ts";
 import type { Source } from "./sources/source.ts";
 
 /** Returns the optional kinds of state in a cluster; undefined if the server cannot or will not report them. */
-export function fetchHeldKinds(client: EtcdClient, timeoutMs: number): Promise<string[] | undefined> {
+export function fetchHeldKinds(client: RawClient, timeoutMs: number): Promise<string[] | undefined> {
   return client.call(services.Inspect.Contents, {}, { timeoutMs }).then(
     ({ kinds }) => kinds,
     () => undefined,

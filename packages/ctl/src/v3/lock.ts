@@ -8,6 +8,7 @@ import { type Command, numberFlag, switchFlag } from "../cli/index.ts";
 import { commandError, ExitError, exitCodes, usageError } from "../ports/index.ts";
 import { rangeView } from "../print/index.ts";
 import { bytesOf, goQuote, textOf } from "../text/index.ts";
+import { fullClientOf } from "./full-client.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -51,7 +52,7 @@ interface TurnOptions {
 async function takeTurn(session: Session, { hold, errorPrefix, name, value, ttlSeconds }: TurnOptions): Promise<void> {
   // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt exits the
   // program.
-  const client = await session.client();
+  const client = fullClientOf(await session.client());
   const interrupt = interruptSignal(session);
   const expired = (detail = "") => commandError(`${errorPrefix}session expired${detail}`);
 
@@ -123,7 +124,7 @@ export const lockCommand: Command<Session> = {
 
 /** Shows the leader, now and after every change, until the user interrupts. */
 async function observe(session: Session, name: Uint8Array): Promise<void> {
-  const client = await session.client();
+  const client = fullClientOf(await session.client());
   const signal = interruptSignal(session);
   let shownRevision = 0;
 

@@ -1,7 +1,7 @@
 /**
  * `etcdctl make-mirror`: copies keys to another cluster and then follows every change, for ever.
  */
-import { type EtcdClient, services } from "@etcd-ts/client";
+import { type RawClient, services } from "@etcd-ts/client";
 import { type KeyValue, type MethodInfo, RequestOp, type WatchResponse } from "@etcd-ts/proto";
 import { type Command, countFlag, numberFlag, onlyArgument, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
@@ -97,8 +97,8 @@ export const makeMirrorCommand: Command<Session> = {
 };
 
 interface MirrorOptions {
-  readonly source: EtcdClient;
-  readonly target: EtcdClient;
+  readonly source: RawClient;
+  readonly target: RawClient;
   /** The source prefix, which is replaced by `to` in mirrored keys. */
   readonly from: Uint8Array;
   readonly to: Uint8Array;
@@ -220,7 +220,7 @@ class Mirror {
    * means a wrong address.
    */
   #call<Request, Response>(
-    client: EtcdClient,
+    client: RawClient,
     { method, request }: { method: MethodInfo<Request, Response>; request: Partial<Request> },
   ): Promise<Response> {
     if (this.#copied === 0) return client.call(method, request);

@@ -2,7 +2,7 @@
  * The context of a command for the v3 API: its flags and arguments, a client built from the global flags, and output in
  * the chosen format.
  */
-import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
+import { type CallOptions, EtcdError, type RawClient } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
 import { type Flag, type FlagValues, type Invocation, inheritedFlags, type Program } from "../cli/index.ts";
 import { commandError, ExitError, exitCodes, type Shell } from "../ports/index.ts";
@@ -38,9 +38,9 @@ export class Session {
   /** The function that converts values to readable text for printing; undefined unless `--decode` is set. */
   decoder: ValueDecoder | undefined;
   readonly #inherited: readonly Flag[];
-  readonly #clients: EtcdClient[] = [];
+  readonly #clients: RawClient[] = [];
   #cluster: Promise<Cluster> | undefined;
-  #client: Promise<EtcdClient> | undefined;
+  #client: Promise<RawClient> | undefined;
   #hasEnvironment = false;
   #isAnswered = false;
 
@@ -60,7 +60,7 @@ export class Session {
    * Returns the client for the cluster that the global flags describe. The first call creates it, and later calls reuse
    * it.
    */
-  client(): Promise<EtcdClient> {
+  client(): Promise<RawClient> {
     this.#client ??= this.cluster().then((cluster) => this.connect(cluster));
     return this.#client;
   }
@@ -74,7 +74,7 @@ export class Session {
   }
 
   /** Creates an additional client for the given cluster, with the timeouts from the global flags. */
-  async connect(cluster: Cluster): Promise<EtcdClient> {
+  async connect(cluster: Cluster): Promise<RawClient> {
     // A negative duration means no limit, like 0.
     const limitMs = (name: string): number => Math.max(0, this.flags.durationMs(name));
     const patience: Timeouts = {
@@ -89,7 +89,7 @@ export class Session {
 
   /** Closes every client, which ends the watches and keep-alives that the command has left running. */
   close(): void {
-    for (const client of this.#clients) client.close();
+    for (const client of this.#clients) void client.close();
   }
 
   /** The output format. Exits the program if `--write-out` names an unknown one. */

@@ -1,7 +1,7 @@
 /** `etcdctl snapshot save`, and the `restore` and `status` subcommands that etcd 3.6 moved to `etcdutl`. */
 
 import { BoltFile } from "@etcd-ts/bbolt";
-import { type EtcdClient, services } from "@etcd-ts/client";
+import { type RawClient, services } from "@etcd-ts/client";
 import { type Command, type Flag, onlyArgument, saveFile, singleFlag, switchFlag, textFlag } from "../cli/index.ts";
 import { blockBytes, checksumBytes, ExitError, exitCodes, type FileWriter } from "../ports/index.ts";
 import { backupStatusCommand } from "./backup-status.ts";
@@ -40,7 +40,7 @@ const failure = (reason: string): ExitError => new ExitError(exitCodes.interrupt
  * Returns a client of the one member to save. Several endpoints in a flag are an error, as in etcd. Those in the
  * environment name the cluster for all commands, so the first member that is up to date is chosen.
  */
-async function connectToSource(session: Session): Promise<EtcdClient> {
+async function connectToSource(session: Session): Promise<RawClient> {
   const cluster = await session.cluster();
   if (cluster.endpoints.length === 1) return session.client();
 
@@ -64,7 +64,7 @@ async function connectToSource(session: Session): Promise<EtcdClient> {
 /**
  * Saves to a temporary file and renames it at the end, so that the file is never partial. Returns the server's version.
  */
-async function saveSnapshot(session: Session, { path, client }: { path: string; client: EtcdClient }): Promise<string> {
+async function saveSnapshot(session: Session, { path, client }: { path: string; client: RawClient }): Promise<string> {
   const { shell, flags } = session;
   const line = new ProgressLine(shell, { title: "saving", isBytes: true });
   const timeoutMs = flags.isSet("command-timeout") ? session.timeoutMs : undefined;
@@ -99,7 +99,7 @@ async function saveSnapshot(session: Session, { path, client }: { path: string; 
 /** Warns of the cluster's state that the saved file lacks. */
 async function warnOfOmissions(
   { shell, timeoutMs }: Session,
-  { path, client }: { path: string; client: EtcdClient },
+  { path, client }: { path: string; client: RawClient },
 ): Promise<void> {
   warnOfLeftOut(shell, {
     name: "the snapshot",

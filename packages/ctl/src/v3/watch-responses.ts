@@ -1,6 +1,7 @@
 /** Reads one of the client's watches, which resume by themselves, as the protobuf responses that commands print. */
-import { type EtcdClient, type EtcdError, Subscription } from "@etcd-ts/client";
+import { type EtcdError, type RawClient, Subscription } from "@etcd-ts/client";
 import { WatchCreateRequest, WatchResponse } from "@etcd-ts/proto";
+import { fullClientOf } from "./full-client.ts";
 
 /** The size of unread responses at which the watch is suspended until they are read. */
 const unreadBytesMax = 16 * 1024 * 1024;
@@ -10,10 +11,11 @@ const unreadBytesMax = 16 * 1024 * 1024;
  * other permanent failure is thrown. `onInterrupted` is called for each failure after which the watch resumes.
  */
 export async function* watchResponses(
-  { watches }: EtcdClient,
+  client: RawClient,
   request: Partial<WatchCreateRequest>,
   onInterrupted?: (error: EtcdError | undefined) => void,
 ): AsyncGenerator<WatchResponse, void, void> {
+  const { watches } = fullClientOf(client);
   const unread: WatchResponse[] = [];
   let unreadBytes = 0;
   let cancellation: WatchResponse | undefined;

@@ -7,6 +7,7 @@ import { eventName, watchView } from "../print/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { decodeFlags, decoderOf } from "./decode.ts";
 import { errorText } from "./error-text.ts";
+import { fullClientOf } from "./full-client.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 import { splitLine } from "./split-line.ts";
@@ -154,7 +155,7 @@ async function readWatches(session: Session): Promise<void> {
     }
     const words = splitLine(line.text);
     if (words.length === 0) shell.err(`Invalid command: ${line.text} (watch and progress supported)\n`);
-    else if (words[0] === "progress") client.watches.relayProgress();
+    else if (words[0] === "progress") fullClientOf(client).watches.relayProgress();
     else if (words[0] !== "watch") shell.err(`Invalid command ${line.text} (only support watch)\n`);
     else {
       const following = parseWatchLine(session, words);

@@ -150,4 +150,5 @@ export {
   WatchResponseRaw,
 } from "./raw.ts";
 export { messageTypes } from "./message-types.ts";
+export { serviceNames } from "./service-names.ts";
 export { services } from "./services.ts";

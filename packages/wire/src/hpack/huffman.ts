@@ -28,13 +28,13 @@ const lengths: readonly number[] = [
 const codes = canonicalCodes();
 
 function canonicalCodes(): Uint32Array {
-  const assigned = new Uint32Array(lengths.length);
-  let code = 0;
-  for (let length = 1; length <= 30; length++) {
-    code *= 2;
-    for (let symbol = 0; symbol < lengths.length; symbol++) if (lengths[symbol] === length) assigned[symbol] = code++;
-  }
-  return assigned;
+  const counts = new Uint32Array(31);
+  for (const length of lengths) counts[length]!++;
+
+  const nextCodes = new Uint32Array(31);
+  for (let length = 1; length <= 30; length++) nextCodes[length] = (nextCodes[length - 1]! + counts[length - 1]!) * 2;
+
+  return Uint32Array.from(lengths, (length) => nextCodes[length]!++);
 }
 
 /**
@@ -63,19 +63,18 @@ const failed = -1;
 
 /**
  * The transition table of the Huffman decoder. `steps[16 * node + nibble]` has the next node in its low nine bits, and
- * the decoded symbol, if any, in the higher bits.
+ * the decoded symbol, if any, in the higher bits. An entry is computed when it is read as 0, because a short-lived
+ * program needs few of them.
  */
-const steps = nibbleSteps();
+const steps = new Int32Array(256 * 16);
 
-function nibbleSteps(): Int32Array {
-  const table = new Int32Array(256 * 16);
-  for (let node = 0; node < 256; node++) {
-    for (let nibble = 0; nibble < 16; nibble++) table[16 * node + nibble] = stepFrom(node, nibble);
-  }
-  return table;
+function stepFrom(node: number, nibble: number): number {
+  const at = 16 * node + nibble;
+  if (steps[at] === 0) steps[at] = computeStep(node, nibble);
+  return steps[at]!;
 }
 
-function stepFrom(start: number, nibble: number): number {
+function computeStep(start: number, nibble: number): number {
   let node = start;
   let symbol = noSymbol;
   for (let bit = 3; bit >= 0; bit--) {
@@ -121,10 +120,10 @@ export function decodeHuffman(input: { bytes: Uint8Array; start: number; end: nu
   let length = 0;
   for (let at = input.start; at < input.end; at++) {
     const octet = bytes[at]!;
-    const high = steps[16 * node + (octet >> 4)]!;
+    const high = stepFrom(node, octet >> 4);
     if (high === failed) return -1;
     if (high >> 9 !== noSymbol) output[length++] = high >> 9;
-    const low = steps[16 * (high & 0x1ff) + (octet & 15)]!;
+    const low = stepFrom(high & 0x1ff, octet & 15);
     if (low === failed) return -1;
     if (low >> 9 !== noSymbol) output[length++] = low >> 9;
     node = low & 0x1ff;

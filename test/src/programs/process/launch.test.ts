@@ -3,9 +3,12 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { bin, runProgram, ServerProcess } from "../../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
+
+const dist = new URL("../../../../dist/", import.meta.url);
+const etcdctlParts = () => readdirSync(dist).filter((name) => /^etcdctl.*\.cjs$/.test(name));
 
 test("the etcd launcher sets only flags that V8 recognizes, and writes nothing into the installation", (t) => {
   const folder = freshDirectory(t);
@@ -55,37 +58,70 @@ test("bin/etcd, the image's entry point, ignores a first argument of etcd or /us
 
 test("the bundles contain only Latin-1 characters, so that V8 stores their source in one byte per character", () => {
   for (const name of ["etcd", "io-thread", "grpc-proxy", "etcdctl"]) {
-    const source = readFileSync(new URL(`../../../../dist/${name}.cjs`, import.meta.url), "utf8");
+    const source = readFileSync(new URL(`${name}.cjs`, dist), "utf8");
 
     assert.equal(/[\u0100-\uffff].{0,80}/.exec(source)?.[0], undefined, name);
   }
 });
 
 test("every file that etcdctl loads on demand exists", () => {
-  const dist = new URL("../../../../dist/", import.meta.url);
-  const parts = readdirSync(dist).filter((name) => /^etcdctl.*\.cjs$/.test(name));
+  const parts = etcdctlParts();
   const sources = parts.map((name) => readFileSync(new URL(name, dist), "utf8").replaceAll("\\\n", ""));
 
-  const loaded = sources.flatMap((source) => source.match(/(?<=")\.\/[^"]+\.cjs(?=")/g) ?? []);
+  const loaded = sources.flatMap((source) => source.match(/(?<=["`])\.\/[^"`]+\.cjs(?=["`])/g) ?? []);
   const missing = loaded.filter((path) => !existsSync(new URL(path, dist)));
 
   assert.ok(loaded.length >= parts.length);
   assert.deepEqual(missing, []);
 });
 
-test("the frequent commands of etcdctl need only its first file and no TLS, even to run a program", async (t) => {
+test("the first file of etcdctl has neither the whole client library nor the codecs of other commands", () => {
+  const source = readFileSync(new URL("etcdctl.cjs", dist), "utf8").replaceAll("\\\n", "");
+
+  assert.ok(source.includes("etcdserverpb.RangeRequest"));
+  for (const text of ["EtcdClient=class", "class EtcdClient", "etcdserverpb.AuthUserAddRequest", "doctorpb.Problem"])
+    assert.ok(!source.includes(text), text);
+});
+
+/** Starts a member, and returns a function that runs a copy of `etcdctl` against it, after the script `preload`. */
+async function copyOfEtcdctl(t: TestContext, { files, preload }: { files: readonly string[]; preload: string }) {
   const server = await ServerProcess.start({ binary: bin("etcd") });
   t.after(() => server.stop());
-  const folder = freshDirectory(t);
-  cpSync(new URL("../../../../bin", import.meta.url), join(folder, "bin"), { recursive: true });
-  cpSync(new URL("../../../../dist/etcdctl.cjs", import.meta.url), join(folder, "dist/etcdctl.cjs"));
-  const probe = join(folder, "probe.cjs");
-  writeFileSync(probe, 'process.on("exit", () => console.log(process.moduleLoadList.includes("NativeModule tls")));');
 
-  const etcdctl = (...words: string[]) =>
-    runProgram(process.execPath, ["-r", probe, join(folder, "bin/etcdctl"), "--endpoints", server.endpoint, ...words]);
+  return (...words: string[]) => {
+    const folder = freshDirectory(t);
+    cpSync(new URL("../bin", dist), join(folder, "bin"), { recursive: true });
+    for (const name of files) cpSync(new URL(name, dist), join(folder, "dist", name));
+    writeFileSync(join(folder, "preload.cjs"), preload);
+
+    const command = ["-r", join(folder, "preload.cjs"), join(folder, "bin/etcdctl")];
+    return runProgram(process.execPath, [...command, "--endpoints", server.endpoint, ...words]);
+  };
+}
+
+test("etcdctl put, get and del need only its first file, and no TLS", async (t) => {
+  const preload = 'process.on("exit", () => console.log(process.moduleLoadList.includes("NativeModule tls")));';
+  const etcdctl = await copyOfEtcdctl(t, { files: ["etcdctl.cjs"], preload });
 
   assert.equal((await etcdctl("put", "a", "b")).stdout, "OK\nfalse\n");
   assert.equal((await etcdctl("get", "a")).stdout, "a\nb\nfalse\n");
-  assert.match((await etcdctl("watch", "a", "--rev", "1", "--", "sh", "-c", "echo ran; exit 1")).stdout, /^ran$/m);
+  assert.equal((await etcdctl("del", "a")).stdout, "1\nfalse\n");
+});
+
+test("a command of etcdctl that can wait for long loads no file once it connects, even to run a program", async (t) => {
+  const preload = `const { Socket } = require("node:net");
+    const { connect } = Socket.prototype;
+    Socket.prototype.connect = function (...args) {
+      require("node:fs").rmSync(__dirname + "/dist", { recursive: true, force: true });
+      return connect.apply(this, args);
+    };`;
+  const etcdctl = await copyOfEtcdctl(t, { files: etcdctlParts(), preload });
+  const program = ["--", "sh", "-c", "echo ran; exit 1"];
+
+  await etcdctl("put", "a", "b");
+  assert.match((await etcdctl("watch", "a", "--rev", "1", "--decode", ...program)).stdout, /^a\nb\nran$/m);
+  assert.match((await etcdctl("lock", "name", ...program)).stdout, /^ran$/m);
+
+  const [, lease = ""] = (await etcdctl("lease", "grant", "60")).stdout.split(" ");
+  assert.match((await etcdctl("lease", "keep-alive", "--once", lease)).stdout, /keepalived/);
 });

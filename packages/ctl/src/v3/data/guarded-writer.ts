@@ -5,7 +5,7 @@
  * The exception is a value so close to `--max-request-bytes` that it fits a put, but not a transaction. etcd cannot
  * guard a put, so the caller allows or refuses such a put in `beforeUnguardedPut`.
  */
-import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { EtcdError, type RawClient, services } from "@etcd-ts/client";
 import { guardRevision, type KeyChange, type KeyRecord } from "@etcd-ts/data";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RequestOp } from "@etcd-ts/proto";
 import { goQuote } from "../../text/index.ts";
@@ -39,13 +39,13 @@ export class GuardedWriter {
   revision = 0;
   /** The number of requests that have written something. */
   transactionCount = 0;
-  readonly #client: EtcdClient;
+  readonly #client: RawClient;
   readonly #options: { readonly timeoutMs: number };
   readonly #onOutcome: WriterOptions["onOutcome"];
   readonly #beforeUnguardedPut: WriterOptions["beforeUnguardedPut"];
   #batchKeysMax = Number.POSITIVE_INFINITY;
 
-  constructor(client: EtcdClient, { timeoutMs, onOutcome, beforeUnguardedPut }: WriterOptions) {
+  constructor(client: RawClient, { timeoutMs, onOutcome, beforeUnguardedPut }: WriterOptions) {
     this.#client = client;
     this.#options = { timeoutMs };
     this.#onOutcome = onOutcome;

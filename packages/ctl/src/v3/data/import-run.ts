@@ -2,7 +2,7 @@
  * Plans, writes and reports an import a few batches at a time, so that memory use does not grow with the number of
  * keys.
  */
-import { type EtcdClient, services } from "@etcd-ts/client";
+import { type RawClient, services } from "@etcd-ts/client";
 import { actionOf, batchChanges, type ChangeBatch, type ImportPolicy, type KeyChange, planImport } from "@etcd-ts/data";
 import { commandError, ExitError, exitCodes } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
@@ -14,7 +14,7 @@ import { GuardedWriter, type WriteOutcome } from "./guarded-writer.ts";
 import type { ImportScope } from "./import-scope.ts";
 
 interface ImportParts extends Pick<ImportScope, "keyCount" | "largest"> {
-  readonly client: EtcdClient;
+  readonly client: RawClient;
   readonly policy: ImportPolicy;
 }
 

@@ -2,7 +2,7 @@
  * Implements `Source` for a live cluster. It needs only Range, LeaseTimeToLive, MemberList (for kine) and permission to
  * read the keys.
  */
-import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { EtcdError, type RawClient, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
 import { commandError } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
@@ -80,7 +80,7 @@ export function isDenied(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "permissionDenied";
 }
 
-async function clientOf(session: Session, endpoint: string | undefined): Promise<EtcdClient> {
+async function clientOf(session: Session, endpoint: string | undefined): Promise<RawClient> {
   // Prompt on stderr, because standard output carries data and is often redirected.
   session.promptsOnStderr = true;
   if (endpoint === undefined) return session.client();
