@@ -20,7 +20,8 @@ import { password, type TestDatabase } from "./test-database.ts";
 
 const initial = { clusterId: 1n, hash: new Uint8Array(32), stopReason: undefined };
 const content = { entryCount: 1, data: Uint8Array.of(1), digest: new Uint8Array(32) };
-const request = { clusterId: 1n, writer: 7n, sequence: 1, ...content, afterIndex: 0, claim: undefined, notifies: true };
+const sender = { clusterId: 1n, writer: 7n, hint: "change" } as const;
+const request = { ...sender, sequence: 1, ...content, afterIndex: 0, claim: undefined };
 
 function connect(t: Resources, url: string, env: Record<string, string> = {}): PostgresJournal {
   const journal = new PostgresJournal(url, { log: silentLogger, env: { HOME: t.dir, ...env } });
@@ -92,7 +93,12 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     await journal.read(0);
     const hinted = new Promise((resolve) => journal.onHint(resolve));
     await journal.append(request);
-    assert.deepEqual(await hinted, { writer: 7n, index: 1 });
+    assert.deepEqual(await hinted, { kind: "change", writer: 7n, index: 1 });
+
+    const next = new Promise((resolve) => journal.onHint(resolve));
+    await journal.append({ ...request, sequence: 2, hint: undefined });
+    await journal.append({ ...request, sequence: 3, hint: "request" });
+    assert.deepEqual(await next, { kind: "request", writer: 7n, index: 3 });
   },
 
   "batches and chunks are stored compressed, and a read is bounded by their original size": async (t, { postgres }) => {

@@ -160,10 +160,11 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   async append(request: AppendRequest): Promise<AppendResult> {
-    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies, origin } = request;
+    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, hint, origin } = request;
     const batch = [signed(clusterId), signed(writer), sequence, entryCount, compress(data), digest];
+    const suffix = hint && { change: "", request: ":request" }[hint];
 
-    const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), notifies, data.length];
+    const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), suffix, data.length];
     try {
       const [row] = await this.#writer.query<BatchRow>(this.#sql.append, [...values, origin?.instance]);
       if (row !== undefined) return batchOf(row);
@@ -400,9 +401,13 @@ export class PostgresJournal implements JournalDatabase {
     if (!hasSession) return;
 
     client.on("notification", ({ payload = "" }) => {
-      const [, cluster, writer, index] = /^(-?\d+):(-?\d+):(\d+)$/.exec(payload) ?? [];
+      const [, cluster, writer, index, suffix] = /^(-?\d+):(-?\d+):(\d+)(:request)?$/.exec(payload) ?? [];
       if (writer === undefined || unsigned(cluster!) !== this.#clusterId) return;
-      this.#onHint({ writer: unsigned(writer), index: Number(index) });
+      this.#onHint({
+        kind: suffix === undefined ? "change" : "request",
+        writer: unsigned(writer),
+        index: Number(index),
+      });
     });
     await client.query(optional.planReadsOnce.text).catch(() => {});
     this.#listening = await client.query(`LISTEN ${hintChannel}`).then(

@@ -36,7 +36,7 @@ export const createTimers: Statement = {
     name text PRIMARY KEY, value text NOT NULL, started_at timestamptz NOT NULL)`,
 };
 
-/** The NOTIFY channel for hints that a batch was appended. Their payload is `cluster:writer:index`. */
+/** The NOTIFY channel for hints that a batch was appended. Their payload is `cluster:writer:index[:request]`. */
 export const hintChannel = "etcd_journal";
 /** Maximum time that a statement waits for a row lock, so that waiting sessions cannot pile up. */
 export const lockTimeoutMs = 2_000;
@@ -77,8 +77,8 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
   const bounded = isPostgres ? withLockTimeout : "true";
   const instance = isPostgres ? instanceOfHead : "NULL::text";
   const hint =
-    `CASE WHEN $10::boolean THEN pg_notify('${hintChannel}', ` +
-    "$1::text || ':' || $2::text || ':' || last_index::text) END";
+    `CASE WHEN $10::text IS NOT NULL THEN pg_notify('${hintChannel}', ` +
+    "$1::text || ':' || $2::text || ':' || last_index::text || $10::text) END";
   return {
     // The update's row lock orders concurrent appends. A repeated batch violates the unique constraint, which undoes
     // the update.
@@ -92,7 +92,7 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
         RETURNING last_index, hash, term, holder)
       INSERT INTO etcd_batches (last_index, hash, term, holder, writer, sequence, size, data)
       SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $11::bigint, $5::bytea FROM head
-      RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
+      RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::text"} AS hint`,
     },
     // Checks that an append is possible. The insert adds no row, but needs the same privilege and table lock as an
     // append.

@@ -15,12 +15,15 @@ import { encodeBatch, type JournalRecord, recordKinds, sha256 } from "./batch.ts
 import {
   type AppendRequest,
   type AppendResult,
+  type HintKind,
   type JournalDatabase,
   type JournalOrigin,
   type JournalTerm,
   JournalUnavailableError,
   type StoredBatch,
 } from "./database.ts";
+import type { MessageRole } from "./mailbox.ts";
+import type { BatchContent } from "./poll-schedule.ts";
 
 const batchBytesMax = 4 * 1024 * 1024;
 /**
@@ -44,8 +47,8 @@ export interface AppenderParts {
   readIndex(): number;
   /** Returns the identity of the database instance in which this server last verified its history. */
   origin(): JournalOrigin | undefined;
-  /** Returns whether the next batch must send a change hint to the other servers. */
-  sendsHint(hasOnlyResponses: boolean): boolean;
+  /** Returns the change hint, if any, that the next batch must send to the other servers. */
+  hintFor(content: BatchContent): HintKind | undefined;
   /**
    * Called when an append has ended. `batch` is set if this attempt stored it; otherwise the caller must read the
    * journal.
@@ -63,8 +66,8 @@ export interface AppenderParts {
 interface Group {
   readonly records: readonly JournalRecord[];
   readonly submission?: Submission | undefined;
-  /** Whether the record is a message that responds to another server's. */
-  readonly isResponse?: boolean;
+  /** Set if the record is a message to one server. */
+  readonly role?: MessageRole | undefined;
 }
 
 /** A batch that is being appended, with the groups of records from which it was built. */
@@ -155,7 +158,7 @@ export class Appender {
   }
 
   #closeBatch(): Batch | undefined {
-    const { clusterId, writer, readIndex, sendsHint } = this.#parts;
+    const { clusterId, writer, readIndex, hintFor } = this.#parts;
     const claim = this.#claim;
     this.#claim = undefined;
     const groups: readonly Group[] = claim === undefined ? this.#collect() : [{ records: [emptyEntry] }];
@@ -164,8 +167,8 @@ export class Appender {
 
     const sequence = ++this.#sequence;
     const content = this.#encode(records, sequence);
-    const notifies = sendsHint(groups.every(({ isResponse }) => isResponse));
-    return { groups, request: { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies } };
+    const hint = hintFor(contentOf(groups));
+    return { groups, request: { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, hint } };
   }
 
   #collect(): Group[] {
@@ -221,3 +224,8 @@ export class Appender {
 }
 
 const emptyEntry: JournalRecord = { kind: recordKinds.entry, term: 0, data: new Uint8Array(0) };
+
+function contentOf(groups: readonly Group[]): BatchContent {
+  if (groups.some(({ role }) => role === undefined)) return "changes";
+  return groups.some(({ role }) => role === "request") ? "requests" : "responses";
+}

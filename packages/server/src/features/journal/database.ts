@@ -81,6 +81,16 @@ export const leaderTimer = "leader";
 /** Maps the name of a timer to the value with which it restarts, or to undefined if it is to be deleted. */
 export type TimerChanges = Map<string, string | undefined>;
 
+/** `request` says that a batch has only messages between two servers. Releases up to 1.5 ignore such a hint. */
+export type HintKind = "change" | "request";
+
+/** A notice that a writer has appended up to an index. */
+export interface Hint {
+  readonly kind: HintKind;
+  readonly writer: bigint;
+  readonly index: number;
+}
+
 /** A batch to append. `writer` and `sequence` identify it: it is stored at most once, however often it is sent. */
 export interface AppendRequest {
   readonly clusterId: bigint;
@@ -104,8 +114,8 @@ export interface AppendRequest {
    * The new term that this batch begins, if any. The append is refused unless the current term is the one before it.
    */
   readonly claim: JournalTerm | undefined;
-  /** Whether the append sends a change hint to the other servers, so that they read the journal. */
-  readonly notifies: boolean;
+  /** The change hint that the append sends to the other servers, so that they read the journal; undefined for none. */
+  readonly hint: HintKind | undefined;
 }
 
 /** The result of an append: the stored batch without its data, or the reason why this attempt stored nothing. */
@@ -184,7 +194,7 @@ export interface JournalDatabase {
   /** The time since the database's clock was last seen to step. Absent if it cannot, and infinite before. */
   readonly sinceClockStepMs?: number;
   /** Sets the listener for hints that another writer has appended up to an index. Hints may be lost. */
-  onHint(listener: (hint: { readonly writer: bigint; readonly index: number }) => void): void;
+  onHint(listener: (hint: Hint) => void): void;
   /**
    * Returns the head, or undefined if the database holds no journal. Checks that this server has the privileges it
    * needs.

@@ -37,6 +37,7 @@ import { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import { livenessMs, pulseValidityMs } from "./liveness.ts";
 import type { SurvivedLosses } from "./lost-entries.ts";
+import type { MessageRole } from "./mailbox.ts";
 import { PollSchedule, type PollScheduleParts } from "./poll-schedule.ts";
 import { readAnchors, readOrigin, readPosition, writeAnchors, writeOrigin, writePosition } from "./position-record.ts";
 import { Tail, type VerifiedBatch } from "./tail.ts";
@@ -175,7 +176,7 @@ export class JournalLog implements ReplicatedLog {
       giveUpMs: requestTimeoutMs(options),
       readIndex: () => this.#tail.knownIndex,
       origin: () => this.#tail.origin,
-      sendsHint: (isResponse) => this.#polls.sendsHint(isResponse),
+      hintFor: (content) => this.#polls.hintFor(content),
       onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
       onAppended: (batch, tookMs) => {
         // Proposals that were dropped because the queue was full can be retried.
@@ -187,7 +188,8 @@ export class JournalLog implements ReplicatedLog {
       },
     });
     database.onHint((hint) => {
-      if (hint.writer !== writer && hint.index > this.#tail.position.index) this.#tail.poll();
+      if (hint.writer !== writer && hint.index > this.#tail.position.index)
+        this.#polls.onHint(hint.kind, this.leader.isSelf);
     });
   }
 
@@ -285,8 +287,8 @@ export class JournalLog implements ReplicatedLog {
   }
 
   /** Sends a message to all servers, including this one. Returns false if it was dropped; it can also be lost later. */
-  send(data: Uint8Array, isResponse: boolean): boolean {
-    return this.#appender.add({ records: [{ kind: recordKinds.message, term: 0, data }], isResponse });
+  send(data: Uint8Array, role: MessageRole | undefined): boolean {
+    return this.#appender.add({ records: [{ kind: recordKinds.message, term: 0, data }], role });
   }
 
   /** Tries to begin the term after `afterTerm`. It has no effect if that term has begun already. */

@@ -100,7 +100,7 @@ function createPeers(parts: JournalParts): Peers {
     clock,
     random,
     timeoutMs: livenessMs(options),
-    send: (data, isResponse) => journal.send(data, isResponse),
+    send: (data, role) => journal.send(data, role),
     onRequest: (request) => cluster.answer(request),
     onAnnouncement: (from, body) => servers.onAnnouncement(from, body),
   });

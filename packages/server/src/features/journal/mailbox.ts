@@ -14,14 +14,17 @@ const headerBytes = 27;
 /** The recipient ID that addresses an announcement to all servers. */
 const everybody = 0n;
 
+/** The role of a message to one server. */
+export type MessageRole = "request" | "response";
+
 /** Dependencies of `Mailbox`, and the handlers of incoming messages. */
 export interface MailboxParts {
   readonly memberId: bigint;
   readonly clock: Clock;
   readonly random: Random;
   readonly timeoutMs: number;
-  /** Appends a message to the journal. Returns false if it was dropped. */
-  send(data: Uint8Array, isResponse: boolean): boolean;
+  /** Appends a message to the journal. Returns false if it was dropped. An announcement has no role. */
+  send(data: Uint8Array, role: MessageRole | undefined): boolean;
   /** Handles a request from another server. The headers of the response are not sent. */
   onRequest(request: PeerRequest): Promise<PeerResponse>;
   onAnnouncement(from: bigint, body: Uint8Array): void;
@@ -120,6 +123,8 @@ export class Mailbox {
     view.setUint8(26, name.length);
     data.set(name, headerBytes);
     data.set(body, headerBytes + name.length);
-    return this.#parts.send(data, status !== 0);
+
+    const role = status === 0 ? "request" : "response";
+    return this.#parts.send(data, to === everybody ? undefined : role);
   }
 }

@@ -36,7 +36,7 @@ function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = tr
 
 test("the only server on a journal neither polls for changes nor sends change hints", () => {
   const { schedule, pollsDuring } = scheduleOf(1, { hasHints: false });
-  assert.equal(schedule.sendsHint(), false);
+  assert.equal(schedule.hintFor("changes"), undefined);
   schedule.onChanged(burst);
   assert.equal(pollsDuring(500), 0);
 });
@@ -45,7 +45,7 @@ test("with four busy servers, each sends hints, and polls only if it cannot rece
   for (const hasHints of [true, false]) {
     const { schedule, pollsDuring } = scheduleOf(4, { hasHints });
     schedule.onChanged(burst);
-    assert.equal(schedule.sendsHint(), true);
+    assert.equal(schedule.hintFor("changes"), "change");
     assert.equal(
       pollsDuring(500, () => schedule.onChanged(entry)),
       hasHints ? 0 : 100,
@@ -64,10 +64,10 @@ test("10, 50 or 100 busy servers poll the journal 2,000 times per second in tota
 test("with five servers, a burst switches from hints to polling, and hints resume before the polling ends", () => {
   const { schedule, pollsDuring, polledMs } = scheduleOf(5);
   schedule.onChanged(burst);
-  assert.equal(schedule.sendsHint(), false);
+  assert.equal(schedule.hintFor("changes"), undefined);
 
   pollsDuring(700);
-  assert.equal(schedule.sendsHint(), true);
+  assert.equal(schedule.hintFor("changes"), "change");
   assert.ok(pollsDuring(800) >= 6);
   assert.equal(pollsDuring(500), 0);
 
@@ -81,7 +81,7 @@ test("ten servers that each renew a lease every three seconds send hints, and ad
     for (let renewal = 0; renewal < 100; renewal++) {
       schedule.onChanged(message);
       schedule.onChanged(message);
-      assert.deepEqual([schedule.sendsHint(), pollsDuring(300)], [true, 0]);
+      assert.deepEqual([schedule.hintFor("changes"), pollsDuring(300)], ["change", 0]);
     }
   }
 });
@@ -104,9 +104,27 @@ test("beside earlier releases, hints are reliable only among up to four servers"
 });
 
 test("a response sends a hint only among few servers, or if one of them would not poll for it", () => {
-  assert.equal(scheduleOf(4).schedule.sendsHint(true), true);
-  assert.equal(scheduleOf(5).schedule.sendsHint(true), false);
-  assert.equal(scheduleOf(5, { hintsUnlessBusy: false }).schedule.sendsHint(true), true);
+  assert.equal(scheduleOf(4).schedule.hintFor("responses"), "change");
+  assert.equal(scheduleOf(5).schedule.hintFor("responses"), undefined);
+  assert.equal(scheduleOf(5, { hintsUnlessBusy: false }).schedule.hintFor("responses"), "change");
+});
+
+test("the hint of a request says so only among many servers that all understand it", () => {
+  assert.equal(scheduleOf(4).schedule.hintFor("requests"), "change");
+  assert.equal(scheduleOf(5).schedule.hintFor("requests"), "request");
+  assert.equal(scheduleOf(5, { hintsUnlessBusy: false }).schedule.hintFor("requests"), "change");
+});
+
+test("the leader reads a request at once, and other servers read all requests of a tick at its end", () => {
+  const { schedule, pollsDuring, polledMs } = scheduleOf(10);
+  schedule.onHint("request", true);
+  schedule.onHint("change", false);
+  assert.equal(polledMs.length, 2);
+
+  schedule.onHint("request", false);
+  assert.equal(pollsDuring(60), 0);
+  schedule.onHint("request", false);
+  assert.deepEqual([pollsDuring(39), pollsDuring(1), pollsDuring(1000)], [0, 1, 0]);
 });
 
 test("a server polls for its response at once and then ever more rarely, however many servers it knows", () => {

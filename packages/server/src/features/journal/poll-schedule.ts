@@ -6,12 +6,14 @@
  * a bounded total rate. All servers see the same batches, and start to poll at half the rate at which hints stop.
  *
  * Among that many servers, the response to a message sends no hint either, because only one server wants it. That one
- * polls for it.
+ * polls for it. Requests mostly go to the leader, so the others follow a request's hint a tick later, and read the
+ * request and its response together.
  *
  * A server that can miss hints polls on every tick. It also polls after an entry, because a client may be waiting for
  * the next, but not after a message, such as the renewal of a lease. All polls back off while they find nothing.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
+import type { HintKind } from "./database.ts";
 
 const hintedServersMax = 4;
 const pollMsMin = 5;
@@ -21,6 +23,9 @@ const pollsPerSecondMax = 2_000;
 const rates = { polled: 15, unhinted: 30, max: 60 } as const;
 /** How long a server that can miss hints keeps polling after an entry. */
 const followUpMs = 1_000;
+
+/** The content of a batch: only `responses`, only those and `requests`, or `changes` that concern every server. */
+export type BatchContent = "changes" | "requests" | "responses";
 
 /** Dependencies of `PollSchedule`, and the read that it triggers. */
 export interface PollScheduleParts {
@@ -53,11 +58,20 @@ export class PollSchedule {
     this.#parts = parts;
   }
 
-  /** Returns whether the next append must send a change hint. `isResponse` says that it has only responses. */
-  sendsHint(isResponse = false): boolean {
+  /** Returns the change hint that the next append must send, or undefined for none. */
+  hintFor(content: BatchContent): HintKind | undefined {
     const count = this.#serverCount;
-    if (count <= hintedServersMax) return count > 1;
-    return this.#rate < rates.unhinted && (!isResponse || this.#hasOlderRelease);
+    if (count <= hintedServersMax) return count > 1 ? "change" : undefined;
+
+    if (this.#rate >= rates.unhinted) return undefined;
+    if (content === "changes" || this.#hasOlderRelease) return "change";
+    return content === "requests" ? "request" : undefined;
+  }
+
+  /** Reads the batch that another server's hint has announced, at once or within a tick. */
+  onHint(kind: HintKind, isLeader: boolean): void {
+    if (kind === "change" || isLeader) this.#parts.poll();
+    else this.#pollWithin(this.#parts.tickMs);
   }
 
   /** Whether a batch can arrive without a hint although the journal is not busy. */
@@ -91,9 +105,13 @@ export class PollSchedule {
 
   /** Schedules the next poll, unless hints or ticks are enough. Call it after each read. */
   onRead(): void {
-    const { clock, poll } = this.#parts;
     const delayMs = this.#delayMs();
-    if (delayMs === undefined || this.#isStopped || clock.nowMs() + delayMs >= this.#dueMs) return;
+    if (delayMs !== undefined) this.#pollWithin(delayMs);
+  }
+
+  #pollWithin(delayMs: number): void {
+    const { clock, poll } = this.#parts;
+    if (this.#isStopped || clock.nowMs() + delayMs >= this.#dueMs) return;
 
     this.#timer?.cancel();
     this.#dueMs = clock.nowMs() + delayMs;

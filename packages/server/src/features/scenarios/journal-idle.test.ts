@@ -64,7 +64,7 @@ test("a server whose pulses hang stays in the member list through its heartbeats
 test("an entry whose hint is lost reaches the other servers with their next pulse", async (t) => {
   const { cluster, members, databases } = await startIdle(t);
   const { append } = databases[0]!;
-  databases[0]!.append = (request) => append({ ...request, notifies: false });
+  databases[0]!.append = (request) => append({ ...request, hint: undefined });
   const before = members[1]!.appliedIndex;
   members[0]!.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
 

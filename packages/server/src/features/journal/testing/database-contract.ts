@@ -33,7 +33,7 @@ async function setUp({ connect, openDigest }: JournalDatabaseSubject): Promise<F
       ...content,
       afterIndex: 0,
       claim: undefined,
-      notifies: true,
+      hint: "change",
       ...rest,
     };
   };

@@ -7,6 +7,7 @@ import {
   type CheckpointDraft,
   type CheckpointPublication,
   type Heartbeat,
+  type Hint,
   type JournalDatabase,
   JournalError,
   type JournalHead,
@@ -24,8 +25,6 @@ import {
 
 /** The maximum number of batches per read. It is small, so that catching up takes several reads in tests. */
 const readBatchesMax = 8;
-
-type Hint = Parameters<Parameters<JournalDatabase["onHint"]>[0]>[0];
 
 /** One server's connection to the database. */
 export interface JournalLink {
@@ -119,7 +118,7 @@ export class MemoryJournal {
   }
 
   #append(request: AppendRequest): AppendResult {
-    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies } = request;
+    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, hint: kind } = request;
     const head = this.#head;
     if (clusterId !== head.clusterId || head.stopReason !== undefined) return "refused";
     if (afterIndex < head.trimmedIndex || afterIndex > head.index) return "refused";
@@ -137,7 +136,7 @@ export class MemoryJournal {
     };
     this.tables.head = { ...head, ...appended, appendedBytes: head.appendedBytes + data.length };
     this.tables.batches.push({ ...appended, id, data: data.slice() });
-    if (notifies) for (const listener of this.#listeners) listener({ writer, index: appended.index });
+    if (kind !== undefined) for (const listener of this.#listeners) listener({ kind, writer, index: appended.index });
     return appended;
   }
 
