@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, type TestContext, test } from "node:test";
-import { EtcdClient, services } from "@etcd-ts/client";
+import { RawClient, services } from "@etcd-ts/client";
 import fc from "fast-check";
 import { bin, skipWithout } from "../../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
@@ -20,12 +20,12 @@ function beforeRequest(
   { path, skips = 0 }: { path: string; skips?: number },
   action: () => Promise<unknown>,
 ) {
-  const { call } = EtcdClient.prototype;
+  const { call } = RawClient.prototype;
   let seen = 0;
   const mocked = t.mock.method(
-    EtcdClient.prototype,
+    RawClient.prototype,
     "call",
-    async function (this: EtcdClient, ...args: Parameters<typeof call>) {
+    async function (this: RawClient, ...args: Parameters<typeof call>) {
       if (args[0].path === path && seen++ === skips) {
         mocked.mock.restore();
         await action();
