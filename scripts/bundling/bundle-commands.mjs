@@ -67,7 +67,9 @@ const minifier = {
   renderChunk(code, { fileName }) {
     const keepNames = { function: true, class: true };
     const compress = { keepNames, target: common.target };
-    return minify(fileName, code, { compress, mangle: { keepNames, toplevel: true }, sourcemap: true });
+    const mangle = { keepNames, toplevel: true };
+    // esbuild removes the white space later. This minifier would also turn all strings into slower template literals.
+    return minify(fileName, code, { compress, mangle, codegen: { removeWhitespace: false }, sourcemap: true });
   },
 };
 

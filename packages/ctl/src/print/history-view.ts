@@ -1,9 +1,9 @@
 /** Formats the history of one key, in revision order. */
 import { inspectpb, type KeyValue, mvccpb } from "@etcd-ts/proto";
 import { goQuote } from "../text/index.ts";
-import { eventName } from "./key-views.ts";
 import { messageJson } from "./message-json.ts";
 import { leaseName, type View } from "./view.ts";
+import { eventName } from "./watch-view.ts";
 
 const titles = ["revision", "change", "version", "lease", "value"];
 const authorTitles = ["time", "user", "certificate", "address"];

@@ -15,10 +15,11 @@ export {
 export { formatBinaryBytes, formatBytes } from "./format-bytes.ts";
 export { formatTable, type Rows } from "./format-table.ts";
 export { historyView } from "./history-view.ts";
-export { deleteView, eventName, hexText, putView, rangeView, txnView, watchView } from "./key-views.ts";
+export { deleteView, hexText, putView, rangeView } from "./key-views.ts";
 export { grantView, keepAliveView, leasesView, revokeView, timeToLiveView } from "./lease-views.ts";
 export { messageJson } from "./message-json.ts";
 export { deletedView, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";
+export { txnView } from "./txn-view.ts";
 export {
   type Format,
   formatNamed,
@@ -29,3 +30,4 @@ export {
   type ValueDecoder,
   type View,
 } from "./view.ts";
+export { eventName, watchView } from "./watch-view.ts";

@@ -15,10 +15,14 @@ const named: Readonly<Record<string, string>> = {
   "\\": "\\\\",
   '"': '\\"',
 };
+const printableClasses = String.raw`\p{L}\p{M}\p{N}\p{P}\p{S} `;
+let printable: RegExp | undefined;
 
 /** Returns whether Go prints a character unescaped: a letter, mark, number, punctuation, symbol or the ASCII space. */
 function isPrintable(rune: string): boolean {
-  return /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(rune);
+  // V8 would look up these classes for a literal whenever it parses the file, which takes half a millisecond.
+  printable ??= new RegExp(`^[${printableClasses}]$`, "u");
+  return printable.test(rune);
 }
 
 /** Returns a string or bytes as a double-quoted Go string literal, with all non-printable characters escaped. */

@@ -68,7 +68,7 @@ test("every file that etcdctl loads on demand exists", () => {
   const parts = etcdctlParts();
   const sources = parts.map((name) => readFileSync(new URL(name, dist), "utf8").replaceAll("\\\n", ""));
 
-  const loaded = sources.flatMap((source) => source.match(/(?<=["`])\.\/[^"`]+\.cjs(?=["`])/g) ?? []);
+  const loaded = sources.flatMap((source) => source.match(/(?<=")\.\/[^"]+\.cjs(?=")/g) ?? []);
   const missing = loaded.filter((path) => !existsSync(new URL(path, dist)));
 
   assert.ok(loaded.length >= parts.length);
