@@ -71,11 +71,11 @@ test("a busy process collects when its buffers have grown by 8 MiB, and the larg
   assert.deepEqual([await busy(60), await busy(5), await busy(12), await busy(13)], [1, 1, 1, 2]);
 });
 
-test("a busy process whose caches hold many buffers lets those grow by three quarters", async () => {
+test("a busy process whose caches hold many buffers lets those grow by half", async () => {
   const collectionsAfter = watchedProcess();
   const busy = (buffers: number) => collectionsAfter({ mebibytes: 100, load: 1, buffers });
 
-  assert.deepEqual([await busy(40), await busy(69), await busy(70)], [1, 1, 2]);
+  assert.deepEqual([await busy(40), await busy(59), await busy(60)], [1, 1, 2]);
 });
 
 test("a busy process leaves its buffers to V8 while that runs full collections often", async () => {

@@ -23,7 +23,7 @@ const intervalMs = 1_000;
  */
 const growthBytesMin = 8 * mebibyte;
 /** A busy process's buffers must also have grown by this share of those that its load keeps alive, as in caches. */
-const bufferGrowthShareMin = 3 / 4;
+const bufferGrowthShareMin = 1 / 2;
 /**
  * Minimum growth of memory use, since the C heap was last trimmed, before it is trimmed again. It is a share of the
  * memory use, because trimming a larger heap takes longer.
@@ -48,10 +48,10 @@ const idleShareMax = 0.05;
 const busyShareMin = 0.25;
 /**
  * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB,
- * so collecting takes at most 1 % of the time, or 6 % of a busy process's. There the pause also follows V8's own
+ * so collecting takes at most 1 % of the time, or 10 % of a busy process's. There the pause also follows V8's own
  * collections, which large values make frequent enough.
  */
-const pauseMsPerMebibyte = { light: 50, busy: 8 } as const;
+const pauseMsPerMebibyte = { light: 50, busy: 5 } as const;
 
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */
 export interface MemoryReleaseParts {

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { youngGenerationSizer } from "./young-generation.ts";
 
-test("the young generation may grow only while it is collected 16 times in a second", () => {
+test("the young generation may grow only while it is collected 22 times in a second", () => {
   const decisions: boolean[] = [];
   let nowMs = 0;
   const onCollection = youngGenerationSizer({ allowYoungGrowth: (wanted) => void decisions.push(wanted) });
@@ -15,10 +15,10 @@ test("the young generation may grow only while it is collected 16 times in a sec
     return decisions.at(-1);
   };
 
-  assert.equal(isAllowedAfter(40, 70), false);
-  assert.equal(isAllowedAfter(15, 65), true);
+  assert.equal(isAllowedAfter(40, 48), false);
+  assert.equal(isAllowedAfter(21, 47), true);
   assert.equal(isAllowedAfter(1, 5_000), false);
-  assert.equal(isAllowedAfter(14, 10), false);
+  assert.equal(isAllowedAfter(20, 10), false);
   assert.equal(isAllowedAfter(1, 10), true);
 });
 

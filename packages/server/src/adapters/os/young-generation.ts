@@ -8,7 +8,7 @@ import { watchCollections } from "./garbage-collections.ts";
 import type { NodeMemory } from "./node-memory.ts";
 
 /** Minimum number of young-generation collections within `windowMs` for the young generation to be allowed to grow. */
-const collectionCount = 16;
+const collectionCount = 22;
 const windowMs = 1_000;
 
 /**
