@@ -3,23 +3,43 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { youngGenerationSizer } from "./young-generation.ts";
 
-test("the young generation may grow only while it is collected 22 times in a second", () => {
-  const decisions: boolean[] = [];
+/** Returns a function that reports collections to a new sizer, and returns whether growth is allowed afterwards. */
+function sizedGeneration(): (count: number, intervalMs: number, capacityBytes?: number) => boolean | undefined {
+  let isAllowed: boolean | undefined;
   let nowMs = 0;
-  const onCollection = youngGenerationSizer({ allowYoungGrowth: (wanted) => void decisions.push(wanted) });
-  const isAllowedAfter = (count: number, intervalMs: number) => {
+  const onCollection = youngGenerationSizer({
+    allowYoungGrowth: (wanted) => {
+      isAllowed = wanted;
+    },
+  });
+
+  return (count, intervalMs, capacityBytes = 1) => {
     for (let i = 0; i < count; i++) {
       nowMs += intervalMs;
-      onCollection(nowMs);
+      onCollection(nowMs, capacityBytes);
     }
-    return decisions.at(-1);
+    return isAllowed;
   };
+}
 
-  assert.equal(isAllowedAfter(40, 48), false);
-  assert.equal(isAllowedAfter(21, 47), true);
+test("the young generation may grow only while it is collected 16 times in a second", () => {
+  const isAllowedAfter = sizedGeneration();
+
+  assert.equal(isAllowedAfter(40, 70), false);
+  assert.equal(isAllowedAfter(15, 65), true);
   assert.equal(isAllowedAfter(1, 5_000), false);
-  assert.equal(isAllowedAfter(20, 10), false);
+  assert.equal(isAllowedAfter(14, 10), false);
   assert.equal(isAllowedAfter(1, 10), true);
+});
+
+test("the collections before a doubling let the young generation double again only if the load needs that", () => {
+  const steady = sizedGeneration();
+  assert.equal(steady(40, 40, 4), true);
+  for (let i = 0; i < 20; i++) assert.equal(steady(1, 80, 8), false);
+
+  const heavy = sizedGeneration();
+  assert.equal(heavy(100, 20, 4), true);
+  assert.equal(heavy(1, 40, 8), true);
 });
 
 test("V8's young generation stays small after allowYoungGrowth(false), and grows after allowYoungGrowth(true)", () => {

@@ -4,23 +4,30 @@
  * saves time only while collections are so frequent that most of a write's objects survive two of them, so growth is
  * allowed only then. V8 shrinks it again when the process allocates less than about 1 MB per second.
  */
+import { getHeapSpaceStatistics } from "node:v8";
 import { watchCollections } from "./garbage-collections.ts";
 import type { NodeMemory } from "./node-memory.ts";
 
-/** Minimum number of young-generation collections within `windowMs` for the young generation to be allowed to grow. */
-const collectionCount = 22;
+/** The young generation may grow only if the load fills it this many times within `windowMs`, at its current size. */
+const fillCountMin = 16;
 const windowMs = 1_000;
 
 /**
- * Returns a function to call with the time of each young-generation collection. That function lets the young generation
- * grow only while collections are frequent.
+ * Returns a function to call with the time of each young-generation collection, and that generation's capacity. That
+ * function lets the young generation grow only while collections are frequent. It weighs them by capacity, so that the
+ * frequent collections before one doubling do not cause another.
  */
-export function youngGenerationSizer(memory: Pick<NodeMemory, "allowYoungGrowth">): (collectedMs: number) => void {
-  const recentMs: number[] = [];
+export function youngGenerationSizer(
+  memory: Pick<NodeMemory, "allowYoungGrowth">,
+): (collectedMs: number, capacityBytes: number) => void {
+  let recent: { collectedMs: number; capacityBytes: number }[] = [];
 
-  return (collectedMs) => {
-    if (recentMs.push(collectedMs) > collectionCount) recentMs.shift();
-    memory.allowYoungGrowth(recentMs.filter((ms) => collectedMs - ms <= windowMs).length === collectionCount);
+  return (collectedMs, capacityBytes) => {
+    recent = recent.filter((collection) => collectedMs - collection.collectedMs <= windowMs);
+    recent.push({ collectedMs, capacityBytes });
+
+    const filledBytes = recent.reduce((sum, collection) => sum + collection.capacityBytes, 0);
+    memory.allowYoungGrowth(filledBytes >= fillCountMin * capacityBytes);
   };
 }
 
@@ -29,6 +36,12 @@ export function sizeYoungGenerationByLoad(memory: Pick<NodeMemory, "allowYoungGr
   const onCollection = youngGenerationSizer(memory);
 
   watchCollections((generation, startedMs) => {
-    if (generation === "young") onCollection(startedMs);
+    if (generation === "young") onCollection(startedMs, youngCapacityBytes());
   });
+}
+
+/** Returns the bytes that fit into the young generation. Its `space_size` also counts the space for survivors. */
+function youngCapacityBytes(): number {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+  return young === undefined ? 0 : young.space_used_size + young.space_available_size;
 }
