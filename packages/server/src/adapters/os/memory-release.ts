@@ -22,8 +22,13 @@ const intervalMs = 1_000;
  * busy process, only buffers count.
  */
 const growthBytesMin = 8 * mebibyte;
-/** A busy process's buffers must also have grown by this share of those that its load keeps alive, as in caches. */
-const bufferGrowthShareMin = 1 / 2;
+/**
+ * The approximate size of a busy process's buffers that belong to recent requests. The others that its load keeps alive
+ * are in caches, and must have doubled before another full collection runs.
+ */
+const requestBufferBytes = 8 * mebibyte;
+/** The time in which a busy new process runs no full collection, because V8's threads are compiling its code. */
+const warmUpMs = 3_000;
 /**
  * Minimum growth of memory use, since the C heap was last trimmed, before it is trimmed again. It is a share of the
  * memory use, because trimming a larger heap takes longer.
@@ -78,6 +83,7 @@ export function releaseMemoryByLoad({
 }: MemoryReleaseParts): void {
   let { anonymousBytes: lowBytes, bufferBytes: lowBufferBytes } = memory.measure();
   const startBufferBytes = lowBufferBytes;
+  const warmMs = clock.nowMs() + warmUpMs;
   let trimmedBytes = lowBytes;
   let collectedMs = 0;
   let pauseEndMs = 0;
@@ -105,8 +111,10 @@ export function releaseMemoryByLoad({
     lowBufferBytes = Math.min(lowBufferBytes, bufferBytes);
 
     const isPaused = clock.nowMs() - collectedMs < (pauseMsPerMebibyte.busy * anonymousBytes) / mebibyte;
-    const dueBytes = Math.max(growthBytesMin, bufferGrowthShareMin * (lowBufferBytes - startBufferBytes));
-    if (!isPaused && bufferBytes - lowBufferBytes >= dueBytes) void release();
+    if (isPaused || clock.nowMs() < warmMs) return;
+
+    const cachedBytes = lowBufferBytes - startBufferBytes - requestBufferBytes;
+    if (bufferBytes - lowBufferBytes >= Math.max(growthBytesMin, cachedBytes)) void release();
   };
 
   const checkAll = (isIdle: boolean): void => {
