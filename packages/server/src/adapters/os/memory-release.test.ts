@@ -71,12 +71,12 @@ test("a busy process collects when its buffers have grown by 8 MiB, and the larg
   assert.deepEqual([await busy(60), await busy(5), await busy(12), await busy(13)], [1, 1, 1, 2]);
 });
 
-test("a busy process whose caches hold many buffers lets those double, and collects none in its first 3 s", async () => {
+test("a busy process whose caches hold many buffers lets more pile up, and collects none in its first 3 s", async () => {
   const collectionsAfter = watchedProcess();
   const busy = (buffers: number) => collectionsAfter({ mebibytes: 100, load: 1, buffers });
 
   assert.deepEqual([await busy(40), await busy(40), await busy(40)], [0, 0, 1]);
-  assert.deepEqual([await busy(71), await busy(72)], [1, 2]);
+  assert.deepEqual([await busy(84), await busy(85)], [1, 2]);
 });
 
 test("a busy process leaves its buffers to V8 while that runs full collections often", async () => {

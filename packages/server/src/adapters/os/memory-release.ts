@@ -22,11 +22,10 @@ const intervalMs = 1_000;
  * busy process, only buffers count.
  */
 const growthBytesMin = 8 * mebibyte;
-/**
- * The approximate size of a busy process's buffers that belong to recent requests. The others that its load keeps alive
- * are in caches, and must have doubled before another full collection runs.
- */
-const requestBufferBytes = 8 * mebibyte;
+/** A busy process's buffers must also have grown by this multiple of those in its caches. */
+const cacheMultipleMin = 1.5;
+/** Approximate size of the live buffers of a busy process that belong to recent requests, and not to caches. */
+const requestBufferBytes = 10 * mebibyte;
 /** The time in which a busy new process runs no full collection, because V8's threads are compiling its code. */
 const warmUpMs = 3_000;
 /**
@@ -114,7 +113,7 @@ export function releaseMemoryByLoad({
     if (isPaused || clock.nowMs() < warmMs) return;
 
     const cachedBytes = lowBufferBytes - startBufferBytes - requestBufferBytes;
-    if (bufferBytes - lowBufferBytes >= Math.max(growthBytesMin, cachedBytes)) void release();
+    if (bufferBytes - lowBufferBytes >= Math.max(growthBytesMin, cacheMultipleMin * cachedBytes)) void release();
   };
 
   const checkAll = (isIdle: boolean): void => {
