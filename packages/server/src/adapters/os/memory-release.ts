@@ -109,11 +109,9 @@ export function releaseMemoryByLoad({
     const { anonymousBytes, bufferBytes } = memory.measure();
     lowBufferBytes = Math.min(lowBufferBytes, bufferBytes);
 
-    const isPaused = clock.nowMs() - collectedMs < (pauseMsPerMebibyte.busy * anonymousBytes) / mebibyte;
-    if (isPaused || clock.nowMs() < warmMs) return;
-
-    const cachedBytes = lowBufferBytes - startBufferBytes - requestBufferBytes;
-    if (bufferBytes - lowBufferBytes >= Math.max(growthBytesMin, cacheMultipleMin * cachedBytes)) void release();
+    const allowedMs = Math.max(warmMs, collectedMs + (pauseMsPerMebibyte.busy * anonymousBytes) / mebibyte);
+    const dueBytes = lowBufferBytes + bufferGrowthBytesMin(lowBufferBytes - startBufferBytes);
+    if (clock.nowMs() >= allowedMs && bufferBytes >= dueBytes) void release();
   };
 
   const checkAll = (isIdle: boolean): void => {
@@ -128,19 +126,11 @@ export function releaseMemoryByLoad({
     if (anonymousBytes - trimmedBytes >= trimGrowthShareMin * trimmedBytes) trim();
   };
 
-  const checkLater = (): void => {
-    const activeBeforeMs = activeMs();
-    const cpuBeforeMs = cpuMs();
-
-    clock.setTimer(intervalMs, () => {
-      isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
-      if (isBusy) lullEndMs = clock.nowMs() + lullMs;
-      else if (!isReleasing) checkAll(activeMs() - activeBeforeMs <= idleShareMax * intervalMs);
-      checkLater();
-    });
-  };
-
-  checkLater();
+  watchLoad({ clock, activeMs, cpuMs }, (load) => {
+    isBusy = load.isBusy;
+    if (isBusy) lullEndMs = clock.nowMs() + lullMs;
+    else if (!isReleasing) checkAll(load.isIdle);
+  });
   onCollections((generation) => {
     if (generation === "all") collectedMs = clock.nowMs();
     else if (isBusy && !isReleasing) checkBuffers();
@@ -149,6 +139,28 @@ export function releaseMemoryByLoad({
 
 /** @deprecated The earlier name of `releaseMemoryByLoad`. */
 export const releaseMemoryWhenIdle: (parts: MemoryReleaseParts) => void = releaseMemoryByLoad;
+
+/** Calls `listener` after every interval, with the load of that interval. */
+function watchLoad(
+  parts: Required<Pick<MemoryReleaseParts, "clock" | "activeMs" | "cpuMs">>,
+  listener: (load: { isBusy: boolean; isIdle: boolean }) => void,
+): void {
+  const activeBeforeMs = parts.activeMs();
+  const cpuBeforeMs = parts.cpuMs();
+
+  parts.clock.setTimer(intervalMs, () => {
+    listener({
+      isBusy: parts.cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs,
+      isIdle: parts.activeMs() - activeBeforeMs <= idleShareMax * intervalMs,
+    });
+    watchLoad(parts, listener);
+  });
+}
+
+/** Returns the growth of buffers at which a busy process collects, if its load keeps `liveBytes` of them alive. */
+function bufferGrowthBytesMin(liveBytes: number): number {
+  return Math.max(growthBytesMin, cacheMultipleMin * (liveBytes - requestBufferBytes));
+}
 
 function ownActiveMs(): number {
   return performance.eventLoopUtilization().active;
