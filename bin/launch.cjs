@@ -20,10 +20,10 @@ module.exports = function launch(name, { isShortLived = false, ...options } = {}
   }
 
   if (!isShortLived) {
-    // Reset this flag to its default; Node has already used it to size the heap. V8 accepts the precompiled code of
-    // Node's own modules only while all flags have their defaults, and compiling those modules again would take as long
-    // as the rest of startup.
-    require("node:v8").setFlagsFromString("--max-semi-space-size=0");
+    // Reset these flags to their defaults; Node has already used them to size the heap. V8 accepts the precompiled code
+    // of Node's own modules only while all flags have their defaults, and compiling those modules again would take as
+    // long as the rest of startup.
+    require("node:v8").setFlagsFromString("--min-semi-space-size=0 --max-semi-space-size=0");
     setProcessName("etcd");
     // The CRC addon has an allocator of its own, which would take a huge page of 2 MB.
     process.env.MIMALLOC_ALLOW_THP ??= "0";

@@ -1,6 +1,6 @@
 // `npm start`: installs missing dependencies, builds, and runs the server in this process with the given arguments. It
-// bypasses the shell line at the top of bin/etcd, which sets `--max-semi-space-size`, so package.json passes that
-// option to Node.
+// bypasses the shell line at the top of bin/etcd, which sets the semi-space sizes, so package.json passes those
+// options to Node.
 import "../bin/signals.cjs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -11,9 +11,9 @@ export function launcherOf(command, { build, places, hasLibraries }) {
   // they already apply while Node starts.
   const canDisableInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1");
   const options = [canDisableInspector ? "--disable-sigusr1" : "--inspect-publish-uid=stderr"];
-  // Repeats the option from the shell line at the top of bin/etcd. The launcher bypasses that line, which would run the
-  // `node` on the PATH.
-  if (command === "etcd") options.push("--max-semi-space-size=32");
+  // Repeats the options from the shell line at the top of bin/etcd. The launcher bypasses that line, which would run
+  // the `node` on the PATH.
+  if (command === "etcd") options.push("--min-semi-space-size=4", "--max-semi-space-size=32");
 
   const libraryPath = `  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;
   return `#!/bin/sh

@@ -8,6 +8,7 @@ import { bin, runProgram, ServerProcess } from "../../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
 
 const dist = new URL("../../../../dist/", import.meta.url);
+const { launcherOf } = await import(new URL("../scripts/releasing/release-launcher.mjs", dist).href);
 const etcdctlParts = () => readdirSync(dist).filter((name) => /^etcdctl.*\.cjs$/.test(name));
 
 test("the etcd launcher sets only flags that V8 recognizes, and writes nothing into the installation", (t) => {
@@ -18,6 +19,34 @@ test("the etcd launcher sets only flags that V8 recognizes, and writes nothing i
   const { status, stdout, stderr } = spawnSync(process.execPath, [join(folder, "bin/etcd")], { encoding: "utf8" });
   assert.deepEqual([status, stdout, stderr], [0, "true\n", ""]);
   assert.deepEqual(readdirSync(join(folder, "dist")), ["etcd.cjs"]);
+});
+
+test("bin/etcd keeps room for 4 MiB of young objects in an idle process, and restores V8's default flags", async (t) => {
+  const folder = freshDirectory(t);
+  cpSync(new URL("../bin", dist), join(folder, "bin"), { recursive: true });
+  mkdirSync(join(folder, "dist"));
+  const program = `const v8 = require("node:v8");
+    const flags = v8.cachedDataVersionTag();
+    v8.setFlagsFromString("--expose-gc");
+    require("node:vm").runInNewContext("gc")({ type: "major", flavor: "last-resort" });
+    const young = v8.getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+    console.log(JSON.stringify([Math.round((young.space_used_size + young.space_available_size) / 2 ** 20), flags]));`;
+  writeFileSync(join(folder, "dist/etcd.cjs"), program);
+
+  const launched = await runProgram(join(folder, "bin/etcd"), []);
+  const bare = await runProgram("node", [join(folder, "dist/etcd.cjs")]);
+
+  assert.deepEqual(JSON.parse(launched.stdout), [4, JSON.parse(bare.stdout)[1]]);
+});
+
+test("npm start and the launcher of a release archive give the heap the same sizes as bin/etcd", () => {
+  const sizesIn = (text: string) => text.match(/--m..-semi-space-size=\d+/g);
+  const sizes = sizesIn(readFileSync(bin("etcd"), "utf8"));
+  const { scripts } = JSON.parse(readFileSync(new URL("../package.json", dist), "utf8"));
+
+  assert.equal(sizes?.length, 2);
+  assert.deepEqual(sizesIn(scripts.start), sizes);
+  assert.deepEqual(sizesIn(launcherOf("etcd", { build: "", places: [] })), sizes);
 });
 
 test("a launcher that was copied without its installation fails, and suggests a symbolic link instead", async (t) => {
@@ -32,9 +61,6 @@ test("a launcher that was copied without its installation fails, and suggests a 
 });
 
 test("a launcher copied out of a release archive runs an installation of the same build, and refuses any other build", async (t) => {
-  const { launcherOf } = await import(
-    new URL("../../../../scripts/releasing/release-launcher.mjs", import.meta.url).href
-  );
   const home = freshDirectory(t);
   for (const folder of ["runtime", "dist", "bin"]) mkdirSync(join(home, folder));
   symlinkSync(process.execPath, join(home, "runtime/node"));

@@ -76,6 +76,15 @@ export function scavenge(): void {
   exposedGc()(true);
 }
 
+/** Returns the content and capacity of V8's young generation, and its size, which includes the space for survivors. */
+export function measureYoungGeneration(): { usedBytes: number; capacityBytes: number; sizeBytes: number } {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
+  if (space === undefined) return { usedBytes: 0, capacityBytes: 0, sizeBytes: 0 };
+
+  const usedBytes = space.space_used_size;
+  return { usedBytes, capacityBytes: usedBytes + space.space_available_size, sizeBytes: space.space_size };
+}
+
 /** Measures and releases the memory of this process, through Node and glibc. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
@@ -97,13 +106,10 @@ export class NodeMemory implements ProcessMemory {
 
   measure(): MemoryUse {
     const heap = getHeapStatistics();
-    let youngBytes = 0;
-    let oldBytes = 0;
-    for (const space of getHeapSpaceStatistics()) {
-      if (space.space_name === "new_space") youngBytes = space.space_size;
-      else oldBytes += space.space_used_size;
-    }
-    this.#limitYoungGeneration(youngBytes);
+    const young = measureYoungGeneration();
+    const oldBytes = heap.used_heap_size - young.usedBytes;
+    this.#limitYoungGeneration(young.sizeBytes);
+
     const status = this.#readStatus();
     return {
       anonymousBytes: fieldBytes(status, "RssAnon") ?? heap.total_physical_size + heap.external_memory,
@@ -125,8 +131,7 @@ export class NodeMemory implements ProcessMemory {
 
   /** Collects the young generation if it holds more than `bytesMax`. Does not trim the C heap. */
   limitYoung(bytesMax: number): void {
-    const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
-    if (young !== undefined && young.space_used_size > bytesMax) scavenge();
+    if (measureYoungGeneration().usedBytes > bytesMax) scavenge();
   }
 
   /**

@@ -4,9 +4,8 @@
  * saves time only while collections are so frequent that most of a write's objects survive two of them, so growth is
  * allowed only then. V8 shrinks it again when the process allocates less than about 1 MB per second.
  */
-import { getHeapSpaceStatistics } from "node:v8";
 import { watchCollections } from "./garbage-collections.ts";
-import type { NodeMemory } from "./node-memory.ts";
+import { measureYoungGeneration, type NodeMemory } from "./node-memory.ts";
 
 /** The young generation may grow only if the load fills it this many times within `windowMs`, at its current size. */
 const fillCountMin = 16;
@@ -36,12 +35,6 @@ export function sizeYoungGenerationByLoad(memory: Pick<NodeMemory, "allowYoungGr
   const onCollection = youngGenerationSizer(memory);
 
   watchCollections((generation, startedMs) => {
-    if (generation === "young") onCollection(startedMs, youngCapacityBytes());
+    if (generation === "young") onCollection(startedMs, measureYoungGeneration().capacityBytes);
   });
-}
-
-/** Returns the bytes that fit into the young generation. Its `space_size` also counts the space for survivors. */
-function youngCapacityBytes(): number {
-  const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
-  return young === undefined ? 0 : young.space_used_size + young.space_available_size;
 }
