@@ -76,7 +76,7 @@ test("a busy process whose caches hold many buffers lets more pile up, and colle
   const busy = (buffers: number) => collectionsAfter({ mebibytes: 100, load: 1, buffers });
 
   assert.deepEqual([await busy(40), await busy(40), await busy(40)], [0, 0, 1]);
-  assert.deepEqual([await busy(84), await busy(85)], [1, 2]);
+  assert.deepEqual([await busy(77), await busy(78)], [1, 2]);
 });
 
 test("a busy process leaves its buffers to V8 while that runs full collections often", async () => {

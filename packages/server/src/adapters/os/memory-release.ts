@@ -23,7 +23,7 @@ const intervalMs = 1_000;
  */
 const growthBytesMin = 8 * mebibyte;
 /** A busy process's buffers must also have grown by this multiple of those in its caches. */
-const cacheMultipleMin = 1.5;
+const cacheMultipleMin = 1.25;
 /** Approximate size of the live buffers of a busy process that belong to recent requests, and not to caches. */
 const requestBufferBytes = 10 * mebibyte;
 /** The time in which a busy new process runs no full collection, because V8's threads are compiling its code. */
