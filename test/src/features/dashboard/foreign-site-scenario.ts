@@ -28,6 +28,7 @@ export const foreignSiteScenario: Scenario = {
       // DNS rebinding: the site's name resolves to the member, so the browser treats both as one origin.
       const rebound = await page.goto(`http://evil.example:${server.ports[0]}/v2/keys/`);
       assert.equal(rebound?.status(), 421);
+      assert.deepEqual(await page.evaluate(imitateOtherClients), [421, 421, 421]);
       const framed = await openPage(browser, `http://evil.example:${port}/`);
       await framed.page.setContent(`<iframe src="http://${server.endpoint}/dashboard/"></iframe>`);
       assert.equal(await framed.page.frameLocator("iframe").getByRole("main").count(), 0);
@@ -39,6 +40,17 @@ export const foreignSiteScenario: Scenario = {
     }
   },
 };
+
+/** Runs in a page after DNS rebinding. Returns the statuses of requests that try to hide that a browser sent them. */
+function imitateOtherClients(): Promise<number[]> {
+  const ofNode = { "Accept-Language": "*", "User-Agent": "node", "Sec-Fetch-Mode": "cors", "Sec-Fetch-Site": "none" };
+  const requests: RequestInit[] = [
+    { headers: ofNode },
+    { headers: ofNode, method: "POST" },
+    { headers: { "Accept-Language": "" }, referrerPolicy: "no-referrer" },
+  ];
+  return Promise.all(requests.map(async (options) => (await fetch("/v2/keys/", options)).status));
+}
 
 /**
  * Runs in a page of another website, and sends requests to the member. Returns "sent" for each `fetch` that resolved,

@@ -44,6 +44,7 @@ async function status({
 
 const evil = "http://evil.example";
 const german = { "accept-language": "de" };
+const rebound = { host: "evil.example", "accept-language": "*", "user-agent": "node" };
 const cases: readonly (readonly [title: string, asked: Asked, status: number])[] = [
   ["a non-browser request without an Origin header", { headers: {} }, 200],
   ["a cross-site POST", { headers: { origin: evil } }, 403],
@@ -61,6 +62,13 @@ const cases: readonly (readonly [title: string, asked: Asked, status: number])[]
   ["a POST with DNS rebinding", { headers: { origin: evil, host: "evil.example:2379" } }, 421],
   ["a GET with DNS rebinding", { headers: { ...german, host: "evil.example" }, method: "GET" }, 421],
   ["a non-browser request with an unknown host name", { headers: { host: "evil.example" } }, 200],
+  ["Node's fetch with an unknown host name", { headers: { ...rebound, "sec-fetch-mode": "cors" } }, 200],
+  ["a GET with DNS rebinding that imitates Node's fetch", { headers: rebound, method: "GET" }, 421],
+  [
+    "a CORS preflight with DNS rebinding",
+    { headers: { ...rebound, origin: evil, "sec-fetch-mode": "cors" }, method: "OPTIONS" },
+    421,
+  ],
   ["a browser that uses a member's name", { headers: { ...german, host: "m1.example.com:2379" } }, 200],
   ["a browser that uses an IP address", { headers: { ...german, host: "[::1]:2379" }, from: "[::1]:9" }, 200],
   ["a browser that uses a name under home.arpa", { headers: { ...german, host: "etcd.home.arpa" } }, 200],

@@ -5,9 +5,6 @@
  *   response.
  * - Cross-site WebSocket hijacking: browsers do not apply CORS to a WebSocket, so the site could also read.
  * - DNS rebinding: a site points its own hostname at this machine, so that the browser treats both as one origin.
- *
- * Clients other than browsers are not affected, as long as they send neither an `Origin` nor an `Accept-Language`
- * header.
  */
 import type { HttpHandler, HttpRequest } from "../../ports/index.ts";
 import { plainError } from "./responses.ts";
@@ -44,10 +41,7 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
       );
     }
 
-    // Browsers always send Accept-Language, and a page cannot suppress it.
-    const isBrowser = origin !== undefined || headers["accept-language"] !== undefined;
-    if (takesAllHosts || !isBrowser || !isRebound(request, options) || cors.includes(origin ?? ""))
-      return handler(request);
+    if (takesAllHosts || !isRebound(request, options) || cors.includes(origin ?? "")) return handler(request);
 
     const host = headers["host"] ?? "";
     onRefused(host);
@@ -81,10 +75,23 @@ export function isForeign({ headers }: HttpRequest): boolean {
  * Detects DNS rebinding: a plaintext request from a browser on this machine, with a host name that anyone could own.
  */
 function isRebound(request: HttpRequest, { isKnownHost }: ForeignSitesOptions): boolean {
-  if (request.tls !== undefined || request.headers["sec-fetch-site"] !== undefined) return false;
+  if (request.tls !== undefined || !isInsecureBrowser(request)) return false;
   const host = hostIn(request.headers["host"]);
   const isPublic = host.includes(".") && !isAddress(host) && !unownedName.test(host);
   return isPublic && isLoopback(request.remoteAddress) && !isKnownHost(host);
+}
+
+/**
+ * Returns whether a browser sent the request to an origin that it does not trust: neither HTTPS nor localhost.
+ *
+ * Only the presence of headers counts, because a page can choose the value of `Accept-Language` and, in some browsers,
+ * of `User-Agent`. It can neither remove `Accept-Language` nor add `Sec-Fetch-*`, which browsers send only to trusted
+ * origins. Node's `fetch` sends `Sec-Fetch-Mode` everywhere. So does Chromium in a CORS preflight, but with `Origin`.
+ */
+function isInsecureBrowser({ headers }: HttpRequest): boolean {
+  if (headers["sec-fetch-site"] !== undefined) return false;
+  if (headers["origin"] !== undefined) return true;
+  return headers["accept-language"] !== undefined && headers["sec-fetch-mode"] === undefined;
 }
 
 /** Host names that cannot be publicly registered. */
