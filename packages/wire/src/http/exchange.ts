@@ -13,8 +13,8 @@ export interface HttpService {
   /** Maximum size of a buffered request body, in bytes. */
   readonly bodySizeMax: number;
   /**
-   * Returns a boundary if the request's body is a stream of messages. Unless that has a content-length, the request is
-   * then served with its first message, and the limits on size and time apply to each message.
+   * Returns a boundary if the request's body is a stream of messages. The request is then served with its first
+   * message, and the limits on size and time apply to each message.
    */
   boundaryFor?(head: HttpHead): MessageBoundary | undefined;
   /** Handles a request once its body is complete or known to be too large. Must not throw. */

@@ -221,11 +221,15 @@ describe("a body that is a stream of messages", () => {
     assert.equal(await asked[0]!.read!(), undefined);
   });
 
-  it("a body with a content-length is served whole", () => {
-    const { asked, send } = open([["content-length", "4"]]);
+  it("a body with a content-length is served message by message, and the size limit applies to each", async () => {
+    const { asked, send, read } = open([["content-length", "1000"]]);
     send("a\n");
-    send("b\n", 1);
-    assert.deepEqual([textOf(asked[0]), asked[0]!.read], ["a\nb\n", undefined]);
+    send("b\n");
+    assert.deepEqual([textOf(asked[0]), await read()], ["a\n", "b\n"]);
+
+    const oversized = open([["content-length", "1000"]]);
+    oversized.send("a".repeat(101));
+    assert.equal(oversized.asked[0]!.body, "too large");
   });
 
   it("the deadline applies to an unfinished message, and not to the pause between two", async () => {

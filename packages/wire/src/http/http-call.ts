@@ -60,9 +60,9 @@ export class HttpCall extends Http2Stream implements HttpExchange {
    * `Expect: 100-continue`.
    */
   expectBody(): void {
-    if (this.expectedBytes < 0) this.#boundary = this.#service.boundaryFor?.(this.head);
+    this.#boundary = this.#service.boundaryFor?.(this.head);
 
-    if (this.expectedBytes > this.#service.bodySizeMax) this.#serve("too large");
+    if (this.#boundary === undefined && this.expectedBytes > this.#service.bodySizeMax) this.#serve("too large");
     else if (this.head.headers["expect"]?.toLowerCase() === "100-continue")
       writeHeaders(this.connection, continueFields, { id: this.id, endStream: false });
   }
@@ -117,7 +117,8 @@ export class HttpCall extends Http2Stream implements HttpExchange {
     this.#pieces.bytes.set(piece, at);
     const { inbound } = this.connection;
     const receivedBytes = this.#pieces.length;
-    const sizeBytes = this.expectedBytes >= 0 ? receivedBytes + this.expectedBytes : this.#service.bodySizeMax;
+    const declaredBytes = this.expectedBytes >= 0 ? receivedBytes + this.expectedBytes : Number.POSITIVE_INFINITY;
+    const sizeBytes = Math.min(declaredBytes, this.#service.bodySizeMax);
     if (!inbound.uploads.onPart(this, { sizeBytes, receivedBytes })) inbound.abort(this, ErrorCode.enhanceYourCalm);
   }
 
