@@ -42,11 +42,8 @@ export interface PlainConnectionParts {
   ended(): void;
   /** Returns true if the connection must close after the next response. */
   closing(): boolean;
-  /**
-   * Called when the connection must be handed over to `node:http`, which also receives the bytes that were already
-   * read.
-   */
-  onOther(): void;
+  /** Called when the connection must be handed over to `node:http`, with the bytes that were already read. */
+  onOther(first: Buffer): void;
 }
 
 /** Serves one connection on the HTTP/1.1 fast path. Starts reading on construction. */
@@ -101,18 +98,7 @@ export class Http1PlainConnection {
     socket.removeListener("data", this.#onData);
     socket.removeListener("end", this.#onEnd);
     socket.removeListener("close", this.#onClose);
-    if (socket.destroyed) return;
-    if (socket.readableEnded) {
-      // unshift() is not allowed after the end event, so emit the last events again for the new reader.
-      this.#parts.onOther();
-      socket.emit("data", bytes);
-      socket.emit("end");
-      return;
-    }
-    socket.pause();
-    socket.unshift(bytes);
-    this.#parts.onOther();
-    socket.resume();
+    if (!socket.destroyed) this.#parts.onOther(bytes);
   }
 
   #serve(request: Http1Request): void {

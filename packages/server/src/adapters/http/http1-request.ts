@@ -89,3 +89,8 @@ export function splitTarget(target: string): { path: string; query: string } {
   const path = at < 0 ? local : local.slice(0, at);
   return { path: path.startsWith("/") ? path : `/${path}`, query: at < 0 ? "" : local.slice(at + 1) };
 }
+
+/** Percent-encodes the bytes above 0x7f in latin1 text, such as the raw UTF-8 that curl sends in a query. */
+export function escapeHighBytes(text: string): string {
+  return text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`);
+}

@@ -97,6 +97,19 @@ test("one keep-alive connection serves several requests", async () => {
   assert.equal(server.http.connectionCount, 1);
 });
 
+test("raw UTF-8 in a target is served, and so is a GET with bare line feeds, which closes the connection", async () => {
+  const server = await start(echo);
+  const put = "PUT /ü?é HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nü";
+  const said = await raw(server.port, `${put}GET /last HTTP/1.1\nHost: x\n\n${put}`).closed;
+  assert.match(said, /PUT \/%c3%bc \?%c3%a9 üHTTP.*Connection: close.*GET \/last \? $/s);
+});
+
+test("bare line feeds get 400 in a request that writes or has a body", async () => {
+  const server = await start(echo);
+  for (const request of ["DELETE / HTTP/1.1\nHost: x\n\n", "GET / HTTP/1.1\nHost: x\nContent-Length: 1\n\na"])
+    assert.match(await raw(server.port, request).closed, /^HTTP\/1.1 400/);
+});
+
 const pipelined = (paths: readonly string[]) => paths.map((path) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).join("");
 
 test("pipelined requests are served one after the other, in order", async () => {

@@ -14,6 +14,7 @@ import { ConnectionDeadline } from "../net/connection-deadline.ts";
 import { readBody } from "./http1-body.ts";
 import { Http1PlainConnection } from "./http1-plain-connection.ts";
 import { type Http1Headers, Http1Request, splitTarget } from "./http1-request.ts";
+import { NormalizedSocket } from "./normalized-socket.ts";
 import { requestClassFor, serveWebSocket } from "./websocket-upgrade.ts";
 
 /** Timeouts and size limits of a server. `http1Limits` has the defaults. */
@@ -140,7 +141,7 @@ export class Http1Server {
 
   #servePlain(connection: Connection): void {
     const { socket, deadline } = connection;
-    const { bodyBytesMax, writeTimeoutMs } = this.#limits;
+    const { bodyBytesMax, headersBytesMax, writeTimeoutMs } = this.#limits;
     new Http1PlainConnection(socket, {
       handler: this.#handler,
       clock: this.#clock,
@@ -151,7 +152,7 @@ export class Http1Server {
       written: () => deadline.lift(),
       ended: () => this.#finish(connection),
       closing: () => this.#closing,
-      onOther: () => this.#server.emit("connection", socket),
+      onOther: (first) => this.#server.emit("connection", new NormalizedSocket(socket, { first, headersBytesMax })),
     });
   }
 
@@ -169,8 +170,12 @@ export class Http1Server {
     grace.cancel();
   }
 
+  #connectionOf({ socket }: { socket: Duplex }): Connection | undefined {
+    return this.#connections.get((socket as NormalizedSocket).socket);
+  }
+
   async #serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
-    const connection = this.#connections.get(message.socket);
+    const connection = this.#connectionOf(message);
     if (connection === undefined) return;
     if (connection.inFlight >= pipelinedMax) return void message.socket.destroy();
     this.#begin(connection);
@@ -187,7 +192,8 @@ export class Http1Server {
     // Reject duplicate Host headers: a reverse proxy may have validated a different one (RFC 9112, section 3.2).
     if ((message.headersDistinct["host"]?.length ?? 0) > 1)
       return refuse(response, { status: 400, text: "400 Bad Request: too many Host headers" });
-    const { socket, method = "GET", url = "/" } = message;
+    const { socket } = connection;
+    const { method = "GET", url = "/" } = message;
     // The cast is safe: Node represents only `set-cookie` as an array, and no request to this server uses that header.
     const headers = message.headers as Http1Headers;
     const request = new Http1Request({ socket, method, ...splitTarget(url), headers, body });
@@ -210,7 +216,7 @@ export class Http1Server {
   /** Serves a WebSocket, which counts as an idle connection before its first message and after its response. */
   async #upgrade(message: IncomingMessage, head: Buffer): Promise<void> {
     const { socket } = message;
-    const connection = this.#connections.get(socket);
+    const connection = this.#connectionOf(message);
     // Refuse the upgrade while a pipelined request is in flight, because WebSocket frames would mix with its response.
     if (connection === undefined || connection.inFlight > 0) return void socket.destroy();
 
@@ -218,6 +224,7 @@ export class Http1Server {
     try {
       await serveWebSocket(message, {
         head,
+        clientSocket: connection.socket,
         handler: this.#handler,
         clock: this.#clock,
         limits: this.#limits,

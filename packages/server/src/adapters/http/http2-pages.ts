@@ -6,7 +6,7 @@
 import { HeaderField, type HttpExchange, type HttpService, type OutgoingField } from "@etcd-ts/wire";
 import type { ClientSignal, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
 import { httpTlsOf } from "../tls/tls-identity.ts";
-import { splitTarget } from "./http1-request.ts";
+import { escapeHighBytes, splitTarget } from "./http1-request.ts";
 import { dateOf, hasBody, isSendable } from "./http1-response.ts";
 import { type Http1ServerOptions, http1Limits } from "./http1-server.ts";
 import { LeaveSignal } from "./leave-signal.ts";
@@ -106,7 +106,7 @@ function requestOf(exchange: HttpExchange, body: Uint8Array): HttpRequest {
   let signal: LeaveSignal | undefined;
   return {
     method,
-    ...splitTarget(target),
+    ...splitTarget(escapeHighBytes(target)),
     headers,
     body,
     laterBodies: read && readAll(read),

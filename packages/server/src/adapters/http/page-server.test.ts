@@ -115,6 +115,11 @@ describe("HTTP/2 compared with HTTP/1.1", () => {
   });
 });
 
+test("raw UTF-8 in an HTTP/2 target is percent-encoded", async () => {
+  const { session } = await start(({ path, query }) => ({ status: 200, headers: text, body: `${path} ${query}` }));
+  assert.equal((await ask(session, { path: Buffer.from("/ü?é").toString("latin1") })).body, "/%c3%bc %c3%a9");
+});
+
 test("a handler is notified when its request is cancelled, and the connection stays open", async () => {
   let asked = () => {};
   const begun = new Promise<void>((resolve) => {

@@ -4,6 +4,7 @@
  */
 import { IncomingMessage, STATUS_CODES } from "node:http";
 import { createRequire } from "node:module";
+import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 import { assert } from "../../lib/assert.ts";
 import type { HttpHandler, HttpResponse } from "../../ports/index.ts";
@@ -17,6 +18,8 @@ const newline = 0x0a;
 export interface UpgradeOptions extends InboxOptions {
   /** The bytes that were read after the handshake. */
   readonly head: Buffer;
+  /** The socket that has the client's address and certificate. All I/O goes through `message.socket`. */
+  readonly clientSocket: Socket;
   readonly handler: HttpHandler;
   readonly limits: InboxOptions["limits"] & { readonly writeTimeoutMs: number };
   /** Called when the first message arrives, from which point the connection no longer counts as idle. */
@@ -58,7 +61,7 @@ export async function serveWebSocket(message: IncomingMessage, options: UpgradeO
   const { socket, url = "/" } = message;
   const inbox = new WebSocketInbox(options);
   const request = new Http1Request({
-    socket,
+    socket: options.clientSocket,
     method: "GET",
     ...splitTarget(url),
     headers: message.headers as Http1Headers,
