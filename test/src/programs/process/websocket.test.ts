@@ -57,9 +57,9 @@ test("each of 2,000 lease keep-alives sent in a burst gets its own response", as
   socket.close();
 });
 
-test("a large unary response arrives as one message, and the socket then closes with code 1000", async () => {
+test("a large unary response arrives as one frame, and the socket then closes with code 1000", async () => {
   for (let n = 0; n < 6; n++) await call("kv/put", { key: `large/${n}`, value: "é".repeat(500_000) });
-  const { ask, closed } = await open("kv/range");
+  const { ask, closed } = await open("kv/range", { maxFragments: 1 } as OpenOptions);
 
   assert.equal((await ask({ key: "large/", range_end: "large0" })).kvs.length, 6);
   assert.equal(await closed, 1000);

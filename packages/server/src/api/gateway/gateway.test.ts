@@ -6,6 +6,7 @@ import { FakeHost } from "../../features/testing/index.ts";
 import { type HttpRequest, type HttpResponse, silentLogger } from "../../ports/index.ts";
 import { registerV3 } from "../v3/index.ts";
 import { createGateway, type GatewayParts, gatewayOf34 } from "./index.ts";
+import { WholeLines } from "./whole-lines.ts";
 
 /** Starts a single member on fake I/O, and returns helpers that send requests to its JSON gateway. */
 async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
@@ -19,7 +20,8 @@ async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
     responseSizes.push(answerBytes);
   };
   const observed = { observer: { ...silentObserver, onCallHandled }, clock: host.clock };
-  const gateway = createGateway({ calls, log: silentLogger, observed, ...parts });
+  const wholeLines = new WholeLines({ lineBytesMax: 2 ** 25, totalBytesMax: 2 ** 25 });
+  const gateway = createGateway({ calls, log: silentLogger, observed, wholeLines, ...parts });
   const post = async (target: string, body: string, signal = new AbortController().signal): Promise<HttpResponse> => {
     const [path = "", query = ""] = target.split("?");
     const request: HttpRequest = {
@@ -136,7 +138,7 @@ test("a stream message is one chunk, even with a value of 600 kB, because client
   await reading;
 });
 
-test("the watch response for a very large revision is a single JSON line that is written in small chunks", async () => {
+test("the watch response for a very large revision is a single JSON line in one chunk", async () => {
   const { host, post, json } = await fixture();
   const values = Array.from({ length: 50 }, (_, i) => String(i % 10).repeat(100_000));
   for (const [i, value] of values.entries()) await json("/v3/kv/put?encoding=utf8", { key: `a${100 + i}`, value });
@@ -150,17 +152,12 @@ test("the watch response for a very large revision is a single JSON line that is
   await json("/v3/kv/deleterange?encoding=utf8", { key: "a", range_end: "b" });
   await json("/v3/kv/put?encoding=utf8", { key: "a", value: "next" });
   await host.until(() => seen.at(-1)?.includes("next") === true);
-  const [, deletes, put] = seen
-    .join("")
-    .trimEnd()
-    .split("\n")
-    .map((line) => JSON.parse(line).result);
+  const [, deletes, put] = seen.map((line) => JSON.parse(line).result);
   assert.deepEqual(
     deletes.events.map((event: { prev_kv: { value: string } }) => event.prev_kv.value),
     values,
   );
   assert.deepEqual([deletes.header.revision, deletes.events[0].type, put.header.revision], ["52", "DELETE", "53"]);
-  assert.ok(seen.every((piece) => piece.length < 200_000));
   gone.abort();
   await host.pass(10);
   await reading;

@@ -25,6 +25,7 @@ import { JsonSyntaxError } from "./json-values.ts";
 import { type BytesForm, jsonPieces } from "./json-writer.ts";
 import { unaryBody } from "./unary-body.ts";
 import { acceptWebSocket, type CallInput } from "./websocket-call.ts";
+import type { WholeLines } from "./whole-lines.ts";
 
 type Method = MethodInfo<unknown, unknown>;
 
@@ -46,13 +47,15 @@ export interface GatewayParts {
   readonly observed?: CallObserver;
   /** The release whose paths and request syntax to emulate; default: `gatewayOf37`. */
   readonly dialect?: GatewayDialect;
+  /** Joins the pieces of large messages; if absent, a message may span several chunks or WebSocket frames. */
+  readonly wholeLines?: WholeLines;
 }
 
 /**
  * Returns the route that serves each v3 method below `/v3` and `/v3beta`. The route returns undefined for any other
  * path.
  */
-export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: GatewayParts): HttpRoute {
+export function createGateway({ calls, log, observed, wholeLines, dialect = gatewayOf37 }: GatewayParts): HttpRoute {
   const methods = new Map(allMethods.flatMap((method) => method.gatewayPaths.map((path) => [path, method] as const)));
   for (const path of dialect.missingPaths) methods.delete(path);
   return (request) => {
@@ -68,14 +71,14 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
       const { path, query } = request;
       const caller = { ...gatewayCallerOf(request, input.headers), signal, observed };
 
-      return answer(method, { calls, dialect, query, input, caller }).catch((error: unknown) => {
+      return answer(method, { calls, dialect, query, input, caller, wholeLines }).catch((error: unknown) => {
         const status = statusOf(error);
         if (status === unforeseen) log.error("request failed unexpectedly", { path, error: String(error) });
         return errorResponse(status, dialect);
       });
     };
 
-    if (webSocket !== undefined) return acceptWebSocket(request, { messages: webSocket, respond });
+    if (webSocket !== undefined) return acceptWebSocket(request, { messages: webSocket, respond, wholeLines });
     if (request.method !== "POST") return { status: 405, headers: textHeaders, body: "Method Not Allowed\n" };
     return respond(request);
   };
@@ -96,9 +99,11 @@ interface Asked {
   readonly query: string;
   readonly input: CallInput;
   readonly caller: Caller;
+  readonly wholeLines: WholeLines | undefined;
 }
 
-async function answer(method: Method, { calls, dialect, query, input, caller }: Asked): Promise<HttpResponse> {
+async function answer(method: Method, asked: Asked): Promise<HttpResponse> {
+  const { calls, dialect, query, input, caller, wholeLines } = asked;
   const form: BytesForm = new URLSearchParams(query).get("encoding") === "utf8" ? "utf8" : "base64";
   const parse = (body: Uint8Array) => requestsOf(method, dialect.readRequests(method, decoder.decode(body), form));
   const requests = parse(input.body);
@@ -118,7 +123,8 @@ async function answer(method: Method, { calls, dialect, query, input, caller }: 
 
   // The HTTP status depends on whether the first message arrives, so wait for it.
   const first = await responses.next();
-  return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
+  const body = lines(first, responses, { method, form, dialect });
+  return { status: 200, headers: jsonHeaders, body: wholeLines?.join(body) ?? body };
 }
 
 /** Forwards the requests that arrive after the first to the call, with backpressure, and then half-closes the call. */
@@ -170,8 +176,6 @@ async function* lines(
         if (isLast) transcoder = undefined;
         if (json.length > 0) yield isLast ? joined([json, lineEnd]) : json;
       } else {
-        // Yield the line in one piece, so that HTTP/1.1 sends one chunk, as etcd does. Some clients treat each chunk as
-        // a message.
         yield joined([lineStart, ...jsonPieces(method.response, next.value, form), lineEnd]);
       }
     }

@@ -5,6 +5,7 @@
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { isForeign } from "../http/index.ts";
+import type { WholeLines } from "./whole-lines.ts";
 
 const encoder = new TextEncoder();
 const newline = encoder.encode("\n");
@@ -27,6 +28,7 @@ export interface CallInput {
 
 interface WebSocketCall {
   readonly messages: AsyncIterable<Uint8Array>;
+  readonly wholeLines: WholeLines | undefined;
   /** Starts the call when the first message has arrived. */
   respond(input: CallInput): Promise<HttpResponse>;
 }
@@ -40,7 +42,8 @@ export function acceptWebSocket(request: HttpRequest, call: WebSocketCall): Http
   return { status: 101, headers, body: responseLines(request, call) };
 }
 
-async function* responseLines(request: HttpRequest, { messages, respond }: WebSocketCall): AsyncGenerator<Uint8Array> {
+async function* responseLines(request: HttpRequest, call: WebSocketCall): AsyncGenerator<Uint8Array> {
+  const { messages, respond, wholeLines } = call;
   const bodies = withoutBlanks(messages);
   const first = await bodies.next();
   if (first.done === true) return;
@@ -50,7 +53,7 @@ async function* responseLines(request: HttpRequest, { messages, respond }: WebSo
 
   if (typeof body === "string") yield encoder.encode(`${body}\n`);
   else if (body instanceof Uint8Array) yield joined([body, newline]);
-  else yield* withFinalNewline(body);
+  else yield* wholeLines?.join(withFinalNewline(body)) ?? withFinalNewline(body);
 }
 
 async function* withoutBlanks(messages: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {

@@ -54,7 +54,7 @@ import { Dashboard } from "./dashboard.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 import { HttpAccess } from "./http-access.ts";
 import { createLegacyPages, openLegacyPorts } from "./legacy-ports.ts";
-import { grpcLimitsOf, http1LimitsOf, uploadPoolOf } from "./wire-limits.ts";
+import { grpcLimitsOf, http1LimitsOf, uploadPoolOf, wholeLinesOf } from "./wire-limits.ts";
 
 /** Configuration, dependencies, and the views of the member that each API uses. */
 export interface ClientServerParts {
@@ -128,8 +128,9 @@ export class ClientServer {
     this.#grpc = grpc;
     memory.watch(grpc);
 
+    const served = { calls, log, observed: { observer, clock }, wholeLines: wholeLinesOf(config, memory) };
     const gatewayAs = (dialect: GatewayDialect) =>
-      config.enableGrpcGateway ? createGateway({ calls, log, observed: { observer, clock }, dialect }) : undefined;
+      config.enableGrpcGateway ? createGateway({ ...served, dialect }) : undefined;
     const gateway = gatewayAs(config.compat === "3.7" ? gatewayOf37 : gatewayOf34);
     const refusesCommonNames = ({ clientUris }: HttpTls) =>
       gateway !== undefined &&

@@ -3,6 +3,7 @@
  */
 import { defaultLimits, UploadPool, type WireClock, type WireLimits } from "@etcd-ts/wire";
 import type { Http1Limits, ThreadMemory } from "../../adapters/index.ts";
+import { WholeLines } from "../../api/gateway/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import { type MemoryGuard, memoryPressures, takesUploads } from "../../features/limits/index.ts";
 
@@ -23,6 +24,8 @@ const keepaliveTimeoutMsDefault = 20_000;
 const keepaliveIntervalMsMin = 1000;
 /** The largest stream limit that HTTP/2 can advertise. */
 const streamCountUnlimited = 2 ** 32 - 1;
+/** Minimum size in bytes up to which the gateway sends a message as one chunk or WebSocket frame. */
+const wholeLineBytesMin = 32 * 1024 * 1024;
 
 type LimitFlags = Pick<ServerConfig, "maxRequestBytes" | "maxConcurrentStreams" | "keepAlive">;
 
@@ -58,6 +61,12 @@ export function uploadPoolOf(memory: MemoryGuard, clock: WireClock): UploadPool 
   return Number.isFinite(bytesMax)
     ? new UploadPool({ clock, bytesMax, hasRoom: () => takesUploads(memory) })
     : undefined;
+}
+
+/** Returns the joiner of the gateway's large messages. It fits an event with two of the largest values in base64. */
+export function wholeLinesOf({ maxRequestBytes }: LimitFlags, { budgets }: MemoryGuard): WholeLines {
+  const lineBytesMax = Math.max(wholeLineBytesMin, 3 * maxRequestBytes);
+  return new WholeLines({ lineBytesMax, totalBytesMax: Math.min(budgets.responseBytes, 8 * lineBytesMax) });
 }
 
 /** Adapts the `MemoryGuard` to the interface by which the I/O threads apply the memory limit to their connections. */
