@@ -16,12 +16,13 @@ export interface HttpRequest {
 export interface HttpReply {
   readonly status: number;
   readonly text: string;
+  readonly headers?: Pick<Headers, "get">;
 }
 
 /** Sends a request and returns its response. Throws if no response arrives, or if the request is aborted. */
 export async function sendRequest(request: HttpRequest): Promise<HttpReply> {
   const response = await start(request);
-  return { status: response.status, text: await response.text() };
+  return { status: response.status, text: await response.text(), headers: response.headers };
 }
 
 /** Sends a request and yields the lines of its response as they come. A response other than 200 is returned whole. */

@@ -46,6 +46,7 @@ const refusals = [
   [400, { errorCode: 107, message: "Not a file", cause: "/a" }, "refused", /Not a file: \/a/],
   [502, "<html>", "unavailable", /<html>/],
   [404, "404 page not found", "off", /API is disabled/],
+  [400, { code: 3, message: "etcdserver: revision of auth store is old" }, "login", /Log in again/],
   [404, { code: 5, message: "lease not found" }, "refused", /lease not found/],
 ] as const;
 

@@ -31,11 +31,9 @@ export class Leases {
     await this.#connection.ask("api/v3/lease/revoke", { body: { ID: decimalId(id) } });
   }
 
-  /** Returns the IDs of all leases. They are sorted by expiry if this member is the leader. */
-  async list(signal?: AbortSignal): Promise<string[]> {
-    type Raw = { readonly leases?: readonly { readonly ID: string }[] };
-    const { leases = [] } = await this.#connection.ask<Raw>("api/v3/lease/leases", { body: {}, signal });
-    return leases.map(({ ID }) => hexId(ID));
+  /** Returns the IDs of the leases that the user may see. They are sorted by expiry if this member is the leader. */
+  list(signal?: AbortSignal): Promise<string[]> {
+    return this.#connection.ask("api/leases", { signal });
   }
 
   /**

@@ -39,6 +39,8 @@ export function errorOfReply({ status, text }: { readonly status: number; readon
   const words = [message, cause].filter(Boolean).join(": ") || text.trim().slice(0, 300) || `status ${status}`;
   // A 404 without a JSON error means that the API is disabled: an enabled API reports its errors as JSON.
   if (status === 404 && code === undefined && message === undefined) return new RequestError("off", words);
+  // A JWT is outdated by any change of users or roles.
+  if (words.endsWith("revision of auth store is old")) return new RequestError("login", words);
   // v2 uses 403 for a directory in place of a key, and v3 uses two codes for several causes each.
   const isOtherCause =
     (status === 403 && errorCode !== undefined) ||

@@ -23,7 +23,17 @@ function memberNamed(name: string, changes: Partial<MemberSummary> = {}): Member
 
 function clusterOf(members: readonly MemberSummary[], changes: Partial<ClusterReport> = {}): ClusterReport {
   const ids = { self: "a", clusterId: "1", clusterVersion: "3.7.0", term: 4, leader: "a" };
-  return { now, ...ids, quotaBytes: 1000, isReadOnly: false, members, alarms: [], events: [], ...changes };
+  return {
+    now,
+    ...ids,
+    quotaBytes: 1000,
+    isReadOnly: false,
+    authRevision: 1,
+    members,
+    alarms: [],
+    events: [],
+    ...changes,
+  };
 }
 
 const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberSummary, MemberSummary, MemberSummary];

@@ -1,31 +1,30 @@
-/** The error for a write that was not applied, because another client had changed the key since it was read. */
+/** The error for a write that was not applied, because another client had changed its target since it was read. */
 import { formatCount } from "../lib/format.ts";
-import type { Entry } from "./key-space.ts";
+import type { Entry, Extent } from "./key-space.ts";
 
-/**
- * A concurrent change by another client. `present` is the key's current state; undefined if it was deleted, or for
- * several keys.
- */
-export class ConflictError extends Error {
+/** A concurrent change by another client. `present` is the current state, of the type that guarded the write. */
+export class ConflictError<State> extends Error {
   override readonly name = "ConflictError";
-  readonly present: Entry | undefined;
+  readonly present: State;
 
-  constructor(...found: [present: Entry | undefined] | []) {
-    super(found.length === 0 ? manyChanged : oneChanged(found[0]));
-    this.present = found[0];
-  }
-
-  /** Returns only the message, for display. */
-  override toString(): string {
-    return this.message;
+  constructor(message: string, present: State) {
+    super(message);
+    this.present = present;
   }
 }
 
-const manyChanged =
-  "Another client wrote keys with this prefix. Those keys and all later ones were not deleted. Review them and retry.";
+/** Returns the conflict for one key. `present` is undefined if the key no longer exists. */
+export function keyConflict(present: Entry | undefined): Error {
+  const cause =
+    present === undefined
+      ? "Another client deleted this key, or it expired."
+      : `Another client modified this key at revision ${formatCount(present.revision)}.`;
+  return new ConflictError(`${cause} Nothing was changed.`, present);
+}
 
-function oneChanged(present: Entry | undefined): string {
-  return present === undefined
-    ? "Another client deleted this key. Nothing was changed."
-    : `Another client modified this key at revision ${formatCount(present.revision)}. Nothing was changed.`;
+/** Returns the conflict for the deletion of a prefix, which may already have deleted some keys. */
+export function prefixConflict(present: Extent): Error {
+  const message =
+    "Another client wrote keys with this prefix, so the deletion stopped. Confirm again to delete them too.";
+  return new ConflictError(message, present);
 }

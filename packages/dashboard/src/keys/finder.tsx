@@ -13,6 +13,7 @@ import { ExportDialog } from "./transfer/export-dialog.tsx";
 import { ImportDialog } from "./transfer/import-dialog.tsx";
 import type { ImportReport } from "./transfer/import-plan.ts";
 import { TreeView } from "./tree-view.tsx";
+import { useMayChange } from "./use-may-change.ts";
 
 /** The prefix and the key that the key browser currently shows, and the callbacks that change them. */
 export interface FinderOptions {
@@ -22,6 +23,8 @@ export interface FinderOptions {
   readonly asked: RequestState<Extent>;
   /** The most recent tree, which is shown until the tree for the current input has loaded. */
   readonly tree: KeyTree | undefined;
+  /** A number that changes whenever the search is to be repeated. */
+  readonly searchTurn: number;
   readonly onGo: GoToKeys;
   readonly onSeparator: (separator: string) => void;
   readonly onV2Login: (login: string) => void;
@@ -34,7 +37,7 @@ const separators = ["/", ".", ":", ""] as const;
 
 /** Lets the user find a key by its name. */
 export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ...others }: FinderOptions) {
-  const { isReadOnly } = useApp();
+  const mayRemoveAll = useMayChange(space, prefix) && prefix !== space.normalize("");
   const [typed, setTyped] = useState("");
   const [importReport, setImportReport] = useState<ImportReport>();
   const text = space.name === "v3" ? bytesOfShown(typed) : "";
@@ -57,7 +60,7 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
       )}
       {error !== undefined && <Refusal space={space} onV2Login={onV2Login} onGo={onGo} error={error} />}
       {isSearching && error === undefined && (
-        <SearchResults prefix={prefix} text={text} onChoose={(key) => onGo({ key })} />
+        <SearchResults prefix={prefix} text={text} turn={others.searchTurn} onChoose={(key) => onGo({ key })} />
       )}
       {!isSearching && tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
       {!isSearching && tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
@@ -69,7 +72,7 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
           Refresh
         </button>
         {space.name === "v3" && !isSearching && <Transfers prefix={prefix} onImported={setImportReport} />}
-        {!isReadOnly && !isSearching && prefix !== space.root && tree !== undefined && tree.rows > 0 && (
+        {mayRemoveAll && !isSearching && tree !== undefined && tree.rows > 0 && (
           <button type="button" class="danger" onClick={others.onRemoveAll}>
             Delete all
           </button>

@@ -47,6 +47,12 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
   const [chosenAt, setChosenAt] = useState(0);
   const load = (known: readonly Entry[]) => void olderThan(space, known).then(setFound);
   useEffect(() => load([entry]), []);
+  const choose = (at: number) => {
+    setChosenAt(at);
+    // The diff of the last version listed needs the one before it.
+    if (at === entries.length - 1 && end === "more") load(entries);
+  };
+  const hasFailed = end !== undefined && typeof end !== "string";
   const chosen = entries[chosenAt]!;
   // The versions before a creation belong to an earlier key of this name, which was deleted.
   const isCreation = chosen.version === 1;
@@ -57,13 +63,13 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
       <ol aria-label="Revisions">
         {entries.map(({ revision, value, version }, at) => (
           <li key={revision}>
-            <button type="button" aria-pressed={at === chosenAt} onClick={() => setChosenAt(at)}>
+            <button type="button" aria-pressed={at === chosenAt} onClick={() => choose(at)}>
               <b>{formatCount(revision)}</b>
               <span>{version === 1 ? "created" : formatBytes(value.length)}</span>
             </button>
           </li>
         ))}
-        {end === "more" && (
+        {(end === "more" || hasFailed) && (
           <li>
             <button type="button" onClick={() => load(entries)}>
               Older
@@ -88,7 +94,7 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
             <DifferenceView name={entry.key} before={undefined} after={chosen.value} />
           </>
         )}
-        {!isKnown && end !== undefined && typeof end !== "string" && <Notice state="warn">{explain(end)}</Notice>}
+        {hasFailed && <Notice state="warn">{explain(end)}</Notice>}
       </div>
     </div>
   );

@@ -2,18 +2,19 @@
  * The pane that shows one key: its value, revisions, TTL and edit actions. It updates when other clients change the
  * key.
  */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatSpan } from "../lib/format.ts";
 import { shownText } from "../lib/shown-text.ts";
-import { Choice, CopyButton, Dialog, KeyText, Notice, placeText, useApp, useNow, useRequest } from "../ui/index.ts";
-import { ConflictError } from "./conflict-error.ts";
+import { Choice, CopyButton, KeyText, Notice, placeText, useApp, useNow, useRequest } from "../ui/index.ts";
 import { HistoryView } from "./history-view.tsx";
 import type { Deletion, Entry, KeySpace } from "./key-space.ts";
 import { KubernetesSummary, SecretGuard } from "./kubernetes-view.tsx";
-import { type Restoration, RestoreVersion } from "./restore-version.tsx";
+import { RemoveKey } from "./remove-key.tsx";
+import { RestoreVersion } from "./restore-version.tsx";
 import { useDraft } from "./use-draft.ts";
+import { useMayChange } from "./use-may-change.ts";
 import { ValueEditor } from "./value-editor.tsx";
 import { ValueView } from "./value-view.tsx";
 
@@ -28,32 +29,58 @@ export interface KeyPaneOptions {
   readonly onCount: (key: ByteString, change: 1 | -1) => void;
 }
 
+/** An action that the user has begun, with the key as it was shown at that moment. */
+type Action =
+  | { readonly kind: "edit" | "delete"; readonly entry: Entry }
+  | { readonly kind: "restore"; readonly entry: Entry | undefined; readonly version: Entry };
+
+/** The state of a key. If it `isGone`, it was deleted while the pane was open, and `entry` is its last value. */
+interface KeyState {
+  readonly entry?: Entry;
+  readonly isGone?: boolean;
+  readonly deletion?: Deletion | undefined;
+}
+
+/** Polls a key, and reads its value again only if its revision has changed. */
+function useKeyState(space: KeySpace, name: ByteString) {
+  const last = useRef<Entry>(undefined);
+  const ask = async (signal: AbortSignal): Promise<KeyState> => {
+    const known = last.current;
+    const isSame = known !== undefined && known.revision === (await space.revisionOf(name, signal));
+    const entry = isSame ? known : await space.read(name);
+    last.current = entry ?? known;
+    if (last.current === undefined) return { deletion: await space.lastDeletion?.(name) };
+    return { entry: last.current, isGone: entry === undefined };
+  };
+  return useRequest(ask, { everyMs: lookMs, about: [space] });
+}
+
 /** Shows one key and lets the user change it. */
 export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
   const [draft, setDraft] = useDraft(space, name);
-  const [part, setPart] = useState<"value" | "history" | "edit">(draft === undefined ? "value" : "edit");
+  const [action, begin] = useState<Action | undefined>(draft && { kind: "edit", entry: draft.entry });
+  const [part, setPart] = useState<"value" | "history">("value");
   const pane = useRef<HTMLElement>(null);
-  const asked = useRequest(async () => {
-    const entry = await space.read(name);
-    return { entry, deletion: entry === undefined ? await space.lastDeletion?.(name) : undefined };
-  });
-  const newest = useRequest((signal) => space.revisionOf(name, signal), { everyMs: lookMs });
-  const entry = draft?.entry ?? asked.value?.entry;
-  const isStale = asked.value !== undefined && newest.value !== undefined && newest.value > (entry?.revision ?? 0);
-  const isGone = entry !== undefined && newest.value === 0 && newest.answeredMs > asked.answeredMs;
-  useEffect(() => {
-    if (isStale && part !== "edit") asked.again();
-  }, [isStale, part, asked.again]);
+  const { value: state, error, again } = useKeyState(space, name);
+  const mayChange = useMayChange(space, name);
+  const isEditing = action?.kind === "edit";
+  const entry = isEditing ? action.entry : state?.entry;
+  const isGone = state?.isGone === true;
+
+  const end = () => begin(undefined);
   const saved = () => {
     setDraft(undefined);
+    end();
     setPart("value");
     pane.current?.focus();
-    asked.again();
+    again();
   };
   const deleted = () => {
     onCount(name, -1);
     onClose();
   };
+  const restore = (version: Entry) => begin({ kind: "restore", entry: isGone ? undefined : entry, version });
+  const history = { space, onRestore: mayChange ? restore : undefined };
   return (
     <section ref={pane} tabIndex={-1} class="pane" aria-label={`Key ${shownText(name).slice(0, 100)}`}>
       <header>
@@ -65,28 +92,29 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
           ✕
         </button>
       </header>
-      {asked.error !== undefined && <Notice state="warn">{explain(asked.error)}</Notice>}
-      {asked.value !== undefined && entry === undefined && (
-        <MissingKey space={space} deletion={asked.value.deletion} onRestored={saved} />
-      )}
-      {isGone && <Notice state="warn">This key was deleted. Its last value is shown below.</Notice>}
+      {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
+      {state !== undefined && entry === undefined && <MissingKey {...history} deletion={state.deletion} />}
+      {isGone && <Notice state="warn">This key was deleted.{!isEditing && " Its last value is shown below."}</Notice>}
       {entry !== undefined && (
         <>
           <Facts space={space} entry={entry} />
           <KubernetesSummary value={entry.value} />
-          {part !== "edit" && <Tools space={space} entry={entry} part={part} setPart={setPart} onDeleted={deleted} />}
-          {part === "history" && <History space={space} entry={entry} isDeleted={isGone} onRestored={saved} />}
-          {part !== "history" && (
-            <SecretGuard name={name} values={[entry.value]} onCancel={part === "edit" ? saved : undefined}>
-              {part === "value" ? (
-                <ValueView name={name} value={entry.value} />
-              ) : (
+          {!isEditing && <Tools space={space} entry={entry} part={part} setPart={setPart} onBegin={begin} />}
+          {part === "history" && !isEditing ? (
+            <HistoryView key={entry.revision} {...history} entry={entry} isDeleted={isGone} />
+          ) : (
+            <SecretGuard name={name} values={[entry.value]} onCancel={isEditing ? saved : undefined}>
+              {isEditing ? (
                 <ValueEditor space={space} entry={entry} onDone={saved} />
+              ) : (
+                <ValueView name={name} value={entry.value} />
               )}
             </SecretGuard>
           )}
         </>
       )}
+      {action?.kind === "delete" && <RemoveKey {...action} space={space} onRemoved={deleted} onClose={end} />}
+      {action?.kind === "restore" && <RestoreVersion {...action} space={space} onRestored={saved} onClose={end} />}
     </section>
   );
 }
@@ -94,56 +122,21 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
 interface MissingKeyOptions {
   readonly space: KeySpace;
   readonly deletion: Deletion | undefined;
-  readonly onRestored: () => void;
+  readonly onRestore: ((version: Entry) => void) | undefined;
 }
 
 /** Shows a key that does not exist: its history if it was deleted since the last compaction. */
-function MissingKey({ space, deletion, onRestored }: MissingKeyOptions) {
+function MissingKey({ space, deletion, onRestore }: MissingKeyOptions) {
   if (deletion === undefined) {
     const advice = " If it was deleted before the last compaction, only a snapshot or backup has its value.";
     return <p class="empty">This key does not exist.{space.name === "v3" && advice}</p>;
   }
 
+  const { revision, lastVersion } = deletion;
   return (
     <>
-      <Notice state="warn">This key was deleted at revision {formatCount(deletion.revision)}.</Notice>
-      <History space={space} entry={deletion.lastVersion} isDeleted onRestored={onRestored} />
-    </>
-  );
-}
-
-function useMayChange(space: KeySpace, key: ByteString): boolean {
-  const { isReadOnly, permissions } = useApp();
-  return !isReadOnly && (space.name === "v2" || permissions.mayWrite(key));
-}
-
-interface HistoryOptions {
-  readonly space: KeySpace;
-  readonly entry: Entry;
-  readonly isDeleted: boolean;
-  readonly onRestored: () => void;
-}
-
-/**
- * Shows a key's history, which reloads when the key changes. An open restore dialog keeps the revision that the user
- * saw when opening it.
- */
-function History({ space, entry, isDeleted, onRestored }: HistoryOptions) {
-  const [restoration, setRestoration] = useState<Restoration>();
-  const restore = (version: Entry) => setRestoration({ version, seen: isDeleted ? undefined : entry });
-  const onRestore = useMayChange(space, entry.key) ? restore : undefined;
-
-  return (
-    <>
-      <HistoryView key={entry.revision} space={space} entry={entry} isDeleted={isDeleted} onRestore={onRestore} />
-      {restoration !== undefined && (
-        <RestoreVersion
-          {...restoration}
-          space={space}
-          onRestored={onRestored}
-          onClose={() => setRestoration(undefined)}
-        />
-      )}
+      <Notice state="warn">This key was deleted at revision {formatCount(revision)}.</Notice>
+      <HistoryView key={revision} space={space} entry={lastVersion} isDeleted onRestore={onRestore} />
     </>
   );
 }
@@ -195,18 +188,13 @@ interface ToolsOptions {
   readonly space: KeySpace;
   readonly entry: Entry;
   readonly part: "value" | "history";
-  readonly setPart: (part: "value" | "history" | "edit") => void;
-  readonly onDeleted: () => void;
+  readonly setPart: (part: "value" | "history") => void;
+  readonly onBegin: (action: Action) => void;
 }
 
-function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
+function Tools({ space, entry, part, setPart, onBegin }: ToolsOptions) {
   const { isReadOnly } = useApp();
-  const [isPrompting, setPrompt] = useState(false);
   const mayChange = useMayChange(space, entry.key);
-  const remove = async () => {
-    const outcome = await space.remove(entry);
-    if (outcome !== "done") throw new ConflictError(outcome.present);
-  };
   return (
     <div class="toolbar">
       {space.before !== undefined && (
@@ -228,28 +216,15 @@ function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
       <span class="spring" />
       {mayChange ? (
         <>
-          <button type="button" onClick={() => setPart("edit")}>
+          <button type="button" onClick={() => onBegin({ kind: "edit", entry })}>
             Edit
           </button>
-          <button type="button" class="danger" onClick={() => setPrompt(true)}>
+          <button type="button" class="danger" onClick={() => onBegin({ kind: "delete", entry })}>
             Delete
           </button>
         </>
       ) : (
         <span class="hint">{isReadOnly ? "This dashboard is read-only" : "You have read-only access to this key"}</span>
-      )}
-      {isPrompting && (
-        <Dialog
-          title="Delete this key?"
-          action="Delete"
-          isDangerous
-          onSubmit={() => remove().then(() => onDeleted())}
-          onClose={() => setPrompt(false)}
-        >
-          <p>
-            <KeyText bytes={entry.key} />
-          </p>
-        </Dialog>
       )}
     </div>
   );

@@ -2,11 +2,10 @@
  * Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the
  * JSON gateway.
  */
-import { nowMs } from "../adapters/index.ts";
 import { type Connection, type KeyValue, KeyValues, Leases, RequestError } from "../api/index.ts";
 import { type ByteString, prefixRange } from "../lib/byte-string.ts";
 import type { Child } from "./child-list.ts";
-import { ConflictError } from "./conflict-error.ts";
+import { keyConflict, prefixConflict } from "./conflict-error.ts";
 import type { Deletion, Entry, KeySpace, Lifetime } from "./key-space.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
@@ -22,25 +21,20 @@ interface RawChild {
 export function keySpace3(connection: Connection, separator: string): KeySpace {
   const keyValues = new KeyValues(connection);
   const leases = new Leases(connection);
-  const entryOf = async ({ modRevision, createRevision, lease, ...others }: KeyValue): Promise<Entry> => {
-    const left = lease === undefined ? undefined : await leases.find(lease).catch(() => undefined);
-    const expiresMs = left && nowMs() + left.secondsLeft * 1000;
-    return { ...others, lease, revision: modRevision, createdRevision: createRevision, expiresMs };
+  const measure: KeySpace["measure"] = async (prefix, signal) => {
+    const { count, revision } = await keyValues.range({ ...prefixRange(prefix), form: "count" }, { signal });
+    return { keys: count, revision };
   };
-  const presentOf = async (present: KeyValue | undefined) => ({ present: present && (await entryOf(present)) });
   const leaseFor = async (lifetime: Lifetime) => {
     if (lifetime === "always") return undefined;
     return lifetime === "keep" ? "keep" : await leases.grant(lifetime);
   };
   return {
     name: "v3",
-    root: "",
+    normalize: (prefix) => prefix,
     separator,
     load: childrenFrom(connection, separator),
-    measure: async (prefix, signal) => {
-      const { count, revision } = await keyValues.range({ ...prefixRange(prefix), form: "count" }, { signal });
-      return { keys: count, revision };
-    },
+    measure,
     read: async (key) => {
       const [found] = (await keyValues.range({ key })).found;
       return found && entryOf(found);
@@ -59,27 +53,31 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
     write: async ({ key, value, seen, lifetime }) => {
       const lease = await leaseFor(lifetime === "keep" && seen?.lease === undefined ? "always" : lifetime);
       const result = await keyValues.put({ key, value, seenRevision: seen?.revision ?? 0, lease });
-      if (result.isDone) return "done";
+      if (result.isDone) return;
       // The write failed, so revoke the lease that was granted for it.
       if (typeof lifetime === "number" && lease !== undefined) await leases.revoke(lease).catch(() => undefined);
-      return presentOf(result.present);
+      throw keyConflict(result.present && entryOf(result.present));
     },
     remove: async ({ key, revision }) => {
       const result = await keyValues.delete({ key, seenRevision: revision });
-      return result.isDone ? "done" : presentOf(result.present);
+      if (!result.isDone) throw keyConflict(result.present && entryOf(result.present));
     },
-    removeAll: async (prefix, { revision: seenRevision }) => {
+    removeAll: async (prefix, { revision: seenRevision }, signal) => {
       const { key: first, rangeEnd } = prefixRange(prefix);
       for (let key: ByteString | undefined = first; key !== undefined; ) {
-        const { found } = await keyValues.range({ key, rangeEnd, limit: removedAtOnce, form: "keys" });
+        const { found } = await keyValues.range({ key, rangeEnd, limit: removedAtOnce, form: "keys" }, { signal });
         // The next batch starts at the smallest possible key after the last key found.
         const next: ByteString | undefined = found.length < removedAtOnce ? undefined : `${found.at(-1)!.key}\0`;
         const isDone = await keyValues.deleteRange({ key, rangeEnd: next ?? rangeEnd, seenRevision });
-        if (!isDone) throw new ConflictError();
+        if (!isDone) throw prefixConflict(await measure(prefix));
         key = next;
       }
     },
   };
+}
+
+function entryOf({ modRevision, createRevision, ...others }: KeyValue): Entry {
+  return { ...others, revision: modRevision, createdRevision: createRevision, expiresMs: undefined };
 }
 
 /**
@@ -91,9 +89,7 @@ function historyFrom(connection: Connection): Required<Pick<KeySpace, "before" |
 
   const versionAt = async (key: ByteString, revision: number): Promise<Entry | undefined> => {
     const [found] = (await keyValues.range({ key, revision })).found;
-    return (
-      found && { ...found, revision: found.modRevision, createdRevision: found.createRevision, expiresMs: undefined }
-    );
+    return found && entryOf(found);
   };
 
   const deletionUpTo = async (key: ByteString, newest: number): Promise<Deletion | undefined> => {

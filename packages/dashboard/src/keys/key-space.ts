@@ -12,8 +12,13 @@ export interface Entry {
   readonly version: number | undefined;
   /** The ID of the key's lease, in hexadecimal; undefined without a lease, and always in v2. */
   readonly lease: string | undefined;
-  /** The expiry time on the browser's clock; undefined if the key does not expire, or if the time is unknown. */
+  /** The expiry time of a v2 key on the browser's clock; undefined without a TTL, and always in v3. */
   readonly expiresMs: number | undefined;
+}
+
+/** Returns whether a key exists and will expire. */
+export function hasTtl(entry: Entry | undefined): boolean {
+  return (entry?.lease ?? entry?.expiresMs) !== undefined;
 }
 
 /** A key's TTL: unchanged, unlimited, or a number of seconds. */
@@ -28,17 +33,11 @@ export interface Writing {
   readonly lifetime: Lifetime;
 }
 
-/**
- * The result of a write or delete: `done`, or after a conflict the key's current state, which is undefined if it was
- * deleted.
- */
-export type Outcome = "done" | { readonly present: Entry | undefined };
-
 /** The number of keys below a prefix, and the revision at which they were counted. */
 export interface Extent {
   /** The number of keys; undefined in v2, which cannot count them. */
   readonly keys: number | undefined;
-  /** A number that changes with every change of the key space. */
+  /** The revision of the whole key space; in v2, its index. */
   readonly revision: number;
 }
 
@@ -48,11 +47,13 @@ export interface Deletion {
   readonly lastVersion: Entry;
 }
 
-/** Reads and changes the keys of either the v2 or the v3 API. */
+/** Reads and changes the keys of either the v2 or the v3 API. A stale write throws a `ConflictError`. */
 export interface KeySpace {
   readonly name: "v3" | "v2";
-  /** The prefix of every key; `/` in v2. */
-  readonly root: ByteString;
+  /** Whether requests carry a v2 user's password. */
+  readonly hasV2Login?: boolean;
+  /** Returns a typed prefix in the form in which keys are stored. The result for "" is the prefix of every key. */
+  normalize(prefix: ByteString): ByteString;
   /** The separator that ends a folder's name; empty if there are no folders. */
   readonly separator: string;
   readonly load: LoadChildren;
@@ -72,14 +73,11 @@ export interface KeySpace {
   /** Counts the keys below a prefix that sort before `key`. v2 lists a folder whole, and omits this method. */
   readonly countBefore?: CountBefore;
   /** Writes a key, unless it has changed since it was read as `writing.seen`. */
-  write(writing: Writing): Promise<Outcome>;
+  write(writing: Writing): Promise<void>;
   /** Deletes a key, unless it has changed since it was read as `seen`. */
-  remove(seen: Entry): Promise<Outcome>;
-  /**
-   * Deletes all keys with a prefix, in batches. In v3, it stops with a `ConflictError` if it reaches a key that was
-   * created or changed since `seen`. v2 cannot detect such keys.
-   */
-  removeAll(prefix: ByteString, seen: Extent): Promise<void>;
+  remove(seen: Entry): Promise<void>;
+  /** Deletes all keys with a prefix, in steps. It stops before a key that was created or changed since `seen`. */
+  removeAll(prefix: ByteString, seen: Extent, signal?: AbortSignal): Promise<void>;
   /** Returns the remaining time of a lease, which is 0 only if it has ended. Absent in v2. */
   leaseLeftMs?(lease: string): Promise<number>;
 }

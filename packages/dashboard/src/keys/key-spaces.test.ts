@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HttpReply, HttpRequest } from "../adapters/index.ts";
 import { Connection } from "../api/index.ts";
+import type { ConflictError } from "./conflict-error.ts";
 import type { Entry } from "./key-space.ts";
 import { keySpace2 } from "./key-space-2.ts";
 import { keySpace3 } from "./key-space-3.ts";
@@ -49,8 +50,10 @@ test("the v3 key space grants a lease for a new key, and revokes it if another c
   const kv = { key: btoa("a"), value: btoa("theirs"), mod_revision: "9" };
   const txn = { header: { revision: "9" }, responses: [{ response_range: { kvs: [kv] } }] };
   const { connection, requests } = memberWith({ grant: { json: { ID: "255" } }, txn: { json: txn } });
-  const outcome = await keySpace3(connection, "/").write({ key: "a", value: "mine", seen: undefined, lifetime: 60 });
-  assert.equal(outcome !== "done" && outcome.present?.value, "theirs");
+  await assert.rejects(
+    keySpace3(connection, "/").write({ key: "a", value: "mine", seen: undefined, lifetime: 60 }),
+    (error: ConflictError<Entry>) => error.present.value === "theirs",
+  );
   assert.deepEqual(
     requests.map(({ path }) => path.split("/").at(-1)),
     ["grant", "txn", "revoke"],
@@ -62,7 +65,7 @@ test("a v3 write that keeps the lease sets ignore_lease only if the key has a le
   const { connection, requests } = memberWith({ txn: { json: { header: { revision: "9" }, succeeded: true } } });
   const space = keySpace3(connection, "/");
   for (const lease of ["ff", undefined])
-    assert.equal(await space.write({ key: "a", value: "b", seen: { ...seen, lease }, lifetime: "keep" }), "done");
+    await space.write({ key: "a", value: "b", seen: { ...seen, lease }, lifetime: "keep" });
   assert.deepEqual(
     requests.map(({ body }) => body!.includes("ignore_lease")),
     [true, false],
@@ -94,26 +97,23 @@ test("the v3 key space deletes a prefix in batches, and stops at a batch that an
   assert.equal(pieces[0].compare[0].mod_revision, "9");
 });
 
-test("the v2 key space derives its revision from the count of changes, and deletes files and dirs by prefix", async () => {
-  const nodes = [
-    { key: "/a/b1", value: "" },
-    { key: "/a/b2", dir: true },
-    { key: "/a/c", value: "" },
-  ];
-  const statistics = { getsSuccess: 100, setsSuccess: 3, deleteSuccess: 2, expireCount: 1, watchers: 5, setsFail: 50 };
-  const { connection, requests } = memberWith({
-    store: { json: statistics },
-    "/": { json: { node: { dir: true, nodes } } },
-    b1: { json: { node: {} } },
-    b2: { json: { node: {} } },
+test("the v2 key space deletes a prefix key by key, and reports a key that changed just before its turn", async () => {
+  const file = { key: "/a/b1/c", value: "", modifiedIndex: 5 };
+  const listing = (modifiedIndex: number) => ({
+    node: { nodes: [{ key: "/a/b1", dir: true, nodes: [{ ...file, modifiedIndex }] }, { key: "/a/c" }] },
   });
-  const space = keySpace2(connection, undefined);
-  assert.deepEqual(await space.measure("/a/"), { keys: undefined, revision: 6 });
-  await space.removeAll("/a/b", { keys: undefined, revision: 6 });
-  assert.deepEqual(
-    requests.filter(({ method }) => method === "DELETE").map(({ path }) => path),
-    ["api/v2/keys/a/b1", "api/v2/keys/a/b2?recursive=true"],
-  );
+  const responses = [listing(5), { errorCode: 101 }, { errorCode: 108 }, listing(7)];
+  const paths: string[] = [];
+  const sendRequest = async ({ path }: HttpRequest): Promise<HttpReply> => {
+    const text = JSON.stringify(responses[paths.push(path) - 1]);
+    return { status: 200, text, headers: new Headers({ "X-Etcd-Index": "8" }) };
+  };
+  const connection = new Connection({ sendRequest, readLines: () => assert.fail("nobody watches here") });
+
+  await assert.rejects(keySpace2(connection, undefined).removeAll("/a/b", { keys: undefined, revision: 6 }), {
+    present: { keys: undefined, revision: 8 },
+  });
+  assert.deepEqual(paths.slice(1, 3), ["api/v2/keys/a/b1/c?prevIndex=5", "api/v2/keys/a/b1?dir=true"]);
 });
 
 test("the v2 key space lists the names in a directory that start with the prefix", async () => {
@@ -136,7 +136,7 @@ test("the v2 key space lists the names in a directory that start with the prefix
       ["lour", false],
     ],
   );
-  assert.equal(requests[0]!.path, "api/v2/keys/app/?sorted=true");
+  assert.equal(requests[0]!.path, "api/v2/keys/app/");
 });
 
 test("a v2 write sends prevIndex and the remaining TTL for an existing key, and prevExist=false for a new one", async () => {
@@ -153,10 +153,7 @@ test("a v2 write sends prevIndex and the remaining TTL for an existing key, and 
   const form = new URLSearchParams(changed.requests[0]!.body);
   assert.deepEqual([form.get("value"), form.get("prevIndex"), form.get("ttl")], ["é", "7", "60"]);
   const made = memberWith({ a: { status: 201, json: { node: { key: "/a", value: "é" } } } });
-  assert.equal(
-    await keySpace2(made.connection, undefined).write({ ...writing, seen: undefined, lifetime: "always" }),
-    "done",
-  );
+  await keySpace2(made.connection, undefined).write({ ...writing, seen: undefined, lifetime: "always" });
   assert.equal(made.requests[0]!.body, "value=%C3%A9&prevExist=false");
 });
 
@@ -170,14 +167,14 @@ test("the v2 key space rejects binary values before sending them", async () => {
 
 test("the v2 key space accepts a slash too few or too many, and refuses a name that is only dots", async () => {
   const { connection, requests } = memberWith({ "/": { json: { node: { nodes: [{ key: "/app/color" }] } } } });
-  const { load, read } = keySpace2(connection, undefined);
+  const { load, read, normalize } = keySpace2(connection, undefined);
 
-  const { children } = await load({ prefix: "//app/c", after: undefined, offset: undefined, limit: 10 });
+  const { children } = await load({ prefix: normalize("//app/c"), after: undefined, offset: undefined, limit: 10 });
   assert.deepEqual(children, [{ name: "olor", count: undefined, isFolder: false }]);
   await read("message/");
   await assert.rejects(read("/app/../a"), /cannot have "\."/);
   assert.deepEqual(
     requests.map(({ path }) => path),
-    ["api/v2/keys/app/?sorted=true", "api/v2/keys/message/"],
+    ["api/v2/keys/app/", "api/v2/keys/message/"],
   );
 });

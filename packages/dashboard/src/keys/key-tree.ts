@@ -128,7 +128,7 @@ export class KeyTree {
 
   /** The prefixes of all open folders, so that a tree that replaces this one can reopen them. */
   get open(): readonly ByteString[] {
-    return [...prefixesOf(this.#root), ...this.#wanted];
+    return [...openBelow(this.#root).map(({ prefix }) => prefix), ...this.#wanted];
   }
 
   /** Returns the rows in a range, and requests the names that are not loaded yet. */
@@ -140,6 +140,12 @@ export class KeyTree {
   /** The error from loading the top-level names; undefined if there was none. */
   get error(): unknown {
     return this.#root.error;
+  }
+
+  /** Forgets the errors of all folders, so that their names are requested again. */
+  retry(): void {
+    for (const folder of [this.#root, ...openBelow(this.#root)]) folder.error = undefined;
+    this.#onChange();
   }
 
   /** Reloads the visible names, to show changes by other clients; rejects when they cannot be loaded. */
@@ -299,8 +305,8 @@ function openIn({ prefix, depth, open }: Folder, { name, count }: Child): void {
   if (!open.has(name)) open.set(name, folderOf(prefix + name, { depth: depth + 1, keys: count }));
 }
 
-function prefixesOf({ open }: Folder): ByteString[] {
-  return [...open.values()].flatMap((folder) => [folder.prefix, ...prefixesOf(folder)]);
+function openBelow({ open }: Folder): Folder[] {
+  return [...open.values()].flatMap((folder) => [folder, ...openBelow(folder)]);
 }
 
 function rowsOf({ list, open }: Folder): number {

@@ -2,7 +2,7 @@
  * The keys view: a tree on the left, and the selected key on the right. Both are in the URL, so they can be shared as a
  * link.
  */
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { moveTo, oncePerFrame } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
@@ -28,23 +28,22 @@ export function KeysView({ place }: { readonly place: Place }) {
   const [separator, setSeparator] = useState("/");
   const [v2Login, setV2Login] = useState<string>();
   const [isAdding, setAdding] = useState(false);
-  const [removing, setRemoving] = useState<Extent>();
+  const [removing, setRemoving] = useState<MeasuredTree>();
   const isV2 = place.part === "v2";
   const space = useMemo(
     () => (isV2 ? keySpace2(connection, v2Login) : keySpace3(connection, separator)),
     [connection, isV2, v2Login, separator],
   );
   const [typed, chosen] = ["prefix", "key"].map((name) => bytesOfShown(place.about.get(name) ?? ""));
-  const prefix = typed!.startsWith(space.root) ? typed! : space.root + typed;
+  const prefix = space.normalize(typed!);
   const go: GoToKeys = (to) => {
     const about = { prefix, key: chosen!, ...to };
     const text = placeText(`keys/${space.name}`, { prefix: shownText(about.prefix), key: shownText(about.key) });
     // Typing replaces the history entry, so that Back does not step through each letter.
     moveTo(text, { replace: to.key === undefined });
   };
-  const { tree, asked, again } = useTree(space, prefix);
+  const { tree, asked, again, onCount, searchTurn } = useTree(space, prefix);
   useV2Instead(place.part === "" && place.about.size === 0 && asked.value?.keys === 0 && !isAdding);
-  const onCount = (key: ByteString, change: 1 | -1) => tree?.count(key, change);
   const created = (key: ByteString) => {
     onCount(key, 1);
     go({ key });
@@ -56,6 +55,7 @@ export function KeysView({ place }: { readonly place: Place }) {
         prefix={prefix}
         asked={asked}
         tree={tree}
+        searchTurn={searchTurn}
         onRefresh={again}
         onRemoveAll={() => setRemoving(asked.value)}
         chosen={chosen!}
@@ -77,8 +77,8 @@ export function KeysView({ place }: { readonly place: Place }) {
       )}
       {removing !== undefined && (
         <RemoveAll
-          space={space}
-          prefix={prefix}
+          space={removing.space}
+          prefix={removing.prefix}
           extent={removing}
           onClose={() => setRemoving(undefined)}
           onRemoved={again}
@@ -123,6 +123,7 @@ interface MeasuredTree extends Extent {
  */
 function useTree(space: KeySpace, prefix: ByteString) {
   const [, redraw] = useState(0);
+  const [searchTurn, setSearchTurn] = useState(0);
   // The previous tree stays visible until the one for the newly typed prefix is ready.
   const last = useRef<MeasuredTree>(undefined);
   const isOutdated = useRef(false);
@@ -144,10 +145,16 @@ function useTree(space: KeySpace, prefix: ByteString) {
     },
     { everyMs: lookMs, about: [space, prefix] },
   );
+  useEffect(() => last.current?.tree.retry(), [useApp()]);
   const again = () => {
     isOutdated.current = true;
     asked.again();
+    setSearchTurn(searchTurn + 1);
+  };
+  const onCount = (key: ByteString, change: 1 | -1) => {
+    last.current?.tree.count(key, change);
+    setSearchTurn(searchTurn + 1);
   };
   const isRefused = asked.value === undefined && asked.error !== undefined;
-  return { asked, tree: isRefused ? undefined : last.current?.tree, again };
+  return { asked, tree: isRefused ? undefined : last.current?.tree, again, onCount, searchTurn };
 }

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { type ByteString, utf8Bytes } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
 import { Dialog } from "../ui/index.ts";
+import { ConflictError } from "./conflict-error.ts";
 import type { KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
 
@@ -22,8 +23,9 @@ export function NewKey({ space, prefix, onCreated, onClose }: NewKeyOptions) {
   const [lifetime, setLifetime] = useState<Lifetime>("always");
   const create = async () => {
     const key = space.name === "v2" ? v2PathOf(bytesOfShown(name)) : bytesOfShown(name);
-    const outcome = await space.write({ key, value: utf8Bytes(value), seen: undefined, lifetime });
-    if (outcome !== "done") throw new ExistsError();
+    await space.write({ key, value: utf8Bytes(value), seen: undefined, lifetime }).catch((error: unknown) => {
+      throw error instanceof ConflictError ? new Error("This key already exists. Nothing was changed.") : error;
+    });
     onCreated(key);
   };
   return (
@@ -48,10 +50,4 @@ function v2PathOf(name: ByteString): ByteString {
   if (parts.some((part) => part === "." || part === ".."))
     throw new Error('A v2 name cannot have "." or ".." as a part.');
   return `/${parts.join("/")}`;
-}
-
-class ExistsError extends Error {
-  override toString(): string {
-    return "This key already exists. Nothing was changed.";
-  }
 }

@@ -17,7 +17,8 @@ export interface RefusalOptions {
 export function Refusal({ space, error, onV2Login, onGo }: RefusalOptions) {
   const { permissions } = useApp();
   const failure = error instanceof RequestError ? error.failure : undefined;
-  if (space.name === "v2" && failure === "login") return <V2Login onLogin={onV2Login} />;
+  if (space.name === "v2" && failure === "login")
+    return <V2Login isRejected={space.hasV2Login === true} onLogin={onV2Login} />;
   const ranges = space.name === "v3" && failure === "forbidden" ? permissions.readable : [];
   return ranges.length > 0 ? <Readable ranges={ranges} onGo={onGo} /> : <Notice state="warn">{explain(error)}</Notice>;
 }

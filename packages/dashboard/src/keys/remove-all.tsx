@@ -3,6 +3,7 @@ import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { Dialog, KeyText } from "../ui/index.ts";
 import type { Extent, KeySpace } from "./key-space.ts";
+import { useGuard } from "./use-guard.ts";
 
 /** The props of `RemoveAll`: the prefix to delete, and the extent of its keys as the user last saw it. */
 export interface RemoveAllOptions {
@@ -15,15 +16,12 @@ export interface RemoveAllOptions {
 
 /** Shows the confirmation dialog, and deletes all keys with the prefix when the user confirms. */
 export function RemoveAll({ space, prefix, extent, onRemoved, onClose }: RemoveAllOptions) {
-  const number = extent.keys === undefined ? "all keys" : counted(extent.keys, "key");
+  const { seen, write } = useGuard(extent, (guard, signal) =>
+    space.removeAll(prefix, guard, signal).finally(onRemoved),
+  );
+  const number = seen.keys === undefined ? "all keys" : counted(seen.keys, "key");
   return (
-    <Dialog
-      title={`Delete ${number}?`}
-      action={`Delete ${number}`}
-      isDangerous
-      onSubmit={() => space.removeAll(prefix, extent).finally(onRemoved)}
-      onClose={onClose}
-    >
+    <Dialog title={`Delete ${number}?`} action={`Delete ${number}`} isDangerous onSubmit={write} onClose={onClose}>
       <p>
         All keys with the prefix <KeyText bytes={prefix} />
       </p>

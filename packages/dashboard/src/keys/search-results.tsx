@@ -12,14 +12,17 @@ interface Search {
 
 /** The props of `SearchResults`: the search, and a callback for the key that the user selects. */
 export interface SearchResultsOptions extends Search {
+  /** A change of this number repeats the search. */
+  readonly turn: number;
   readonly onChoose: (key: ByteString) => void;
 }
 
 /** Lists the first keys under `prefix` whose names contain `text`. */
-export function SearchResults({ prefix, text, onChoose }: SearchResultsOptions) {
+export function SearchResults({ prefix, text, turn, onChoose }: SearchResultsOptions) {
   const { connection } = useApp();
   const { value: keys, error } = useRequest((signal) => search(connection, { prefix, text }, signal), {
     about: [prefix, text],
+    refreshOn: [turn],
   });
   if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
   if (keys === undefined) return <p class="empty">Searching…</p>;

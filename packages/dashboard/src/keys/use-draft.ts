@@ -5,12 +5,13 @@
 import { warnBeforeLeaving } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { useApp } from "../ui/index.ts";
-import type { Entry, KeySpace } from "./key-space.ts";
+import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
 
-/** An edited text, and the state of the key from which the edit began. */
+/** An edited text and TTL, and the state of the key from which the edit began. */
 export interface Draft {
   readonly entry: Entry;
   readonly text: string;
+  readonly lifetime: Lifetime;
 }
 
 const drafts = new Map<string, Draft>();

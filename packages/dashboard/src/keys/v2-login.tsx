@@ -1,9 +1,16 @@
 /** The login form for the v2 API, which has its own users and requires the password with every request. */
 import { useState } from "preact/hooks";
 import { utf8Bytes } from "../lib/byte-string.ts";
+import { Notice } from "../ui/index.ts";
+
+interface V2LoginOptions {
+  /** Whether the member has rejected the previous login. v2 does not say why. */
+  readonly isRejected: boolean;
+  readonly onLogin: (authorization: string) => void;
+}
 
 /** Prompts for a v2 user and password, and passes them to `onLogin` as a Basic `Authorization` header. */
-export function V2Login({ onLogin }: { readonly onLogin: (authorization: string) => void }) {
+export function V2Login({ isRejected, onLogin }: V2LoginOptions) {
   const [name, setName] = useState("");
   const [password, setPassword] = useState("");
   return (
@@ -30,6 +37,7 @@ export function V2Login({ onLogin }: { readonly onLogin: (authorization: string)
           onInput={(event) => setPassword(event.currentTarget.value)}
         />
       </label>
+      {isRejected && <Notice state="bad">Wrong user or password, or the user may not read this prefix.</Notice>}
       <button type="submit" class="primary">
         Log in to v2
       </button>

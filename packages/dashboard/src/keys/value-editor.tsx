@@ -7,14 +7,15 @@ import { jsonLines } from "@etcd-ts/data";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { editableText, valueOfText } from "../lib/editable-text.ts";
-import { Notice, useSubmit } from "../ui/index.ts";
+import { Notice, submitOnSingleClick, useSubmit } from "../ui/index.ts";
 import { ConflictError } from "./conflict-error.ts";
 import { DifferenceView } from "./difference-view.tsx";
-import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
+import { type Entry, hasTtl, type KeySpace } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
-import { useDraft } from "./use-draft.ts";
+import { type Draft, useDraft } from "./use-draft.ts";
+import { useGuard } from "./use-guard.ts";
 
-/** The props of `ValueEditor`: the key to edit, and `onDone`, which is called after saving or cancelling. */
+/** The props of `ValueEditor`: the key as the edit began, and `onDone`, to call after saving or cancelling. */
 export interface ValueEditorOptions {
   readonly space: KeySpace;
   readonly entry: Entry;
@@ -34,75 +35,78 @@ function submitOnCtrlEnter(event: KeyboardEvent & { readonly currentTarget: HTML
   event.currentTarget.requestSubmit();
 }
 
-/** Returns the edited text, and the props of its field. The field takes the focus, and keeps a draft of each change. */
-function useEditedText(space: KeySpace, entry: Entry) {
+/** Returns the edited text and TTL, and a function that changes them and keeps them as a draft. */
+function useEdit(space: KeySpace, entry: Entry) {
   const [draft, setDraft] = useDraft(space, entry.key);
   const [original] = useState(() => editableText(entry.value));
-  const [text, setText] = useState(draft?.text ?? original.text);
-  const ref = useRef<HTMLTextAreaElement>(null);
-  useLayoutEffect(() => ref.current?.focus(), []);
+  const [edit, setEdit] = useState<Draft>(draft ?? { entry, text: original.text, lifetime: "keep" });
 
-  const onInput = ({ currentTarget: { value } }: { readonly currentTarget: HTMLTextAreaElement }) => {
-    setText(value);
-    setDraft(value === original.text ? undefined : { entry, text: value });
+  const change = (part: Partial<Draft>) => {
+    const next = { ...edit, ...part };
+    setEdit(next);
+    setDraft(next.text === original.text && next.lifetime === "keep" ? undefined : next);
   };
-  return { text, form: original.form, field: { ref, value: text, onInput } };
+  return { ...edit, form: original.form, change };
 }
 
-/** Lets the user edit a value. Ctrl+Enter also saves it. */
+/** Lets the user edit a value. Ctrl+Enter also saves it, but does not overwrite after a conflict. */
 export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
-  // The key's last state that the user has seen, at the start of the edit or in a later conflict.
-  const seen = useRef<Entry | undefined>(entry);
-  const { text, form, field } = useEditedText(space, entry);
-  const [lifetime, setLifetime] = useState<Lifetime>("keep");
+  const { text, form, lifetime, change } = useEdit(space, entry);
+  const field = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => field.current?.focus(), []);
+
   const value = valueOfText({ text, form });
-  const { error, isBusy, submit } = useSubmit(async () => {
+  const { seen, write } = useGuard<Entry | undefined>(entry, async (guard) => {
     // Ctrl+Enter and Overwrite get here even while the Save button is disabled.
     if (value === undefined) throw new Error("Nothing was saved, because the value is not valid hexadecimal.");
-
-    const outcome = await space.write({ key: entry.key, value, seen: seen.current, lifetime });
-    if (outcome !== "done") throw new ConflictError(outcome.present);
-  }, onDone);
-  const conflict = error instanceof ConflictError ? error : undefined;
-  const replace = ({ currentTarget }: { readonly currentTarget: HTMLButtonElement }) => {
-    seen.current = conflict?.present;
-    currentTarget.form?.requestSubmit();
-  };
+    await space.write({ key: entry.key, value, seen: guard, lifetime });
+  });
+  const { error, isBusy, submit } = useSubmit(write, onDone);
+  const isConflict = error instanceof ConflictError;
+  const losesTtl = lifetime === "keep" && hasTtl(entry) && !hasTtl(seen);
   const breaksJson =
     form !== "hex" && jsonLines(editableText(entry.value).text) !== undefined && jsonLines(text) === undefined;
   return (
-    <form class="editor" onSubmit={submit} onKeyDown={submitOnCtrlEnter}>
-      <textarea aria-label="Value" spellcheck={false} {...field} />
+    <form class="editor" onSubmit={submit} onKeyDown={isConflict ? undefined : submitOnCtrlEnter}>
+      <textarea
+        aria-label="Value"
+        spellcheck={false}
+        ref={field}
+        readOnly={isBusy}
+        value={text}
+        onInput={(event) => change({ text: event.currentTarget.value })}
+      />
       {hints[form] !== "" && <p class="hint">{hints[form]}</p>}
       {value === undefined && <Notice state="warn">Invalid hexadecimal: enter two digits per byte.</Notice>}
       {breaksJson && <Notice state="warn">The value is no longer valid JSON.</Notice>}
-      {conflict && (
+      {isConflict && (
         <Notice state="bad">
-          <p>{conflict.message}</p>
-          {conflict.present !== undefined && value !== undefined && (
+          <p>{error.message}</p>
+          {seen !== undefined && value !== undefined && (
             <>
               <p>Changes from the current value to yours:</p>
-              <DifferenceView name={entry.key} before={conflict.present.value} after={value} />
+              <DifferenceView name={entry.key} before={seen.value} after={value} />
             </>
           )}
           <div class="actions">
             <button type="button" onClick={onDone}>
               Discard my changes
             </button>
-            <button type="button" class="danger" onClick={replace}>
+            <button type="button" class="danger" onClick={submitOnSingleClick}>
               Overwrite
             </button>
           </div>
         </Notice>
       )}
-      {error !== undefined && conflict === undefined && <Notice state="bad">{explain(error)}</Notice>}
+      {error !== undefined && !isConflict && <Notice state="bad">{explain(error)}</Notice>}
+      {losesTtl && <Notice state="warn">The key's TTL is gone. Set a new one, or the key will not expire.</Notice>}
       <div class="actions">
-        <LifetimeField hasOne={entry.expiresMs !== undefined} lifetime={lifetime} onChange={setLifetime} />
+        <LifetimeField hasOne={hasTtl(seen)} lifetime={lifetime} onChange={(to) => change({ lifetime: to })} />
         <span class="spring" />
         <button type="button" onClick={onDone}>
           Cancel
         </button>
-        <button type="submit" class="primary" disabled={isBusy || value === undefined || conflict !== undefined}>
+        <button type="submit" class="primary" disabled={isBusy || value === undefined || isConflict}>
           Save
         </button>
       </div>

@@ -1,7 +1,7 @@
 /** Shows the leases with their remaining TTL and their keys. On the leader, they are sorted by expiry. */
 import { useState } from "preact/hooks";
 import { type Lease, Leases } from "../api/index.ts";
-import { placeOfKey } from "../keys/index.ts";
+import { ConflictError, placeOfKey, useGuard } from "../keys/index.ts";
 import { counted, formatCount, formatSpan } from "../lib/format.ts";
 import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
@@ -15,9 +15,9 @@ const keysShown = 8;
 
 /** Shows all leases, or only the one named in the URL. */
 export function LeasesView({ place }: { readonly place: Place }) {
-  const { connection, isReadOnly } = useApp();
+  const { connection, isReadOnly, permissions } = useApp();
   const [wantedMax, setWantedMax] = useState(leasesShown);
-  const [ending, setEnding] = useState<string>();
+  const [ending, setEnding] = useState<Lease>();
   const only = place.about.get("lease");
   const leases = new Leases(connection);
   const asked = useRequest(
@@ -43,11 +43,12 @@ export function LeasesView({ place }: { readonly place: Place }) {
       : [
           {
             name: "",
-            show: ({ id }: Lease) => (
-              <button type="button" onClick={() => setEnding(id)}>
-                Revoke
-              </button>
-            ),
+            show: (lease: Lease) =>
+              lease.keys.every((key) => permissions.mayWrite(key)) && (
+                <button type="button" onClick={() => setEnding(lease)}>
+                  Revoke
+                </button>
+              ),
           },
         ]),
   ];
@@ -67,18 +68,32 @@ export function LeasesView({ place }: { readonly place: Place }) {
           Show more ({formatCount(asked.value!.count)} in total)
         </button>
       )}
-      {ending !== undefined && (
-        <Dialog
-          title={`Revoke lease ${ending}?`}
-          action="Revoke"
-          isDangerous
-          onSubmit={() => leases.revoke(ending).then(asked.again)}
-          onClose={() => setEnding(undefined)}
-        >
-          <p>This deletes the keys attached to the lease and releases the locks held with it.</p>
-        </Dialog>
-      )}
+      {ending !== undefined && <Revoke lease={ending} onRevoked={asked.again} onClose={() => setEnding(undefined)} />}
     </>
+  );
+}
+
+interface RevokeOptions {
+  readonly lease: Lease;
+  readonly onRevoked: () => void;
+  readonly onClose: () => void;
+}
+
+/** Revokes a lease on confirmation. The API has no conditional revocation, so its keys are compared just before. */
+function Revoke({ lease, onRevoked, onClose }: RevokeOptions) {
+  const leases = new Leases(useApp().connection);
+  const { seen, write } = useGuard(lease.keys, async (keys) => {
+    const known = new Set(keys);
+    const present = (await leases.find(lease.id))?.keys ?? [];
+    if (present.some((key) => !known.has(key)))
+      throw new ConflictError("Another client attached keys to this lease. Nothing was changed.", present);
+    await leases.revoke(lease.id).then(onRevoked);
+  });
+  return (
+    <Dialog title={`Revoke lease ${lease.id}?`} action="Revoke" isDangerous onSubmit={write} onClose={onClose}>
+      <p>This releases the locks held with the lease, and deletes its keys:</p>
+      <LeaseKeys keys={seen} />
+    </Dialog>
   );
 }
 

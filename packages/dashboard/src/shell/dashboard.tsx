@@ -23,10 +23,10 @@ const signs = { good: "", none: "", warn: "▲ ", bad: "■ " };
 
 /** Shows the dashboard for the member at the other end of this connection. */
 export function Dashboard({ connection }: { readonly connection: Connection }) {
-  const session = useSession(connection);
   const place = usePlace();
   const asked = useRequest((signal) => new MemberPages(connection).cluster(signal), { everyMs });
   const { value: cluster } = asked;
+  const session = useSession(connection, asked.error === undefined ? cluster?.authRevision : undefined);
   const trouble = useTrouble(asked);
   const isReadOnly = cluster?.isReadOnly ?? false;
   const { permissions, userName } = session;
@@ -102,7 +102,7 @@ function View({
     case "operations":
       return <OperationsView cluster={cluster} place={place} />;
     case "users":
-      return <UsersView />;
+      return <UsersView authRevision={cluster.authRevision} />;
     default:
       return <ClusterView cluster={cluster} assessment={assessment} />;
   }

@@ -1,5 +1,5 @@
 /** Manages the user's login, which lasts while the tab is open, and the user's permissions. */
-import { useCallback, useEffect, useState } from "preact/hooks";
+import { useCallback, useState } from "preact/hooks";
 import { keepText, keptText } from "../adapters/index.ts";
 import {
   allPermissions,
@@ -9,6 +9,7 @@ import {
   permissionsOf,
   Users,
 } from "../api/index.ts";
+import { useRequest } from "../ui/index.ts";
 
 const tokenName = "etcd-token";
 const userNameName = "etcd-user";
@@ -22,13 +23,15 @@ export interface Session {
   readonly logOut: () => void;
 }
 
-/** Returns the login session of this browser tab, and sets the session's token on the connection. */
-export function useSession(connection: Connection): Session {
+/**
+ * Returns the login session of this browser tab, and sets the session's token on the connection. The permissions are
+ * loaded again when `authRevision` changes.
+ */
+export function useSession(connection: Connection, authRevision: number | undefined): Session {
   const [userName, setUserName] = useState(() => {
     connection.authorization = keptText(tokenName, "tab");
     return keptText(userNameName, "tab");
   });
-  const [permissions, setPermissions] = useState(userName === undefined ? allPermissions : noPermissions);
   const begin = useCallback(
     (name: string | undefined, token: string | undefined) => {
       connection.authorization = token;
@@ -38,13 +41,16 @@ export function useSession(connection: Connection): Session {
     },
     [connection],
   );
-  useEffect(() => {
-    setPermissions(userName === undefined ? allPermissions : noPermissions);
-    if (userName === undefined) return;
-    // If the permissions cannot be loaded, assume all of them. The member authorizes every request anyway, so the page
-    // merely offers too many actions.
-    permissionsOf(new Users(connection), userName).then(setPermissions, () => setPermissions(allPermissions));
-  }, [connection, userName]);
+
+  const load = async () => {
+    const users = new Users(connection);
+    return userName !== undefined && (await users.isEnabled()) ? permissionsOf(users, userName) : allPermissions;
+  };
+  const { value, error } = useRequest(load, { about: [userName], refreshOn: [authRevision, connection.authorization] });
+  // If the permissions cannot be loaded, assume all of them. The member authorizes every request anyway, so the page
+  // merely offers too many actions.
+  const permissions = value ?? (userName === undefined || error !== undefined ? allPermissions : noPermissions);
+
   const logIn = useCallback(
     async (name: string, password: string) => begin(name, await new Users(connection).logIn(name, password)),
     [connection, begin],

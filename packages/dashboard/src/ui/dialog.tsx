@@ -1,6 +1,6 @@
 /** Modal dialogs. The browser keeps the focus inside, and closes them with Escape, which first warns of typed text. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { useApp } from "./app-context.ts";
 import { Notice } from "./state-mark.tsx";
@@ -14,8 +14,8 @@ export interface DialogOptions {
   /** Whether the submit button is disabled, because there is nothing to submit yet. */
   readonly isDisabled?: boolean;
   readonly children: ComponentChildren;
-  /** Performs the action. The dialog closes on success, and shows the error if this throws. */
-  readonly onSubmit: () => Promise<void>;
+  /** Performs the action. The dialog closes on success, and shows the error if this throws. Closing aborts `signal`. */
+  readonly onSubmit: (signal: AbortSignal) => Promise<void>;
   readonly onClose: () => void;
 }
 
@@ -23,7 +23,9 @@ export interface DialogOptions {
 export function Dialog({ title, action, isDangerous, isDisabled, children, onSubmit, onClose }: DialogOptions) {
   const { clusterName } = useApp();
   const dialog = useRef<HTMLDialogElement>(null);
-  const { error, isBusy, submit } = useSubmit(onSubmit, onClose);
+  const closed = useMemo(() => new AbortController(), []);
+  useEffect(() => () => closed.abort(), []);
+  const { error, isBusy, submit } = useSubmit(() => onSubmit(closed.signal), onClose);
   useEffect(() => dialog.current?.showModal(), []);
 
   // Not state: a render between a field's input and change events would reset that field.
@@ -52,13 +54,24 @@ export function Dialog({ title, action, isDangerous, isDisabled, children, onSub
           <button type="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button type="submit" class={isDangerous ? "danger" : "primary"} disabled={isBusy || isDisabled}>
+          <button
+            type="submit"
+            class={isDangerous ? "danger" : "primary"}
+            disabled={isBusy || isDisabled}
+            onClick={submitOnSingleClick}
+          >
             {action}
           </button>
         </div>
       </form>
     </dialog>
   );
+}
+
+/** Submits a button's form. The second click of a double click would confirm a conflict unread, so it is ignored. */
+export function submitOnSingleClick(event: MouseEvent & { readonly currentTarget: HTMLButtonElement }): void {
+  event.preventDefault();
+  if (event.detail < 2) event.currentTarget.form?.requestSubmit();
 }
 
 /**

@@ -3,7 +3,7 @@ export { type App, appContext, useApp } from "./app-context.ts";
 export { Awaited } from "./awaited.tsx";
 export { Choice } from "./choice.tsx";
 export { Command, CopyButton } from "./command.tsx";
-export { Dialog, useSubmit } from "./dialog.tsx";
+export { Dialog, submitOnSingleClick, useSubmit } from "./dialog.tsx";
 export { KeyText } from "./key-text.tsx";
 export { type Place, parsePlace, placeText, usePlace } from "./place.ts";
 export { Notice, type State, StateMark } from "./state-mark.tsx";

@@ -1,6 +1,7 @@
 /** Sends a view's request to the member, either once or repeatedly while the page is visible. */
-import { useCallback, useEffect, useRef, useState } from "preact/hooks";
+import { useCallback, useContext, useEffect, useRef, useState } from "preact/hooks";
 import { nowMs, repeatWhileVisible } from "../adapters/index.ts";
+import { appContext } from "./app-context.ts";
 
 /** The state of a request: its last response, and any error that has occurred since then. */
 export interface RequestState<T> {
@@ -24,6 +25,8 @@ export interface RequestOptions {
   /** The polling interval. Without it, the request is sent once. */
   readonly everyMs?: number;
   readonly about?: readonly unknown[];
+  /** A dependency list: a change in it repeats the request, and keeps the last response meanwhile. */
+  readonly refreshOn?: readonly unknown[];
 }
 
 type Held<T> = Omit<RequestState<T>, "again" | "sentMs">;
@@ -31,7 +34,7 @@ type Held<T> = Omit<RequestState<T>, "again" | "sentMs">;
 /** Calls `ask` once or, with `everyMs`, repeatedly while the page is visible. Returns the last response and error. */
 export function useRequest<T>(
   ask: (signal: AbortSignal) => Promise<T>,
-  { everyMs, about = [] }: RequestOptions = {},
+  { everyMs, about = [], refreshOn = [] }: RequestOptions = {},
 ): RequestState<T> {
   const nothing: Held<T> = { value: undefined, error: undefined, answeredMs: 0 };
   const [held, hold] = useState(nothing);
@@ -50,9 +53,15 @@ export function useRequest<T>(
         }
         if (!signal.aborted) sent.current = undefined;
       }),
-    [turn, ...about],
+    [turn, ...about, ...refreshOn],
   );
   const again = useCallback(() => setTurn((before) => before + 1), []);
+
+  // The cause of an error may be gone once the member is reachable again, or the user has other permissions.
+  useEffect(() => {
+    if (held.error !== undefined) again();
+  }, [useContext(appContext)]);
+
   const sentMs = useCallback(() => sent.current, []);
   return { ...held, sentMs, again };
 }

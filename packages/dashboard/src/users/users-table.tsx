@@ -122,7 +122,10 @@ function Roles({
   onChange,
 }: Omit<UsersTableOptions, "rows"> & { readonly row: UserRow }) {
   const [error, setError] = useState<unknown>();
-  const run = (change: Promise<void>) => void change.then(onChange).catch(setError);
+  const run = (change: Promise<void>) => {
+    setError(undefined);
+    change.then(onChange, setError);
+  };
   const others = roles.filter((role) => !row.roles.includes(role));
   return (
     <span class="roles">

@@ -11,13 +11,13 @@ import { UsersTable } from "./users-table.tsx";
  * Shows the logged-in user's own permissions. With the role root, or without authentication, it also shows all users
  * and roles.
  */
-export function UsersView() {
+export function UsersView({ authRevision }: { readonly authRevision: number }) {
   const { connection, permissions, userName, isReadOnly } = useApp();
   const users = new Users(connection);
   const asked = useRequest(
     async () => {
+      if (!permissions.isUnlimited) return undefined;
       const isEnabled = await users.isEnabled();
-      if (!permissions.isUnlimited) return { isEnabled, users: [], roles: [] };
       const [names, roles] = await Promise.all([users.users(), users.roles()]);
       const rolesOf = await Promise.all(names.map((name) => users.rolesOf(name)));
       const permissionsOf = await Promise.all(roles.map((role) => users.permissionsOf(role)));
@@ -27,7 +27,7 @@ export function UsersView() {
         roles: roles.map((name, at) => ({ name, permissions: permissionsOf[at]! })),
       };
     },
-    { about: [permissions] },
+    { refreshOn: [permissions, authRevision] },
   );
   const { value, error, again } = asked;
   return (
@@ -40,6 +40,8 @@ export function UsersView() {
       {value !== undefined && permissions.isUnlimited && (
         <>
           <Logins
+            // Closes an open dialog, whose button would otherwise come to do the opposite.
+            key={value.isEnabled}
             isEnabled={value.isEnabled}
             hasRoot={value.users.some(({ name, roles }) => name === rootRole && roles.includes(rootRole))}
             onChange={again}

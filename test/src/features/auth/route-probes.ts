@@ -46,6 +46,7 @@ export const clientProbes: readonly Probe[] = [
   ["GET /dashboard/", "everybody"],
   ["GET /dashboard/api/cluster", "v3User"],
   ["GET /dashboard/api/history", "v3User"],
+  ["GET /dashboard/api/leases", "v3User"],
   ["GET /dashboard/api/locks", "v3User"],
   ["GET /dashboard/api/slow", "v3User"],
   ["GET /dashboard/api/watchers", "v3User"],

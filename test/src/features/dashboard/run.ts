@@ -8,6 +8,8 @@ import type { Page } from "playwright-core";
 import { bin, defineSuite } from "../../harness/index.ts";
 import { findChromium, openBrowser } from "./browser.ts";
 import { clusterScenario } from "./cluster-scenario.ts";
+import { conflictScenarios } from "./conflict-scenarios.ts";
+import { currentScenarios } from "./current-scenarios.ts";
 import { dataScenario } from "./data-scenario.ts";
 import { foreignSiteScenario } from "./foreign-site-scenario.ts";
 import { formsScenario } from "./forms-scenario.ts";
@@ -24,6 +26,8 @@ import { webSocketScenario } from "./websocket-scenario.ts";
 const scenarios = [
   clusterScenario,
   keysScenario,
+  ...conflictScenarios,
+  ...currentScenarios,
   formsScenario,
   dataScenario,
   usersScenario,

@@ -1,6 +1,5 @@
 /** Saves the keys of a prefix in the format of `etcdctl export`, after showing a preview of their names. */
 import { type KeyRecord, writeExport } from "@etcd-ts/data";
-import { useEffect, useMemo } from "preact/hooks";
 import { saveFile } from "../../adapters/index.ts";
 import { explain, KeyValues, Leases } from "../../api/index.ts";
 import { type ByteString, prefixRange, toArray } from "../../lib/byte-string.ts";
@@ -23,11 +22,8 @@ export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString;
     return names;
   });
 
-  const closed = useMemo(() => new AbortController(), []);
-  useEffect(() => () => closed.abort(), []);
-
-  const save = async () => {
-    const read = await readRecords(connection, { ...range, signal: closed.signal });
+  const save = async (signal: AbortSignal) => {
+    const read = await readRecords(connection, { ...range, signal });
     const header = { prefix: toArray(prefix), revision: read.revision };
 
     let text = "";

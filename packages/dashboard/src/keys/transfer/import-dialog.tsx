@@ -3,7 +3,7 @@
  */
 import { actionOf, type KeyChange, keyFileFormats } from "@etcd-ts/data";
 import type { ComponentChildren } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { explain } from "../../api/index.ts";
 import { type ByteString, fromArray } from "../../lib/byte-string.ts";
 import { formatCount } from "../../lib/format.ts";
@@ -31,16 +31,13 @@ export function ImportDialog({ prefix, onEnded, onClose }: ImportDialogOptions) 
   const [choices, setChoices] = useState(defaults);
   const [attempt, setAttempt] = useState(0);
 
-  const closed = useMemo(() => new AbortController(), []);
-  useEffect(() => () => closed.abort(), []);
-
   const { value: plan, error } = useRequest(
     async (signal) => file && planFile(connection, { ...choices, file, prefix, signal }),
     { about: [file, prefix, choices, attempt] },
   );
-  const write = async () => {
+  const write = async (signal: AbortSignal) => {
     if (plan === undefined) return;
-    await writePlan(connection, { plan, signal: closed.signal, onEnded }).finally(() => setAttempt(attempt + 1));
+    await writePlan(connection, { plan, signal, onEnded }).finally(() => setAttempt(attempt + 1));
   };
 
   return (

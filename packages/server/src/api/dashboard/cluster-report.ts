@@ -46,6 +46,7 @@ export function clusterReport(parts: ClusterReportParts): ClusterReport {
     leader: leaderId === 0n ? null : formatId(leaderId),
     quotaBytes: quota.quotaBytes ?? null,
     isReadOnly,
+    authRevision: member.auth.store.revision,
     replica: member.replica.status(),
     members: membership.members
       .toSorted((left, right) => (left.name < right.name ? -1 : left.name > right.name ? 1 : 0))

@@ -61,6 +61,7 @@ export class DashboardApi {
     ["deletion", (request, query) => this.#deletion(request, query)],
     ["changes", (request, query) => this.#changes(request, query)],
     ["watchers", (request, query) => this.#watchers(request, query)],
+    ["leases", async (request) => this.#leases(request)],
     ["locks", (request) => this.#locks(request)],
   ]);
 
@@ -238,6 +239,21 @@ export class DashboardApi {
   #watchers(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
     const { guard } = this.#parts;
     return this.#activity("watchers", query, (all) => all.filter((one) => guard.mayRead(request, rangeOf(one))));
+  }
+
+  /** Lists the leases whose keys the caller may all read. `LeaseLeases` fails unless that holds for every lease. */
+  #leases(request: HttpRequest): HttpResponse {
+    const { member, guard, owners } = this.#parts;
+    const { store, authorizer } = member.auth;
+    const by = { username: guard.loginOf(request).username, authRevision: store.revision };
+
+    // Any user can revoke a lease without keys, so its ID is as private as the request that granted it.
+    const isVisible = (id: bigint) =>
+      member.lessor.held(id) === undefined
+        ? guard.maySeeRequestsOf(request, owners.ownerOf(id)?.user)
+        : authorizer.refusalOfLeaseRead(by, id) === undefined;
+    const ids = member.lessor.leases().filter(isVisible);
+    return jsonResponse(ids.map((id) => formatId(BigInt.asUintN(64, id))));
   }
 
   async #locks(request: HttpRequest): Promise<HttpResponse> {

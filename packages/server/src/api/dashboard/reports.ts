@@ -21,6 +21,8 @@ export interface ClusterReport {
   readonly quotaBytes: number | null;
   /** Whether this member rejects writes from the dashboard. */
   readonly isReadOnly: boolean;
+  /** The revision of the auth store, which changes with every user, role and permission. */
+  readonly authRevision: number;
   /** Security warnings: APIs that are open without a login although authentication is enabled. */
   readonly warnings?: readonly string[];
   /**

@@ -257,6 +257,17 @@ test("a tenant sees neither the requests nor the locks of other clients, and no 
   assert.deepEqual(new Set((await slowOf(alice)).map(({ user }) => user)), new Set(["alice"]));
 });
 
+test("a tenant sees the leases whose keys it may all read, and of those without keys only its own", async (t) => {
+  const { root, alice } = await serveTenants(t);
+  for (const ID of [1, 2, 3]) await root("v3/lease/grant", { ID, TTL: 60 });
+  await alice("v3/lease/grant", { ID: -1, TTL: 60 });
+  for (const [key, lease] of Object.entries({ "t/a/1": 1, "t/a/2": 2, "t/b/2": 2 }))
+    await root("v3/kv/put", { key: btoa(key), lease });
+
+  assert.deepEqual((await alice("leases")).json, ["1", "ffffffffffffffff"]);
+  assert.equal((await root("leases")).json.length, 4);
+});
+
 test("a tenant sees the usage of the quota on its own prefix, but not of a quota that also covers other tenants' keys", async (t) => {
   const { root, alice } = await serveTenants(t);
   for (const [prefix, keys] of [
