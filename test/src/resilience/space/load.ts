@@ -23,6 +23,10 @@ export interface Plan {
   readonly pauseMs: number;
   readonly snapshotCount: number;
   readonly restartCount: number;
+  /** Whether the member is killed instead of stopped, also while a download makes it refuse writes. */
+  readonly crashes: boolean;
+  /** Whether the cluster has a member that runs Go etcd, with the same quota. */
+  readonly hasGoMember: boolean;
 }
 
 /** One transaction, and the change of the load's keys once it has succeeded. */
@@ -52,7 +56,7 @@ export function drawPlan(random: SeededRandom): Plan {
   const quotas = size < 300 ? [2, 4] : size < 20_000 ? [4, 8, 16] : size < 1_000_000 ? [16, 64, 128] : [64, 128, 256];
   const isTight = size >= 800 && random.percent(7);
 
-  return {
+  const plan = {
     quotaBytes: random.pick(isTight ? tightQuotas : quotas) * mebibyte,
     valueSizes: random.percent(25) ? [size, size, size, 20 + random.below(size)] : [size],
     isCompressed: random.percent(25),
@@ -62,11 +66,17 @@ export function drawPlan(random: SeededRandom): Plan {
     deletePercent: random.pick([0, 0, 5, 20]),
     scatterPercent: random.pick([0, 0, 10, 100]),
     usesLeases: random.percent(30),
-    compactor: random.pick(["early", "early", "early", "client", "both", "retention"]),
+    compactor: random.pick(["early", "early", "early", "client", "both", "retention"] as const),
     pauseMs: random.pick([0, 10, 100]),
     snapshotCount: random.pick([0, 1, 2]),
     restartCount: random.pick([0, 0, 1, 3]),
+    crashes: random.percent(50),
+    hasGoMember: false,
   };
+  if (plan.compactor === "client" || random.percent(70)) return plan;
+
+  // Holes can make the current keys take four times their size in Go etcd. A lease's keys are not modelled.
+  return { ...plan, hasGoMember: true, currentShare: Math.min(plan.currentShare, 0.2), usesLeases: false };
 }
 
 /** Draws the writes of a plan, and knows the keys that the store must have. */

@@ -26,13 +26,18 @@ const plain: Plan = {
   pauseMs: 10,
   snapshotCount: 0,
   restartCount: 0,
+  crashes: false,
+  hasGoMember: false,
 };
 
+const downloads = { quotaBytes: 256 * mebibyte, valueSizes: [1e6], newPercent: 100, snapshotCount: 2 };
 const plans: Readonly<Record<string, Partial<Plan>>> = {
   "new records between status updates": {},
   "compressed records between status updates, with restarts": { isCompressed: true, restartCount: 3 },
   "such records, which only a client compacts": { compactor: "client" },
-  "slow downloads of a snapshot": { quotaBytes: 256 * mebibyte, valueSizes: [1e6], newPercent: 100, snapshotCount: 2 },
+  "such records beside a Go member": { hasGoMember: true, valueSizes: [500], newPercent: 33, currentShare: 0.2 },
+  "slow downloads of a snapshot": downloads,
+  "a crash during such a download, without automatic disarming": { ...downloads, compactor: "client", crashes: true },
 };
 
 for (const [name, plan] of Object.entries(plans)) {

@@ -1,6 +1,9 @@
 /** Runs one plan, and checks the promise of docs/space.md: below half of the quota, writes resume by themselves. */
 import assert from "node:assert/strict";
 import {
+  AlarmAction,
+  AlarmRequest,
+  AlarmType,
   CompactionRequest,
   KeyValue,
   LeaseGrantRequest,
@@ -10,8 +13,9 @@ import {
 } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { isFailure, type SeededRandom } from "@etcd-ts/server/testing";
+import { GoStore } from "./go-store.ts";
 import { type Batch, Load, type Plan } from "./load.ts";
-import { SpaceHost } from "./space-host.ts";
+import { killed, SpaceHost } from "./space-host.ts";
 
 /** The figures of one run. A refusal lasts until the next write succeeds, without the time that a download is open. */
 export interface Outcome {
@@ -29,22 +33,23 @@ type Download = Awaited<ReturnType<Member["stateReader"]["view"]>>;
 
 const refusalMsMax = 30_000;
 const retryMs = 100;
-/** The time for which a download stays open while writes are refused. */
+/** The time for which a download stays open while writes are refused, unless a crash ends it. */
 const readerRefusalMs = 5_000;
 
 /** Runs a plan on the smallest disk that both rules of the manual allow. Rejects if the promise is broken. */
 export async function runLoad(plan: Plan, random: SeededRandom): Promise<Outcome> {
-  const { quotaBytes, isCompressed, compactor } = plan;
+  const { quotaBytes, isCompressed, compactor, hasGoMember } = plan;
   // Every compaction hashes the whole store, so a short retention would make a large run take an hour.
   const retentionMs = quotaBytes > 2 ** 28 ? 200_000 : 5_000;
   const options = {
     quotaBackendBytes: quotaBytes,
     autoDefrag: true,
-    autoDisarmNospace: true,
+    autoDisarmNospace: compactor !== "client",
     earlyCompaction: compactor !== "client",
     ...(compactor === "retention" && { autoCompaction: { mode: "periodic", retentionMs } as const }),
   };
-  const host = new SpaceHost({ diskBytes: Math.max(quotaBytes + 640e6, 2 * quotaBytes + 1), isCompressed, options });
+  const diskBytes = Math.max(quotaBytes + 640e6, 2 * quotaBytes + 1);
+  const host = new SpaceHost({ diskBytes, isCompressed, hasGoMember, options });
 
   try {
     await host.start();
@@ -62,6 +67,7 @@ class Run {
   readonly #random: SeededRandom;
   readonly #load: Load;
   readonly #outcome = { writes: 0, refusedForReader: 0, refused: 0, longestRefusalMs: 0, isVoid: false };
+  readonly #goStore = new GoStore();
   #download: Download | undefined;
 
   constructor(host: SpaceHost, { plan, random }: { readonly plan: Plan; readonly random: SeededRandom }) {
@@ -79,6 +85,7 @@ class Run {
       const batch = this.#load.next();
       await this.#write(batch);
       assert(host.freeBytes >= 0, "the disk is full");
+      if (this.#plan.hasGoMember) this.#checkGoStore(batch);
       await host.pass(this.#plan.pauseMs);
 
       writtenBytes += batch.bytes;
@@ -120,20 +127,40 @@ class Run {
 
     outcome.writes++;
     let isWritten = await attempt();
+    // A member disarms its alarm without a flag only if a download was the cause. Other alarms need the operator, as
+    // do all beside a Go member.
+    const isForReader =
+      this.#download !== undefined && this.#host.member.sizes.sizeInUseBytes < 0.8 * this.#plan.quotaBytes;
+    const needsOperator = !isForReader && (this.#plan.hasGoMember || this.#plan.compactor === "client");
     if (!isWritten) outcome[this.#download === undefined ? "refused" : "refusedForReader"]++;
 
     for (let sinceMs = clock.nowMs(); !isWritten; isWritten = await attempt()) {
       await this.#host.pass(retryMs);
       if (this.#plan.compactor === "client") await this.#compact();
+      if (needsOperator) await this.#disarm();
 
       const refusalMs = clock.nowMs() - sinceMs;
       if (this.#download === undefined) outcome.longestRefusalMs = Math.max(outcome.longestRefusalMs, refusalMs);
-      if (this.#download !== undefined && refusalMs > readerRefusalMs) {
-        this.#endDownload();
+      if (this.#download !== undefined && refusalMs > (this.#plan.crashes ? 0 : readerRefusalMs)) {
+        if (this.#plan.crashes) await this.#restart();
+        else this.#endDownload();
         sinceMs = clock.nowMs();
       } else if (refusalMs > refusalMsMax) return await this.#failUnlessVoid();
     }
     batch.confirm();
+  }
+
+  #checkGoStore({ operations }: Batch): void {
+    const { currentRevision, compactRevision } = this.#host.member.store;
+    this.#goStore.compact(compactRevision);
+    this.#goStore.write(operations, currentRevision);
+    assert(this.#goStore.usedBytes < this.#plan.quotaBytes, "the Go member has reached its quota");
+  }
+
+  async #disarm(): Promise<void> {
+    const { memberId, space } = this.#host.member;
+    const request = AlarmRequest.encode({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE });
+    if (space.report.hasRoom) await this.#propose("alarm", request);
   }
 
   async #failUnlessVoid(): Promise<void> {
@@ -150,7 +177,7 @@ class Run {
   }
 
   /** Resolves with whether the request has succeeded. Only a full store or a repeated compaction may refuse it. */
-  async #propose(field: "txn" | "compaction" | "leaseGrant" | "leaseRevoke", raw: Uint8Array): Promise<boolean> {
+  async #propose(field: Parameters<Member["propose"]>[0], raw: Uint8Array): Promise<boolean> {
     const proposing = new Promise<Error | undefined>((done) => this.#host.member.propose(field, raw, done));
     const error = await this.#host.finish(proposing);
     if (error !== undefined && !/space exceeded|has been compacted/.test(error.message)) throw error;
@@ -187,8 +214,12 @@ class Run {
   }
 
   async #restart(): Promise<void> {
-    this.#endDownload();
-    await this.#host.finish(this.#host.member.stop());
+    const { member } = this.#host;
+    // A failed member writes nothing more, so its files are those of a killed process.
+    if (this.#plan.crashes) member.local.events.failed.emit(killed);
+    this.#download?.close();
+    this.#download = undefined;
+    await this.#host.finish(member.stop());
     await this.#host.start();
   }
 

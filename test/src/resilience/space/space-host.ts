@@ -21,8 +21,18 @@ import {
 export interface HostSettings {
   readonly diskBytes: number;
   readonly isCompressed: boolean;
+  readonly hasGoMember: boolean;
   readonly options: Partial<MemberOptions>;
 }
+
+/** The failure that stands for a kill of the process. */
+export const killed: Error = new Error("killed");
+
+/** The network of a member whose peers run Go etcd, and know none of our routes. */
+const goNetwork = Object.assign(new LonelyNetwork(), {
+  releaseOf: () => ({ version: "3.7.0", isOurs: false }),
+  request: async () => ({ status: 404, headers: {}, body: new Uint8Array(0) }),
+});
 
 const realStatfs = promises.statfs;
 
@@ -50,7 +60,7 @@ export class SpaceHost {
 
   /** Starts the member on the host's files, and resolves when it serves. */
   async start(): Promise<void> {
-    const { isCompressed, options } = this.#settings;
+    const { isCompressed, hasGoMember, options } = this.#settings;
     const thresholds = { largeFromBytes: 2 ** 26, compressionFromBytes: isCompressed ? 0 : 2 ** 28 };
     const note = (message: string, fields = {}) =>
       void this.log.push(`${this.clock.nowMs()} ${message} ${JSON.stringify(fields)}`);
@@ -61,17 +71,22 @@ export class SpaceHost {
       log: { ...silentLogger, info: note, warn: note, error: note },
       metrics: new RecordedMetrics(),
       openBackend: (path: string) => LmdbBackend.open(path, undefined, thresholds),
-      openNetwork: () => new LonelyNetwork(),
+      openNetwork: () => goNetwork,
       peerClient: new LonelyNetwork(),
       dns: { address: async (host: string) => host, services: async () => [] },
     };
     const onFatal = (error: Error) => {
-      this.#failure = error;
+      if (error !== killed) this.#failure = error;
     };
 
     const all = { ...baseOptions, dataDir: this.#dir, ...options };
     this.member = await this.finish(startMember(ports, all, { onFatal, onRemoved() {} }));
     await this.#until(() => this.member.serving);
+
+    // As a learner, the Go member need not take part in Raft.
+    const { membership } = this.member;
+    const member = { id: 2n, name: "go", peerUrls: ["http://go:2380"], clientUrls: [], isLearner: true };
+    if (hasGoMember && membership.members.length === 1) membership.apply({ type: "add", member });
   }
 
   /** Lets time pass as it really does, until the promise settles. Rejects if the member fails. */

@@ -2,7 +2,7 @@
  * Runs the leader-only tasks: expiry of leases and v2 nodes through the Raft log, and cluster monitoring. If the leader
  * has no v2 store (etcd 3.6 or later), every follower that has one proposes v2 expiry instead.
  */
-import type { MemberCore } from "../member-core.ts";
+import { hasGoMember, type MemberCore } from "../member-core.ts";
 import type { ClusterOperations } from "../replication.ts";
 import { keepsV2 } from "../requests/v2-refusal.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
@@ -25,7 +25,7 @@ export class LeaderTasks {
       clock,
       lessor: state.lessor,
       confirmLeadership: (done) => requests.linearizableRead((error) => done(error === undefined && leader.isSelf)),
-      hasGoMember: () => this.#hasGoMember(),
+      hasGoMember: () => hasGoMember(core),
       proposeRevoke: (request) => requests.proposeWhileLeading("leaseRevoke", request),
       proposeCheckpoint: (request) => requests.proposeWhileLeading("leaseCheckpoint", request),
     });
@@ -63,16 +63,6 @@ export class LeaderTasks {
     const leader = this.#core.log.network.releaseOf(this.#core.leader.id);
     if (leader === undefined || keepsV2(leader)) this.#v2.follow();
     else this.#v2.lead();
-  }
-
-  #hasGoMember(): boolean | undefined {
-    const { membership } = this.#core.state;
-    const { memberId } = this.#core.local;
-    const releases = membership.members
-      .filter(({ id }) => id !== memberId)
-      .map(({ id }) => this.#core.log.network.releaseOf(id));
-    if (releases.some((release) => release?.isOurs === false)) return true;
-    return releases.includes(undefined) ? undefined : false;
   }
 
   /** Stops all tasks when the member shuts down. */

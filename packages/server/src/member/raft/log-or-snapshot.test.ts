@@ -35,10 +35,11 @@ for (const [who, gap, expected] of [
 }
 
 test("free pages and compression leave room in the quota of etcd-ts, but not in that of Go etcd", () => {
-  const space = { quotaBytes: 100, usedBytes: 30, fileBytes: 40, recordBytes: 20 };
+  const bolt = { currentBytes: 10, historyBytes: 5, holeBytesMax: 5 };
+  const space = { quotaBytes: 100, usedBytes: 30, fileBytes: 40, bolt };
   assert.equal(estimateQuotaRoom(space, { isGo: false }), 70);
   assert.equal(estimateQuotaRoom(space, { isGo: true }), 60);
-  assert.equal(estimateQuotaRoom({ ...space, recordBytes: 120 }, { isGo: false }), 70);
-  assert.equal(estimateQuotaRoom({ ...space, recordBytes: 120 }, { isGo: true }), 0);
+  assert.equal(estimateQuotaRoom({ ...space, bolt: { ...bolt, holeBytesMax: 105 } }, { isGo: false }), 70);
+  assert.equal(estimateQuotaRoom({ ...space, bolt: { ...bolt, holeBytesMax: 105 } }, { isGo: true }), 0);
   assert.equal(estimateQuotaRoom({ ...space, quotaBytes: undefined }, { isGo: true }), Number.POSITIVE_INFINITY);
 });

@@ -1,4 +1,5 @@
 /** The one rule that chooses how a follower catches up if the in-memory log lacks its entries (ADR 0041). */
+import type { BoltSizes } from "../../state/mvcc/index.ts";
 
 const mebibyte = 1024 * 1024;
 /** The fixed cost of a snapshot, as the size of the entries that take about as long. */
@@ -57,12 +58,12 @@ export interface LeaderSpace {
   /** The bytes that count against the quota. */
   readonly usedBytes: number;
   readonly fileBytes: number;
-  /** The size of all keys and their history, before compression. */
-  readonly recordBytes: number;
+  readonly bolt: BoltSizes;
 }
 
-/** Estimates a follower's `quotaRoomBytes`. Go etcd does not compress, and its quota limits the size of the file. */
+/** Estimates a follower's `quotaRoomBytes`. The quota of Go etcd limits the size of the file. */
 export function estimateQuotaRoom(space: LeaderSpace, { isGo }: { readonly isGo: boolean }): number {
-  const { quotaBytes = Number.POSITIVE_INFINITY, usedBytes, fileBytes, recordBytes } = space;
-  return Math.max(0, quotaBytes - (isGo ? Math.max(fileBytes, recordBytes) : usedBytes));
+  const { quotaBytes = Number.POSITIVE_INFINITY, usedBytes, fileBytes, bolt } = space;
+  const boltBytes = bolt.currentBytes + bolt.historyBytes + bolt.holeBytesMax;
+  return Math.max(0, quotaBytes - (isGo ? Math.max(fileBytes, boltBytes) : usedBytes));
 }

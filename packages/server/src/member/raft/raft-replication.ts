@@ -182,7 +182,7 @@ function spaceOf({ backendQuota, state }: LocalState): LeaderSpace {
     quotaBytes: backendQuota.quotaBytes,
     usedBytes: backendQuota.usage.bytes,
     fileBytes: state.backend.sizeBytes,
-    recordBytes: state.store.sizes.recordBytes,
+    bolt: state.store.sizes.inBolt,
   };
 }
 

@@ -3,13 +3,14 @@
  * member that cannot be queried, because it is down or does not report its size, keeps the alarm active: it might be
  * the one that is full.
  *
- * Even without the flag, a member clears its own alarm if a reader of its store was the cause, and has gone.
+ * Even without the flag, a member clears its own alarm if free pages were the cause, and no longer fill the quota.
  */
 
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import type { Counter } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import type { MemberCore } from "../member-core.ts";
+import { isFullOfFreePages, type SpaceFigures } from "./space-policy.ts";
 import type { PeerSpace, SpaceReport } from "./space-report.ts";
 
 const reasons = {
@@ -23,8 +24,8 @@ export class AutoDisarm {
   readonly #requestPeers: () => Promise<readonly PeerSpace[]>;
   readonly #disarmed: Counter;
   #isChecking = false;
-  /** Whether an alarm of this member is due to a reader, because it had none when the reader became the cause. */
-  #isForReader = false;
+  /** Whether free pages explain this member's alarm; undefined while it has none. */
+  isForFreePages: boolean | undefined;
   #loggedReason: string | undefined;
 
   constructor(core: MemberCore, requestPeers: () => Promise<readonly PeerSpace[]>) {
@@ -57,18 +58,20 @@ export class AutoDisarm {
     this.#isChecking = false;
   }
 
-  /** Notes that a reader's pages count against the quota. Call it before a write is refused for that. */
-  noteReader(): void {
-    this.#isForReader ||= !this.hasOwnAlarm;
+  /**
+   * Derives the cause of this member's alarm when it first sees that alarm: in an entry, a snapshot, or its store after
+   * a restart. Later figures would not do, because a compaction frees pages in a store that really was full.
+   */
+  observe(figures: SpaceFigures): void {
+    this.isForFreePages = this.hasOwnAlarm ? (this.isForFreePages ?? isFullOfFreePages(figures)) : undefined;
   }
 
-  /** Disarms this member's alarm if it was raised for a reader. Call it about once a second while there is none. */
-  async checkAfterReader({ hasRoom }: SpaceReport): Promise<void> {
-    this.#isForReader &&= this.hasOwnAlarm;
-    if (!this.#isForReader || !hasRoom || this.#isChecking) return;
+  /** Disarms this member's alarm if it was raised for free pages, and the store has room. Never rejects. */
+  async checkOwn({ hasRoom }: SpaceReport): Promise<void> {
+    if (this.isForFreePages !== true || !hasRoom || this.#isChecking) return;
 
     this.#isChecking = true;
-    await this.#disarm(this.#core.local.memberId, "the reader that filled the store has gone");
+    await this.#disarm(this.#core.local.memberId, "free pages no longer fill the quota");
     this.#isChecking = false;
   }
 

@@ -133,7 +133,7 @@ export class SpaceManager {
       const { cause, neededDiskBytes } = decideSpace(this.#measure());
       void this.#meter.pollDisk(neededDiskBytes).then(() => this.#checkStore());
       void this.#warning.check(cause);
-      if (cause !== "reader") void this.#disarm.checkAfterReader(this.report);
+      if (cause !== "reader") void this.#disarm.checkOwn(this.report);
       if (options.autoDisarmNospace === true) void this.#disarm.check(this.report);
     });
   }
@@ -191,11 +191,13 @@ export class SpaceManager {
 
   #measure(): SpaceFigures {
     const { options, services } = this.#core.local;
+    // A defragmentation would erase the evidence from which a restart derives that the alarm is to be disarmed.
+    const isDisarming = this.#disarm.isForFreePages === true && this.report.hasRoom;
     return {
       ...this.#meter.measure(),
       isDefragmenting: this.#runningCount > 0,
       mayCompact: options.earlyCompaction === true && !services.isReadOnly,
-      mayDefragment: options.autoDefrag === true && !this.#defrag.isBackingOff,
+      mayDefragment: options.autoDefrag === true && !this.#defrag.isBackingOff && !isDisarming,
     };
   }
 
@@ -222,7 +224,7 @@ export class SpaceManager {
     const decision = decideSpace(figures);
     backendQuota.usage.countsFreePages = decision.countsFreePages;
     this.#holdCompaction(decision.holdsCompaction);
-    if (decision.cause === "reader") this.#disarm.noteReader();
+    this.#disarm.observe(figures);
     this.#carryOut(decision, figures);
 
     // Under this member's alarm, the writes that an overdraft admits would only fill the log, and then be refused.

@@ -20,6 +20,7 @@ function decisionFor(sizes: Sizes, state: Partial<SpaceFigures> = {}): SpaceDeci
     reusedBytes: reused * mebibyte,
     freeDiskBytes: disk * mebibyte,
     spareWalBytes: wal * mebibyte,
+    goStore: undefined,
     isRead: pinned > 0,
     isCompacting: false,
     isDefragmenting: false,
@@ -35,6 +36,12 @@ function decide(sizes: Sizes, state?: Partial<SpaceFigures>): string {
   const { action, cause } = decisionFor(sizes, state);
   const details = action.kind === "defragment" ? [action.urgency, action.obstacle ?? []].flat() : [];
   return `${[action.kind, ...details].join(" ")}: ${cause}`;
+}
+
+/** Returns the state beside a Go member whose store has these sizes in MiB. */
+function besideGo(current: number, history: number, holes: number): Partial<SpaceFigures> {
+  const [currentBytes, historyBytes, holeBytesMax] = [current, history, holes].map((size) => size * mebibyte);
+  return { goStore: { currentBytes: currentBytes!, historyBytes: historyBytes!, holeBytesMax: holeBytesMax! } };
 }
 
 const cases: [situation: string, sizes: Sizes, outcome: string, state?: Partial<SpaceFigures>][] = [
@@ -59,6 +66,11 @@ const cases: [situation: string, sizes: Sizes, outcome: string, state?: Partial<
   ["holes at the quota", { keys: 300, sparse: 700 }, "defragment now: sparse", { isCompacting: true }],
   ["those on a short disk", { keys: 300, sparse: 700, disk: 300 }, "defragment now disk: sparse"],
   ["those with spare WAL segments", { keys: 300, sparse: 700, disk: 300, wal: 200 }, "defragment now: sparse"],
+
+  ["history that fits a Go member", { keys: 100, history: 200 }, "nothing: none", besideGo(100, 200, 300)],
+  ["history that does not fit its holes", { keys: 100, history: 400 }, "compact: history", besideGo(100, 400, 300)],
+  ["history that fits only compressed", { keys: 50, history: 300 }, "compact: none", besideGo(100, 700, 0)],
+  ["little history beside many keys", { keys: 400, history: 40 }, "nothing: none", besideGo(400, 40, 1_200)],
 
   ["a third of the file is free", { keys: 100, free: 50 }, "defragment routine: free"],
   ["less is free", { keys: 100, free: 49 }, "nothing: none"],

@@ -5,6 +5,7 @@
  * The promise, with `--early-compaction`: while the current keys need less than half of the quota once defragmented,
  * and the disk has the size that docs/space.md asks for, writes resume without an operator.
  */
+import type { BoltSizes } from "../../state/mvcc/index.ts";
 import { fullShare } from "../requests/backend-quota.ts";
 import { excessShare, marks } from "./history-excess.ts";
 import { warningShare } from "./quota-warning.ts";
@@ -29,6 +30,8 @@ export interface SpaceFigures {
   readonly freeDiskBytes: number;
   /** The WAL segments that a restart does not need. */
   readonly spareWalBytes: number;
+  /** The estimated store of a member that runs Go etcd, if the cluster has one. */
+  readonly goStore: BoltSizes | undefined;
 
   readonly isRead: boolean;
   readonly isCompacting: boolean;
@@ -84,8 +87,12 @@ const criticalShare = 0.9;
 /** The fractions of the quota that a defragmentation must return: as an early compaction does, or less at the end. */
 const gainShares = { soon: marks.store.start - marks.store.target, now: 0.05 } as const;
 
+/** The most of the quota that a Go member's keys are assumed to take with their holes, so that some history remains. */
+const goKeysShareMax = 0.85;
+
 /** The figures, and the facts that several rules derive from them. */
 type Situation = ReturnType<typeof assess>;
+type Use = Pick<SpaceFigures, "usedBytes" | "historyBytes">;
 
 /** The rules in order. The first that returns an action wins. */
 const rules: readonly ((situation: Situation) => SpaceAction | false)[] = [
@@ -96,9 +103,11 @@ const rules: readonly ((situation: Situation) => SpaceAction | false)[] = [
   // Only a defragmentation can make room. It lets a running compaction finish first.
   (s) => s.isFull && s.isRepackable && !s.isRead && defragment(s, "now"),
   // Writes wait for the running compaction, or soon will.
-  (s) => s.isCompacting && (s.isFull || s.isAlarmed || (s.mayCompact && s.isHigh)) && { kind: "hurry" },
+  (s) => s.isCompacting && (s.isFull || s.isAlarmed || (s.mayCompact && s.isAnyHigh)) && { kind: "hurry" },
+  // The history may not fit into a Go member, which keeps the holes that this member removes.
+  (s) => s.mayCompact && compact(s, s.go),
   // The history does not fit, even without the holes that a defragmentation is about to remove.
-  (s) => s.mayCompact && compact(s, s.isRepackable ? s.usedBytes - s.sparseBytes : s.usedBytes),
+  (s) => s.mayCompact && compact(s, { ...s, usedBytes: s.usedBytes - (s.isRepackable ? s.sparseBytes : 0) }),
   // Holes or counted free pages bring the store near its quota.
   (s) => s.isWasteful && s.mayDefragment && !s.isCompacting && defragment(s, s.isCritical ? "now" : "soon"),
   // A third of the file is not needed.
@@ -118,6 +127,14 @@ export function decideSpace(figures: SpaceFigures): SpaceDecision {
     holdsCompaction: situation.mustNotGrow,
     neededDiskBytes: situation.neededDiskBytes,
   };
+}
+
+/**
+ * Returns whether free pages, and not its records, explain why a store has reached its quota. A reader or a nearly full
+ * disk makes them count. The figures show this until a defragmentation, also after a restart.
+ */
+export function isFullOfFreePages({ quotaBytes, usedBytes, fileBytes, freePageBytes }: SpaceFigures): boolean {
+  return usedBytes < fullShare * quotaBytes && fileBytes > quotaBytes / 2 && freePageBytes >= pinnedBytesMin;
 }
 
 /** Returns the part of a store's used bytes that stands out. */
@@ -154,9 +171,18 @@ function assess(figures: SpaceFigures) {
   const mayBegin = figures.mayDefragment && fits && !(isRead && isCritical);
   const isRepackable = isWasteful && (figures.isDefragmenting || mayBegin);
 
+  const go = goUseOf(figures);
+  const isAnyHigh = isHigh || go.usedBytes >= marks.store.start * quotaBytes;
+
   const disk = { neededDiskBytes, fits, isPinned, mustNotGrow, countsFreePages };
-  const quota = { countedBytes, isHigh, isCritical, isFull, isWasteful, isRepackable };
+  const quota = { countedBytes, isHigh, isCritical, isFull, isWasteful, isRepackable, go, isAnyHigh };
   return { ...figures, ...disk, ...quota, isOversized: isOversized(figures, copyBytes) };
+}
+
+function goUseOf({ goStore, quotaBytes }: SpaceFigures): Use {
+  const { currentBytes = 0, historyBytes = 0, holeBytesMax = 0 } = goStore ?? {};
+  const keyBytes = Math.max(currentBytes, Math.min(currentBytes + holeBytesMax, goKeysShareMax * quotaBytes));
+  return { usedBytes: keyBytes + historyBytes, historyBytes };
 }
 
 function isOversized(figures: SpaceFigures, copyBytes: number): boolean {
@@ -172,7 +198,7 @@ function isOversized(figures: SpaceFigures, copyBytes: number): boolean {
   return fileBytes - neededBytes >= Math.max(gainBytesMin, neededBytes / 2);
 }
 
-function compact({ quotaBytes, historyBytes, isLeader }: Situation, usedBytes: number): SpaceAction | false {
+function compact({ quotaBytes, isLeader }: Situation, { usedBytes, historyBytes }: Use): SpaceAction | false {
   if (usedBytes < marks.store.start * quotaBytes) return false;
 
   const share = excessShare({ resource: "store", limitBytes: quotaBytes, usedBytes, historyBytes }, { isLeader });

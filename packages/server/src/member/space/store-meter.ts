@@ -1,6 +1,6 @@
 /** Measures the figures on which `space-policy.ts` decides. Only the disk is polled; all others are counters. */
 import { AlarmType } from "@etcd-ts/proto";
-import type { MemberCore } from "../member-core.ts";
+import { hasGoMember, type MemberCore } from "../member-core.ts";
 import { memberPaths } from "../member-paths.ts";
 import type { SpareLog } from "../replication.ts";
 import { PageReuse } from "./page-reuse.ts";
@@ -71,6 +71,7 @@ export class StoreMeter {
       reusedBytes: this.#reuse.expectedBytes,
       freeDiskBytes: this.#disk.freeBytes - growthBytes,
       spareWalBytes: this.#disk.spareWalBytes,
+      goStore: hasGoMember(this.#core) === true ? sizes.inBolt : undefined,
       isRead,
       isCompacting: store.isCompacting,
       isAlarmed: alarms.isActive(AlarmType.NOSPACE),

@@ -29,6 +29,7 @@ export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "
 export { TxnReading } from "./request/txn-reading.ts";
 export { MvccStore } from "./store.ts";
 export { bumpedRevisionMax, type StoreOptions, type StoreParts } from "./store-options.ts";
+export type { BoltSizes } from "./store-sizes.ts";
 export {
   type AppliedEvents,
   type EventType,

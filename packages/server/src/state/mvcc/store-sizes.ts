@@ -7,6 +7,14 @@ import type { KeyInterval } from "./key-interval.ts";
 
 /** The most that partly filled pages enlarge records. Space beyond that belongs to other data, such as v2 keys. */
 const pageOverheadMax = 3;
+const boltPageBytes = 4096;
+
+/** Estimates for the parts of a bbolt file. Holes are what compactions leave between the current records. */
+export interface BoltSizes {
+  readonly currentBytes: number;
+  readonly historyBytes: number;
+  readonly holeBytesMax: number;
+}
 
 /** Measures one key index. Do not keep it, because a snapshot replaces the store's index. */
 export class StoreSizes {
@@ -29,9 +37,19 @@ export class StoreSizes {
     return scanSizes(this.#index, slice, visit);
   }
 
-  /** The estimated size of the records of all keys and their history, before compression. */
-  get recordBytes(): number {
-    return historyCost(this.#index, "store") + liveCost(this.#index);
+  /**
+   * The space that the same keys can take in the database of Go etcd, which neither compresses nor defragments by
+   * itself. Its real size cannot be read over the peer protocol.
+   */
+  get inBolt(): BoltSizes {
+    const { liveCount, changeCount } = this.#index;
+    const { currentBytes } = this;
+    return {
+      currentBytes: packedBoltBytes(currentBytes, liveCount),
+      historyBytes: packedBoltBytes(historyCost(this.#index, "store"), changeCount - liveCount),
+      // bbolt merges a page only if it has one record, or is less than a quarter full.
+      holeBytesMax: Math.min(3 * currentBytes, (boltPageBytes / 2) * liveCount),
+    };
   }
 
   /** The estimated size of the records of the current keys, before compression. */
@@ -47,7 +65,7 @@ export class StoreSizes {
   /** Estimates how many of the `usedBytes` that the backend's records take are history. */
   historyBytesOf(usedBytes: number): number {
     const history = historyCost(this.#index, "store");
-    const scale = usedBytes / Math.max(1, this.recordBytes);
+    const scale = usedBytes / Math.max(1, history + this.currentBytes);
     return Math.round(history * Math.min(scale, pageOverheadMax));
   }
 
@@ -55,4 +73,13 @@ export class StoreSizes {
   revisionFreeing(excess: Excess, current: number): Slices<number | undefined> {
     return revisionFreeing(this.#index, excess, current);
   }
+}
+
+/** Returns the pages that records of an average size take. etcd fills a page to 90 %, with at least two records. */
+function packedBoltBytes(bytes: number, count: number): number {
+  if (bytes === 0 || count === 0) return 0;
+
+  const recordsPerLeaf = Math.max(2, Math.floor((0.9 * boltPageBytes * count) / bytes));
+  const leafBytes = boltPageBytes * Math.ceil((recordsPerLeaf * bytes) / count / boltPageBytes);
+  return (count / recordsPerLeaf) * leafBytes;
 }
