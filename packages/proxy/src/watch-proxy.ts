@@ -48,7 +48,7 @@ interface Upstream {
 
 /** A client's watch, as its stream tracks it. */
 interface ClientWatch extends Listener {
-  /** The revision from which the client would watch again, going by the events that it was sent. */
+  /** The revision from which the client would watch again; 0 if Go's client would resume one revision too early. */
   resumeRevision: number;
 }
 
@@ -253,7 +253,7 @@ class ProxiedStream implements ProgressWaiter {
       request,
       nextRevision,
       reportedRevision: this.#header.revision,
-      resumeRevision: request.startRevision || this.#header.revision,
+      resumeRevision: request.startRevision,
       tell: (events, revision) => {
         listener.resumeRevision = revision + 1;
         const own = ownEvents(events, this.#parts.namespace);
@@ -305,15 +305,17 @@ class ProxiedStream implements ProgressWaiter {
   }
 
   /**
-   * Ends the stream of a client that then resumes its watches. A watch that would resume at a compacted revision first
-   * gets a progress notification. That is not sent to all, because a program may not expect a response without events.
+   * Ends the stream of a client that then resumes its watches. A watch that would resume too early or at a compacted
+   * revision first gets a progress notification. Others get none, because a program may not expect one.
    */
   async #endForResumption(status: GrpcStatus): Promise<void> {
     if (this.#isEnding) return;
     this.#isEnding = true;
 
     const { broadcasts, progress, clock } = this.#parts;
-    if (await this.#mayResumeCompacted()) {
+    const isCompacted = await this.#mayResumeCompacted();
+    const due = [...this.#listeners].filter(([, { resumeRevision }]) => isCompacted || resumeRevision === 0);
+    if (due.length > 0) {
       // A round of progress moves the upstream watches of quiet keys to the current revision.
       await new Promise<void>((resolve) => {
         const timer = clock.setTimer(resumptionStepMs, resolve);
@@ -325,7 +327,8 @@ class ProxiedStream implements ProgressWaiter {
         progress.request({ offerProgress });
       });
 
-      for (const [watchId, listener] of this.#listeners) {
+      for (const [watchId, listener] of due) {
+        if (!this.#listeners.has(watchId)) continue;
         const revision = broadcasts.firstUnsentOf(listener) - 1;
         if (revision > listener.resumeRevision) this.#send({ header: this.#headerAt(revision), watchId });
       }
@@ -335,7 +338,8 @@ class ProxiedStream implements ProgressWaiter {
 
   /** Returns false if the member still has the history from which each watch would resume. */
   async #mayResumeCompacted(): Promise<boolean> {
-    const [oldest] = [...this.#listeners.values()].sort((left, right) => left.resumeRevision - right.resumeRevision);
+    const resuming = [...this.#listeners.values()].filter(({ resumeRevision }) => resumeRevision > 0);
+    const [oldest] = resuming.sort((left, right) => left.resumeRevision - right.resumeRevision);
     if (oldest === undefined) return false;
 
     const read = { key: oldest.request.key, revision: oldest.resumeRevision, countOnly: true, serializable: true };
@@ -350,7 +354,9 @@ class ProxiedStream implements ProgressWaiter {
    * watches after this error. They also log in again when they resume, which the proxy cannot do for them.
    */
   #requestReconnect(reason: string): void {
-    this.#end({ code: grpcCodes.unavailable, message: reason });
+    const status = { code: grpcCodes.unavailable, message: reason };
+    if (isGoClient(this.#call.metadata)) void this.#endForResumption(status);
+    else this.#end(status);
   }
 
   #end(status: GrpcStatus): void {

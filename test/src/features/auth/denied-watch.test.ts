@@ -36,14 +36,15 @@ after(async () => {
 });
 
 /** Watches the keys on one stream, with the metadata of Go's clientv3 or of another library. Watch IDs start at 0. */
-async function watchAs(t: TestContext, { endpoint, isGo, keys }: { endpoint: string; isGo: boolean; keys: string[] }) {
+async function watchAs(t: TestContext, options: { endpoint: string; isGo: boolean; keys: string[]; isNew?: true }) {
+  const { endpoint, isGo, keys, isNew } = options;
   await root.access.grantRole("app", { role: "denied" });
   const metadata = new Metadata();
   metadata.set("token", (await root.call(Auth.Authenticate, { name: "app", password: "app" })).token);
   if (isGo) metadata.set("client-api-version", "3.7");
 
-  const options = isGo ? { "grpc.primary_user_agent": "grpc-go/1.83.2" } : {};
-  const client = new Client(endpoint, credentials.createInsecure(), options);
+  const agent = isGo ? { "grpc.primary_user_agent": "grpc-go/1.83.2" } : {};
+  const client = new Client(endpoint, credentials.createInsecure(), agent);
   const encode = (request: WatchRequest) => Buffer.from(WatchRequest.encode(request));
   const stream = client.makeBidiStreamRequest(
     Watch.Watch.path,
@@ -66,6 +67,7 @@ async function watchAs(t: TestContext, { endpoint, isGo, keys }: { endpoint: str
   for (const key of keys) {
     stream.write(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: Buffer.from(key) }) }));
     await take(1);
+    if (isNew) continue;
     await root.put(key, "first");
     await take(1);
   }
@@ -102,6 +104,16 @@ for (const place of ["member", "proxy"]) {
         canceled,
       ]);
       assert.deepEqual(seen, [[1, revision, [], false]]);
+    });
+
+    test("first moves a watch without events past the write before its creation", async (t) => {
+      const written = await root.put("quiet", "before the watch");
+      const watch = await watchAs(t, { endpoint: endpointOf(), isGo: true, keys: ["denied", "quiet"], isNew: true });
+
+      await deny();
+      await watch.ended();
+      const seen = watch.responses.map(({ watchId, header }) => [watchId, header!.revision >= written.revision]);
+      assert.deepEqual(seen, [[1, true]]);
     });
 
     test("is cancelled alone for other clients, and ends their stream if it is the last", async (t) => {

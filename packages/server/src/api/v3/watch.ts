@@ -10,6 +10,7 @@ import {
   formatStatus,
   type GrpcCode,
   grpcCodes,
+  isGoClient,
   type WatchCreateRequest,
   type WatchRequest,
   watchEndingOf,
@@ -45,6 +46,7 @@ class WatchCall {
   readonly #router: V3Router;
   readonly #member: V3Member;
   readonly #call: StreamCall;
+  readonly #metadata: Metadata;
   readonly #stream: WatchStream;
   readonly #allowance: WatchAllowance;
   /** The caller's login, which outlasts their token. It is set before the first watch is created. */
@@ -60,9 +62,9 @@ class WatchCall {
     this.#allowance = watchAllowanceOf(router, member, call);
 
     // The internal watch of a lock or an election has its caller's metadata, but it is the server that reads it.
-    const metadata = (call.peer as CallPeer).isNested === true ? Metadata.empty : call.metadata;
+    this.#metadata = (call.peer as CallPeer).isNested === true ? Metadata.empty : call.metadata;
     const failures: WatchSink["failures"] = {
-      endingOf: (failure) => watchEndingOf(metadata, failure),
+      endingOf: (failure) => watchEndingOf(this.#metadata, failure),
       end: (status) => this.#end(status),
     };
     const sink = { ...sinkOf(call, member.overload, this), failures };
@@ -147,7 +149,11 @@ class WatchCall {
     const login = this.#router.callers.loginOf(this.#call);
     const reason = login.username === "" ? "authentication was enabled" : "access was revoked";
     const message = `etcdserver: ${reason}, log in and watch again`;
-    this.#read = { login, end: () => this.#end({ code: grpcCodes.unavailable, message }) };
+    const end = () => {
+      if (isGoClient(this.#metadata)) this.#stream.prepareResumption();
+      this.#end({ code: grpcCodes.unavailable, message });
+    };
+    this.#read = { login, end };
     this.#member.auth.openReads.add(this.#read);
   }
 

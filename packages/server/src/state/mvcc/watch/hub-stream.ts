@@ -140,6 +140,7 @@ export class HubStream implements WatchStream, WatcherStream {
       range,
       position: startRevision === 0 ? this.#parts.revision() + 1 : startRevision,
       createdAt: this.#parts.revision(),
+      resumeRevision: startRevision,
       noPut: filters.includes(filterNoPut),
       noDelete: filters.includes(filterNoDelete),
       prevKv: request.prevKv,
@@ -187,8 +188,8 @@ export class HubStream implements WatchStream, WatcherStream {
     if (ending.kind === "cancel" || ending.kind === "cancelAndEnd") this.#sendCanceled(watcher, reason);
     if (ending.kind === "cancel") return;
 
-    if (ending.kind === "resume") this.#advanceResumeRevisions();
-    this.#outbox.emit();
+    if (ending.kind === "resume") this.prepareResumption();
+    else this.#outbox.emit();
     failures.end(ending.status);
   }
 
@@ -197,18 +198,15 @@ export class HubStream implements WatchStream, WatcherStream {
     return false;
   }
 
-  /**
-   * Sends a progress notification to each watcher that has missed nothing, but would resume at a compacted revision.
-   * The others get none, because their programs may not expect a response without events.
-   */
-  #advanceResumeRevisions(): void {
+  prepareResumption(): void {
     const { history, headers, revision } = this.#parts;
     for (const { id, state, pending, position, resumeRevision } of this.#watchers.values()) {
-      if (state === watcherStates.ended || resumeRevision >= history.compactRevision) continue;
+      if (state === watcherStates.ended || resumeRevision >= Math.max(1, history.compactRevision)) continue;
 
       const firstUnsent = pending[0]?.revision ?? (state === watcherStates.synced ? revision() + 1 : position);
       if (firstUnsent >= history.compactRevision) this.#control({ header: headers.at(firstUnsent - 1), watchId: id });
     }
+    this.#outbox.emit();
   }
 
   /** Returns whether a watcher may receive events now, and otherwise ends it. */

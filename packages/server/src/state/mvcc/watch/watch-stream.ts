@@ -55,6 +55,11 @@ export interface WatchStream {
   progress(): void;
   /** Notifies the stream that its sink can accept more data. */
   writable(): void;
+  /**
+   * Sends a progress notification to each watcher that Go's client would otherwise resume too early, or at a compacted
+   * revision. The others get none, because their programs may not expect a response without events.
+   */
+  prepareResumption(): void;
   /** Closes the stream and ends all its watches, without sending any response. */
   close(): void;
   /**

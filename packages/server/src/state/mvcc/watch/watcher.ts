@@ -79,6 +79,7 @@ export interface WatcherOptions {
   readonly position: number;
   /** The store's revision when the watcher was created. */
   readonly createdAt: number;
+  readonly resumeRevision: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
@@ -101,7 +102,10 @@ export class Watcher {
   readonly progressNotify: boolean;
   state: WatcherState = watcherStates.synced;
   position: number;
-  /** The revision from which the client would watch again, going by the events that it was sent. */
+  /**
+   * The revision from which the client would watch again, going by the events that it was sent. It is 0 for a watch
+   * from now on without events, which Go's client would resume one revision too early.
+   */
   resumeRevision: number;
   /** The events that are queued for sending on the stream, oldest first. */
   pending: SharedEvent[] = [];
@@ -123,8 +127,7 @@ export class Watcher {
     this.idField = encodeIdField(options.id);
     this.range = options.range;
     this.position = options.position;
-    // Go's client resumes a watch without a start revision at the revision of its creation, not at the next one.
-    this.resumeRevision = options.position === options.createdAt + 1 ? options.createdAt : options.position;
+    this.resumeRevision = options.resumeRevision;
     this.#createdAt = options.createdAt;
     this.noPut = options.noPut;
     this.noDelete = options.noDelete;
