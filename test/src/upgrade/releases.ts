@@ -43,6 +43,7 @@ export const releasedCommits = [
   { commit: "e91f2b55", hasAuth: true, isStoreMigrated: false },
   { commit: "44ee9d71", hasAuth: true, isStoreMigrated: false },
   { commit: "f77d90fa", hasAuth: true, isStoreMigrated: false },
+  { commit: "be541740", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
 /** A built source tree, from which members can be started. */
