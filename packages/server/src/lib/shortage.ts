@@ -4,6 +4,7 @@
  */
 
 const noSpace = "no space left on device";
+const noQuota = "disk quota exceeded";
 const noDescriptors = "too many open files";
 const noMemory = "cannot allocate memory";
 
@@ -13,7 +14,10 @@ const noMemory = "cannot allocate memory";
 const shortages = new Map<unknown, string>([
   ["ENOSPC", noSpace],
   [28, noSpace],
-  ["EDQUOT", "disk quota exceeded"],
+  ["EDQUOT", noQuota],
+  // Node has no name for this error, whose number is 122 on Linux and 69 on macOS.
+  [122, noQuota],
+  [69, noQuota],
   ["EMFILE", noDescriptors],
   [24, noDescriptors],
   ["ENFILE", "too many open files in system"],
@@ -28,19 +32,24 @@ const causeDepthMax = 8;
  * it. Returns undefined for any other error.
  */
 export function shortageOf(error: unknown): string | undefined {
-  let cause = error;
-  for (let depth = 0; depth < causeDepthMax && cause instanceof Error; depth++) {
-    const known = shortages.get((cause as { code?: unknown }).code);
-    if (known !== undefined) return known;
-    // Some native calls report only the OS error message, without a code. For example, Node 26 ends its error for an
-    // unreadable package.json with that message.
-    const text = /(?:^|: )([^:]*?)\.?$/.exec(cause.message.slice(-64).toLowerCase())?.[1] ?? "";
-    if ([noSpace, noDescriptors, noMemory].includes(text)) return text;
-    // V8 sets no error code on a failed allocation, so match the message.
-    if (cause instanceof RangeError && cause.message.includes("allocation failed")) return noMemory;
-    cause = cause.cause;
-  }
-  return undefined;
+  // The innermost error is the most exact: a `DiskError` has one code for a full disk and an exceeded quota.
+  let shortage: string | undefined;
+  for (let cause = error, depth = 0; depth < causeDepthMax && cause instanceof Error; cause = cause.cause, depth++)
+    shortage = ownShortageOf(cause) ?? shortage;
+  return shortage;
+}
+
+function ownShortageOf(error: Error & { readonly code?: unknown; readonly errno?: unknown }): string | undefined {
+  const known = shortages.get(error.code) ?? shortages.get(-Number(error.errno));
+  if (known !== undefined) return known;
+
+  // Some native calls report only the OS error message, without a code. For example, Node 26 ends its error for an
+  // unreadable package.json with that message.
+  const text = /(?:^|: )([^:]*?)\.?$/.exec(error.message.slice(-64).toLowerCase())?.[1] ?? "";
+  if ([noSpace, noQuota, noDescriptors, noMemory].includes(text)) return text;
+
+  // V8 sets no error code on a failed allocation, so match the message.
+  return error instanceof RangeError && error.message.includes("allocation failed") ? noMemory : undefined;
 }
 
 /**

@@ -2,10 +2,12 @@
  * Tests a member on a full disk. The disk is a small tmpfs if this process may mount one, and is simulated otherwise.
  */
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, makeSmallDisk } from "../../harness/index.ts";
+import { pathToFileURL } from "node:url";
+import { bin, EtcdClient, endAll, makeSmallDisk, runProgram } from "../../harness/index.ts";
 import { startMember } from "./start-member.ts";
 
 after(endAll);
@@ -51,4 +53,22 @@ test("on a full disk a member logs the cause and exits, and after a restart with
   assert.ok((await countKeys(later)) >= acknowledged);
   await later.call("KV.Put", { key: Buffer.from("after"), value: Buffer.from("v") });
   await next.etcd.stop();
+});
+
+test("a failed write to an embedded server's store calls onFailure, and the process keeps running", async (t) => {
+  const dataDir = mkdtempSync(join(tmpdir(), "etcd-failed-store-"));
+  t.after(() => rmSync(dataDir, { recursive: true, force: true }));
+
+  // The WAL's next write is below the limit on file sizes, and the store's is above it.
+  const service = `
+    import { execFileSync } from "node:child_process";
+    import { EtcdServer } from ${JSON.stringify(pathToFileURL(join(bin("etcd"), "../../dist/index.js")))};
+    const onFailure = (error) => void server.stop().finally(() => console.log(error.message));
+    const server = await EtcdServer.start({ dataDir: ${JSON.stringify(dataDir)}, onFailure });
+    execFileSync("prlimit", ["--pid", String(process.pid), "--fsize=8192:"]);
+    await server.client().put("key", "value");`;
+  const { code, stdout, stderr } = await runProgram(process.execPath, ["--input-type=module", "--eval", service]);
+
+  assert.equal(code, 0, stderr);
+  assert.match(stdout, /^could not write/);
 });

@@ -5,9 +5,11 @@
  *
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
+
 import { open as openFile, rename } from "node:fs/promises";
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
+import { messageWithShortage } from "../../lib/shortage.ts";
 import {
   type Backend,
   type BackendEntry,
@@ -469,6 +471,7 @@ export class LmdbBackend implements Backend {
     await writeLayer(this.#environment, layer, { compresses: this.#compresses, times: this.#times }).catch(
       (cause: unknown) => {
         this.#failure = new Error(`could not write to ${this.#environment.file}`, { cause });
+        this.#failure.message = messageWithShortage(this.#failure);
         throw this.#failure;
       },
     );

@@ -14,6 +14,7 @@
  */
 import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { messageWithShortage } from "../../lib/shortage.ts";
 import { StoreCorruptionError } from "../../ports/index.ts";
 import { dataFileOf } from "./environment.ts";
 import { DataFileBuilder, DataFileReader, type OverflowCheck } from "./file/index.ts";
@@ -108,7 +109,8 @@ function writeGeneration(path: string, generation: number, write: (file: string)
     // store.
     if (generation === 1) rmSync(join(path, guardName), { force: true });
     if (error instanceof StoreCorruptionError) throw error;
-    throw new Error(`could not write ${dataFileOf(partial)}; the existing data is unchanged`, { cause: error });
+    const failure = messageWithShortage(new Error(`could not write ${dataFileOf(partial)}`, { cause: error }));
+    throw new Error(`${failure}; the existing data is unchanged`, { cause: error });
   }
   syncDirectory(path);
 }

@@ -9,7 +9,7 @@
 import { compareBytes, successor } from "../../lib/bytes.ts";
 import { type Bucket, buckets } from "../../ports/index.ts";
 import type { Layer, Staged } from "../../storage/backend/index.ts";
-import { nextTurn } from "../os/real-timers.ts";
+import { nextTurn, setImmediate } from "../os/real-timers.ts";
 import { type Commit, type CommitTimes, committed } from "./commit.ts";
 import { type Environment, lastKeyOf, manifestOf, pagesOf, statsOf } from "./environment.ts";
 import { countRecord } from "./leaf-packing.ts";
@@ -201,6 +201,10 @@ class Transaction {
   finish(uncommittedFrom?: Uint8Array): ReadonlySet<Commit> {
     const manifest = encodeManifest({ sums: this.#sums, uncommittedFrom });
     this.#track(this.#environment.databases.get(manifestDatabase)!.put(manifestKey, manifest));
+
+    // When the turn ends, lmdb creates one more promise for this transaction, which no write returns. Its unhandled
+    // rejection would end the process.
+    setImmediate(() => void Promise.allSettled([this.#environment.root.committed]));
     return this.#commits;
   }
 

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmod, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { diskContract } from "../../ports/testing/index.ts";
 import { NodeDisk } from "./node-disk.ts";
+import { nodeDiskError } from "./node-disk-error.ts";
 
 for (const { name, run } of diskContract) {
   test(`real disk: ${name}`, async (t) => {
@@ -50,4 +51,10 @@ test("lockDirectory() fails while another process holds the lock, and succeeds o
   owner.kill("SIGKILL");
   await once(owner, "exit");
   await (await disk.lockDirectory(dir)).release();
+});
+
+test("an exceeded quota, for which Node has no error code, is a lack of space", () => {
+  const cause = Object.assign(new Error("Unknown system error"), { code: "UNKNOWN", errno: -constants.errno.EDQUOT });
+  const { code, message } = nodeDiskError(cause, { operation: "write", path: "wal" });
+  assert.deepEqual([code, message], ["ENOSPC", "write wal: ENOSPC: disk quota exceeded"]);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { collectGarbage } from "./node-memory.ts";
+import { collectGarbage, NodeMemory } from "./node-memory.ts";
 
 test("a full garbage collection frees an unreachable object in the old generation", async () => {
   const holder: { object?: object } = { object: {} };
@@ -13,4 +13,11 @@ test("a full garbage collection frees an unreachable object in the old generatio
   await nextTurn();
   collectGarbage();
   assert.equal(reference.deref(), undefined);
+});
+
+test("an incremental collection leaves process.emitWarning as it was", async () => {
+  const before = Object.getOwnPropertyDescriptor(process, "emitWarning");
+  const keepAlive = setInterval(() => {}, 1_000);
+  await new NodeMemory(2 ** 40).collectIncrementally().finally(() => clearInterval(keepAlive));
+  assert.deepEqual(Object.getOwnPropertyDescriptor(process, "emitWarning"), before);
 });

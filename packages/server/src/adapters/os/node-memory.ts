@@ -206,12 +206,12 @@ export class NodeMemory implements ProcessMemory {
 }
 
 function withoutWarnings<T>(run: () => T): T {
-  const emitWarning = process.emitWarning.bind(process);
+  const original = Object.getOwnPropertyDescriptor(process, "emitWarning")!;
   process.emitWarning = () => {};
   try {
     return run();
   } finally {
-    process.emitWarning = emitWarning;
+    Object.defineProperty(process, "emitWarning", original);
   }
 }
 
