@@ -1,5 +1,5 @@
 /**
- * A model of the key bucket of a member that runs Go etcd. As bbolt does under etcd, it fills leaves to 90 %, merges one
+ * A model of the key bucket of a member that runs Go etcd. Like bbolt under etcd, it fills leaves to 90 %, merges one
  * only below a quarter, and never defragments. It leaves out branch pages and the free list.
  */
 import type { RequestOp } from "@etcd-ts/proto";
