@@ -3,10 +3,11 @@
  * not normalized is redirected.
  */
 import { cleanUrlPath } from "@etcd-ts/proto";
-import type { HttpHandler, HttpResponse } from "../../ports/index.ts";
+import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();
 const hexPair = /%(?![0-9a-fA-F]{2})/;
+const plainEscape = /%(2[d-f]|3\d|[46][1-9a-f]|[57][\da]|5f|7e)/gi;
 
 /** Percent-decodes a path; undefined for an invalid escape. Invalid UTF-8 becomes U+FFFD. */
 export function decodePath(path: string): string | undefined {
@@ -49,17 +50,41 @@ export function escapePath(path: string): string {
 /** Returns the redirect to a normalized path, in the format of a release. */
 export type RedirectForm = (location: string, method: string) => HttpResponse;
 
-/** Go's standard redirect page, which etcd 2.0 and later send. */
-export const goRedirect: RedirectForm = (location, method) => {
-  const isRead = method === "GET" || method === "HEAD";
-  if (!isRead) return { status: 301, headers: { Location: location }, body: "" };
-  const body = method === "GET" ? `<a href="${escapeHtml(location)}">Moved Permanently</a>.\n\n` : "";
-  return { status: 301, headers: { "Content-Type": "text/html; charset=utf-8", Location: location }, body };
-};
+/** Returns Go's standard redirect page. */
+function redirectPage(status: number, text: string): RedirectForm {
+  return (location, method) => {
+    const isRead = method === "GET" || method === "HEAD";
+    if (!isRead) return { status, headers: { Location: location }, body: "" };
+    const body = method === "GET" ? `<a href="${escapeHtml(location)}">${text}</a>.\n\n` : "";
+    return { status, headers: { "Content-Type": "text/html; charset=utf-8", Location: location }, body };
+  };
+}
 
-/** Wraps a handler so that paths with invalid escapes are rejected first. */
+/** The redirect of etcd 2.0 to 3.4. Most clients follow it with a GET. */
+export const goRedirect: RedirectForm = redirectPage(301, "Moved Permanently");
+
+const temporaryRedirect = redirectPage(307, "Temporary Redirect");
+
+/** Returns the redirect of a 3.x release. That of 3.7 keeps the method and body, except for v2, which 3.7 lacks. */
+export function redirectOf(release: "3.4" | "3.7"): RedirectForm {
+  return (location, method) =>
+    (release === "3.7" && !location.startsWith("/v2/") ? temporaryRedirect : goRedirect)(location, method);
+}
+
+/**
+ * Wraps a handler so that paths with invalid escapes are rejected first. Letters, digits and `/_.~-` are decoded, so
+ * that routes can compare the path as text.
+ */
 export function withDecodablePaths(handler: HttpHandler): HttpHandler {
-  return (request) => (decodePath(request.path) === undefined ? brokenEscape : handler(request));
+  return (request) => {
+    if (!request.path.includes("%")) return handler(request);
+    if (hexPair.test(request.path)) return brokenEscape;
+
+    const path = request.path.replace(plainEscape, decodeURIComponent);
+    // A copy would evaluate the lazy properties, and miss those of a class.
+    const get = (_: unknown, name: keyof HttpRequest) => (name === "path" ? path : request[name]);
+    return handler(new Proxy<HttpRequest>(request, { get }));
+  };
 }
 
 /** Wraps a handler to redirect paths that are not canonical. Paths must be decodable. */

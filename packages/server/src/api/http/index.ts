@@ -9,7 +9,15 @@ export { type ForeignSitesOptions, isForeign, withoutForeignSites } from "./fore
 export type { Form } from "./form.ts";
 export { parseForm, parseMediaType } from "./form.ts";
 export type { RedirectForm } from "./go-url.ts";
-export { decodePath, escapeHtml, goRedirect, isLossyPath, withCleanPaths, withDecodablePaths } from "./go-url.ts";
+export {
+  decodePath,
+  escapeHtml,
+  goRedirect,
+  isLossyPath,
+  redirectOf,
+  withCleanPaths,
+  withDecodablePaths,
+} from "./go-url.ts";
 export { httpWaitOf } from "./http-wait.ts";
 export { atMostSafe, expirationAfter, parseUnsigned } from "./parameter-numbers.ts";
 export { pathProblem } from "./path-limits.ts";

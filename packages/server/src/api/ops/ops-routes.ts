@@ -1,5 +1,6 @@
 /** The operator endpoints, assembled for a client listener and for `--listen-metrics-urls`. */
 import type { HttpRoute, Logger, Metrics, Profiler } from "../../ports/index.ts";
+import { type RedirectForm, redirectOf } from "../http/index.ts";
 import { createHealth } from "./health.ts";
 import { createHealthChecks } from "./health-checks.ts";
 import type { OpsMember } from "./ops-member.ts";
@@ -38,22 +39,21 @@ export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
     ...createMetricsRoutes(options),
     createVersion(options),
     createDebugVars(options.member),
-    ...(options.hasGateway === false ? [] : [createGatewayRoot()]),
+    ...(options.hasGateway === false ? [] : [createGatewayRoot(redirectOf(options.compat))]),
     ...(profiler === undefined ? [] : [createProfiles(profiler)]),
     ...old,
   ];
 }
 
-const html = { "Content-Type": "text/html; charset=utf-8", Location: "/v3/" };
 const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
 /**
  * Redirects `/v3` to `/v3/`. An unknown path below `/v3/` or `/v3beta/` gets the gateway's 404, whose body differs from
  * the server's.
  */
-function createGatewayRoot(): HttpRoute {
-  return ({ path }) => {
-    if (path === "/v3") return { status: 301, headers: html, body: '<a href="/v3/">Moved Permanently</a>.\n\n' };
+function createGatewayRoot(redirect: RedirectForm): HttpRoute {
+  return ({ path, query, method }) => {
+    if (path === "/v3") return redirect(query === "" ? "/v3/" : `/v3/?${query}`, method);
     if (path.startsWith("/v3/") || path.startsWith("/v3beta/"))
       return { status: 404, headers: text, body: "Not Found\n" };
     return undefined;

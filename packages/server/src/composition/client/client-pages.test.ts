@@ -168,3 +168,21 @@ test("a listener of 0.4 has nothing of v2", async () => {
   assert.match(body, /"value":"true"/);
   assert.equal(headers["X-Etcd-Cluster-Id"], undefined);
 });
+
+test("3.7 redirects an unclean path with 307, which keeps a POST, but a v2 path with 301 as etcd 3.4 does", async () => {
+  for (const [request, status, location] of [
+    ["POST //v3/kv/put?a", 307, "/v3/kv/put?a"],
+    ["POST /v3?a", 307, "/v3/?a"],
+    ["PUT /v2/keys//a", 301, "/v2/keys/a"],
+  ] as const) {
+    const parts = { ...partsOf(), gateway: () => undefined };
+    const response = await askHandler(createClientPages("3.7", parts), request);
+    assert.deepEqual([response.status, response.headers["Location"]], [status, location]);
+  }
+});
+
+test("a route matches a path with percent-encoded letters, and a key is decoded only once", async () => {
+  const handler = api("3.7");
+  assert.equal((await askHandler(handler, "GET /%76ersio%6E")).status, 200);
+  assert.match(await textOf(await askHandler(handler, "PUT /v2%2Fkeys/%25%34%31")), /"key":"\/%41"/);
+});

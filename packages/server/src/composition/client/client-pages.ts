@@ -13,6 +13,7 @@ import {
   goRedirect,
   pageNotFound,
   type RouteRule,
+  redirectOf,
   withAccessControl,
   withCleanPaths,
   withCors,
@@ -168,7 +169,7 @@ function pagesOf23(parts: ClientPagesParts): HttpHandler {
 
 function pagesOf3(parts: ClientPagesParts): HttpHandler {
   const pages = parts.access.protect(routesOf3(parts), { rules: clientRouteRules });
-  return withDecodablePaths(withAccessControlOf3(withCleanPaths(pages, goRedirect), parts));
+  return withDecodablePaths(withAccessControlOf3(withCleanPaths(pages, redirectOf(parts.ops.compat)), parts));
 }
 
 /** Returns the routes of a 3.x listener, without any access control. */

@@ -26,6 +26,7 @@ import {
   clientRouteRules,
   firstRoute,
   pageNotFound,
+  redirectOf,
   spiffeIdIn,
   withCleanPaths,
   withDecodablePaths,
@@ -157,8 +158,7 @@ export class ClientServer {
     }
     const legacyHandlers = config.opensLegacyPorts ? createLegacyPages({ ...shared, ops: opsFor("3.7") }) : [];
     this.#legacyPages = legacyHandlers.map((handler) => new PageServer({ ...http, handler }));
-    const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));
-    this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });
+    this.#metricsPages = new PageServer({ handler: metricsPagesOf(opsFor(config.compat)), clock, log });
     this.#threads.start({ grpc, limits: grpcLimits, observer });
   }
 
@@ -244,6 +244,10 @@ export class ClientServer {
     this.#threads.close();
     await this.#tracing?.close();
   }
+}
+
+function metricsPagesOf(ops: OpsOptions): HttpHandler {
+  return withDecodablePaths(withCleanPaths(firstRoute(createMetricsRoutes(ops)), redirectOf(ops.compat)));
 }
 
 /**
