@@ -4,6 +4,7 @@
  * with a synchronous call.
  */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
 import {
@@ -24,14 +25,15 @@ import { checkSnapshot } from "./etcdctl-snapshot.ts";
 import { showAllV2 } from "./etcdctl-v2.ts";
 import { checkBackup } from "./etcdctl-v2-backup.ts";
 import { compareGenerated } from "./generated-etcdctl.ts";
+import { compareHttp } from "./generated-http.ts";
 import { checkNpmEtcd3 } from "./npm-etcd3.ts";
 import { compareEtcdctl } from "./own-etcdctl.ts";
 import { checkPatroni } from "./patroni.ts";
-import { routineDays, routineOptions } from "./routine-days/index.ts";
+import { buildGoPrograms, routineDays, routineOptions } from "./routine-days/index.ts";
 
 /**
  * Default options. `--etcdctl` is the Go etcdctl to compare ours with; `--seed` and `--lines` select the generated
- * command lines.
+ * command lines and HTTP requests.
  */
 const defaults = { exec: bin("etcd"), etcdctl: "etcdctl", "with-perf": false, cuts: 100, seed: 1, lines: 400 };
 type Settings = OptionValues<typeof defaults>;
@@ -50,7 +52,13 @@ export const main = defineSuite({
 
     // The routine days choose their servers by commit, so they say nothing about another binary.
     const days = options.exec === defaults.exec ? [routineDays(options, isSample)] : [];
-    return [...days, ...ownEtcdctlChecks(options), ...etcdctlChecks(options), ...libraryChecks(options)];
+    return [
+      ...days,
+      ...ownEtcdctlChecks(options),
+      ...etcdctlChecks(options),
+      ...httpChecks(options),
+      ...libraryChecks(options),
+    ];
   },
 });
 
@@ -124,6 +132,28 @@ function etcdctlChecks({ exec: binary, "with-perf": withPerf }: Settings): Check
     { name: "v2 etcdctl backup", run: () => checkBackup(binary).then(expectNoComplaints) },
   ];
   return checks.map((check) => ({ ...check, needs: goEtcd }));
+}
+
+/** Returns the checks that send generated HTTP requests to etcd-ts and to the newest Go etcd that has each API. */
+function httpChecks({ exec: binary, seed, lines: count }: Settings): Check[] {
+  const references = {
+    v3: async () => ServerProcess.start({ binary: join(await buildGoPrograms(), "etcd") }),
+    v2: () => ServerProcess.start({ binary: "etcd", flags: ["--enable-v2"] }),
+  };
+
+  return (["v3", "v2"] as const).map((api) => ({
+    name: `generated HTTP ${api}`,
+    needs: [api === "v3" ? "go" : "etcd"],
+    timeoutMs: 20 * 60_000,
+    run: async () => {
+      const go = await references[api]();
+      const compared = withServer(binary, (ours) => compareHttp({ ours, go, api, seed, count }));
+      const { served, differences } = await compared.finally(() => go.stop());
+      expectNoComplaints(differences);
+      assert.ok(served >= count / 4, "too few requests succeeded to compare anything");
+      return `${served} of ${count} requests compared`;
+    },
+  }));
 }
 
 function libraryChecks({ exec: binary, cuts }: Settings): Check[] {

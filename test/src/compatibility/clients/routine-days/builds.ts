@@ -68,7 +68,7 @@ async function rootOf(commit: string): Promise<string> {
 }
 
 /** Returns a folder with Go's `etcd` and the application `app`. */
-async function buildGoPrograms(): Promise<string> {
+export async function buildGoPrograms(): Promise<string> {
   const source = readFileSync(join(sources, "app.go"));
   const key = createHash("sha256").update(source).digest("hex").slice(0, 12);
   const cwd = join(cacheDir, `go-etcd-${goVersion}-${key}`);

@@ -1,2 +1,3 @@
+export { buildGoPrograms } from "./builds.ts";
 export { routineDays } from "./check.ts";
 export { routineOptions } from "./compare.ts";
