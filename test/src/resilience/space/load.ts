@@ -75,8 +75,10 @@ export function drawPlan(random: SeededRandom): Plan {
   };
   if (plan.compactor === "client" || random.percent(70)) return plan;
 
-  // Holes can make the current keys take four times their size in Go etcd. A lease's keys are not modelled.
-  return { ...plan, hasGoMember: true, currentShare: Math.min(plan.currentShare, 0.2), usesLeases: false };
+  // Holes can make the current keys take four times their size in Go etcd, and writes without a pause can outrun a
+  // compaction. The manual states both limits. The keys of a lease are not modelled.
+  const limited = { currentShare: Math.min(plan.currentShare, 0.2), pauseMs: Math.max(plan.pauseMs, 10) };
+  return { ...plan, ...limited, hasGoMember: true, usesLeases: false };
 }
 
 /** Draws the writes of a plan, and knows the keys that the store must have. */

@@ -130,7 +130,8 @@ class Run {
     // A member disarms its alarm without a flag only if a download was the cause. Other alarms need the operator, as
     // do all beside a Go member.
     const isForReader =
-      this.#download !== undefined && this.#host.member.sizes.sizeInUseBytes < 0.8 * this.#plan.quotaBytes;
+      this.#download !== undefined &&
+      this.#host.member.local.backendQuota.usage.inUseBytes < 0.8 * this.#plan.quotaBytes;
     const needsOperator = !isForReader && (this.#plan.hasGoMember || this.#plan.compactor === "client");
     if (!isWritten) outcome[this.#download === undefined ? "refused" : "refusedForReader"]++;
 
@@ -151,10 +152,11 @@ class Run {
   }
 
   #checkGoStore({ operations }: Batch): void {
-    const { currentRevision, compactRevision } = this.#host.member.store;
+    const { currentRevision, compactRevision, isCompacting, sizes } = this.#host.member.store;
     this.#goStore.compact(compactRevision);
     this.#goStore.write(operations, currentRevision);
-    assert(this.#goStore.usedBytes < this.#plan.quotaBytes, "the Go member has reached its quota");
+    if (this.#goStore.usedBytes < this.#plan.quotaBytes) return;
+    assert.fail(`the Go member has reached its quota: ${JSON.stringify({ isCompacting, estimate: sizes.inBolt })}`);
   }
 
   async #disarm(): Promise<void> {

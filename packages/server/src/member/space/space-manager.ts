@@ -21,7 +21,7 @@ import { StoreMeter } from "./store-meter.ts";
 const checkMs = 1_000;
 /** The largest fraction of the quota by which writes may exceed it during a compaction or a defragmentation. */
 const overdraftShare = 0.25;
-/** The growth, as a fraction of the quota, that is decided on at once. Every batch would cost 5 % of the CPU time. */
+/** The change of size, as a fraction of the quota, that is decided on at once. Every batch would cost 5 % of CPU time. */
 const growthShareMin = 1 / 4096;
 
 /** The state of this member's disk space, for display. */
@@ -206,9 +206,9 @@ export class SpaceManager {
     if (lifetime.isOver) return;
 
     const { usedBytes, compactRevision, hasOwnAlarm } = this.#decidedOn;
-    const hasGrown =
-      backendQuota.usage.inUseBytes - usedBytes >= growthShareMin * (backendQuota.quotaBytes ?? Infinity);
-    if (hasGrown || state.store.compactRevision !== compactRevision || this.#disarm.hasOwnAlarm !== hasOwnAlarm)
+    const hasChanged =
+      Math.abs(backendQuota.usage.inUseBytes - usedBytes) >= growthShareMin * (backendQuota.quotaBytes ?? Infinity);
+    if (hasChanged || state.store.compactRevision !== compactRevision || this.#disarm.hasOwnAlarm !== hasOwnAlarm)
       this.#decide(this.#measure());
   }
 

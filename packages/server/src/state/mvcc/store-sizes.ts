@@ -75,11 +75,13 @@ export class StoreSizes {
   }
 }
 
-/** Returns the pages that records of an average size take. etcd fills a page to 90 %, with at least two records. */
+/**
+ * Returns the most that records of mixed sizes take when written. etcd fills a page to 90 %, with whole records
+ * and at least two, so those of half a page waste the most.
+ */
 function packedBoltBytes(bytes: number, count: number): number {
   if (bytes === 0 || count === 0) return 0;
 
-  const recordsPerLeaf = Math.max(2, Math.floor((0.9 * boltPageBytes * count) / bytes));
-  const leafBytes = boltPageBytes * Math.ceil((recordsPerLeaf * bytes) / count / boltPageBytes);
-  return (count / recordsPerLeaf) * leafBytes;
+  const halfPages = bytes / count / (boltPageBytes / 2);
+  return Math.round(bytes * (1 / 0.9 + Math.min(halfPages, 1 / halfPages)));
 }
