@@ -20,6 +20,11 @@ export interface Target {
 export interface Transport {
   /** Connects within `timeoutMs`, or rejects. The client takes ownership of the stream. */
   connect(target: Target, timeoutMs: number): Promise<ByteStream>;
+  /**
+   * Replaces `connect` in a transport with several routes. Resolves with the result of a `handshake` that succeeded,
+   * and destroys the stream of an earlier handshake before it starts another.
+   */
+  reach?<T>(target: Target, timeoutMs: number, handshake: (stream: ByteStream) => Promise<T>): Promise<T>;
 }
 
 /** Reports that the cluster's clock has jumped forward, as an embedded server's does in tests. */

@@ -90,13 +90,19 @@ export class Connection {
   }
 
   async #connect(): Promise<MemberLink> {
-    const { ports, settings } = this.#parts;
-    const stream = await ports.transport.connect(this.target, settings.connectTimeoutMs).catch((cause: unknown) => {
+    const { transport } = this.#parts.ports;
+    const { connectTimeoutMs } = this.#parts.settings;
+    const handshake = (stream: ByteStream) => this.#handshake(stream);
+
+    try {
+      return await (transport.reach?.(this.target, connectTimeoutMs, handshake) ??
+        transport.connect(this.target, connectTimeoutMs).then(handshake));
+    } catch (cause) {
+      if (cause instanceof EtcdError) throw cause;
       throw this.#unreachable(cause instanceof Error ? cause.message : String(cause), cause);
-    });
-    return this.#handshake(stream).finally(() => {
+    } finally {
       this.#connecting = undefined;
-    });
+    }
   }
 
   /**

@@ -14,7 +14,8 @@ export async function discoverEndpoints(domain: string, serviceName: string): Pr
   const found = await Promise.allSettled(
     kinds.map(async ({ scheme, service }) => {
       const records = await lookUpServices(`${service}._tcp.${domain}`);
-      return records.map(({ name, port }) => `${scheme}://${name}:${port}`);
+      // The final dot keeps the search list of resolv.conf from being applied to the host.
+      return records.map(({ name, port }) => `${scheme}://${name}.:${port}`);
     }),
   );
   const reasons = found

@@ -5,7 +5,7 @@
 import type { RequestOptions } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { addressOf, type ProxyFallback, withoutBrackets, withReason } from "@etcd-ts/wire/node";
+import { addressOf, type Routes, withoutBrackets } from "@etcd-ts/wire/node";
 import type { PageRequest, PageResponse } from "../ports/index.ts";
 import { openDialer } from "./open-dialer.ts";
 
@@ -13,22 +13,32 @@ import { openDialer } from "./open-dialer.ts";
 export const timerMaxMs = 2 ** 31 - 1;
 
 /** Requests an HTTP page, and rejects if there is no response. */
-export async function fetchPage(question: PageRequest, fallback: ProxyFallback): Promise<PageResponse> {
-  const { hostname, port, protocol } = new URL(question.url);
+export async function fetchPage(question: PageRequest, routes: Routes): Promise<PageResponse> {
+  const { url, method = "GET", timeoutMs = 0 } = question;
+  const { hostname, port, protocol } = new URL(url);
   const target = { host: withoutBrackets(hostname), port: port || (protocol === "https:" ? 443 : 80) };
-  return await fallback.reach(target, question.timeoutMs ?? 0, (tunnel) => requestOnce(question, tunnel));
+  const request = (socket: Socket) => requestOnce(question, socket);
+
+  // The response to a GET proves a tunnel. Other requests must not be sent on both routes.
+  const response =
+    method === "GET"
+      ? routes.reach(target, timeoutMs, request)
+      : routes.reach(target, timeoutMs, async (socket) => socket).then(request);
+  return response.catch((error: Error) => Promise.reject(inGoWords(error)));
 }
 
-/** Returns the options with which a request connects: with the user's TLS flags, and over `tunnel` if there is one. */
-function connecting({ url, tls }: PageRequest, tunnel: Socket | undefined): RequestOptions {
-  if (!url.startsWith("https:")) return tunnel === undefined ? {} : { defaultPort: 80, createConnection: () => tunnel };
-  return { ...(tls && openDialer(tls).requestOptions()), ...(tunnel && { socket: tunnel }) };
+/** Returns the options with which a request uses `socket`, with the user's TLS flags. */
+function connecting({ url, tls }: PageRequest, socket: Socket): RequestOptions {
+  if (!url.startsWith("https:")) return { defaultPort: 80, createConnection: () => socket };
+
+  const options = { agent: false, socket, ...(tls && openDialer(tls).requestOptions()) };
+  return options;
 }
 
-async function requestOnce(question: PageRequest, tunnel: Socket | undefined): Promise<PageResponse> {
+function requestOnce(question: PageRequest, socket: Socket): Promise<PageResponse> {
   const { url, method = "GET", headers = {}, body, timeoutMs = 0 } = question;
-  const { request } = url.startsWith("https:") ? await import("node:https") : await import("node:http");
-  const options = { method, headers, ...connecting(question, tunnel) };
+  const { request } = process.getBuiltinModule(url.startsWith("https:") ? "node:https" : "node:http");
+  const options = { method, headers, ...connecting(question, socket) };
   return new Promise((resolve, reject) => {
     let certificateExpiresMs: number | undefined;
     const asked = request(url, options, (response) => {
@@ -46,22 +56,18 @@ async function requestOnce(question: PageRequest, tunnel: Socket | undefined): P
     });
 
     // Read the certificate before any other `secureConnect` listener runs, because before Node 24 it may be unavailable
-    // once it has been verified. A reused socket has no further handshake, and would keep the listener forever.
-    asked.once("socket", (socket) => {
-      if (asked.reusedSocket) return;
-      socket.prependOnceListener("secureConnect", () => {
-        certificateExpiresMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);
+    // once it has been verified.
+    asked.once("socket", (secured) => {
+      secured.prependOnceListener("secureConnect", () => {
+        certificateExpiresMs = Date.parse((secured as TLSSocket).getPeerCertificate().valid_to);
       });
     });
 
-    const late = (): void => {
-      const error = new Error("net/http: timeout awaiting response headers");
-      asked.destroy(asked.socket?.connecting ? Object.assign(error, { syscall: "connect" }) : error);
-    };
+    const late = () => asked.destroy(new Error("net/http: timeout awaiting response headers"));
     const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
     asked.on("error", (error) => {
       clearTimeout(timer);
-      reject(inGoWords(error));
+      reject(error);
     });
     asked.end(body);
   });
@@ -82,5 +88,5 @@ function inGoWords(
   const reason = reasons[code];
   if (reason !== undefined && address !== undefined)
     error.message = `dial tcp ${addressOf({ host: address, port })}: ${reason}`;
-  return withReason(error);
+  return error;
 }

@@ -7,7 +7,7 @@ import { existsSync, promises as files, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
-import { ProxyFallback, SocketTransport } from "@etcd-ts/wire/node";
+import { Routes, SocketTransport } from "@etcd-ts/wire/node";
 import type {
   ArchiveSource,
   CertificateSummary,
@@ -39,7 +39,7 @@ export class NodeShell implements Shell {
   readonly #output = new Output((error) => this.#outputFailed(error));
   readonly #outputListeners = new Set<(error: ExitError) => void>();
   readonly #input = new Input();
-  readonly #fallback = new ProxyFallback(process.env);
+  readonly #routes = new Routes(process.env);
 
   get isTerminal(): boolean {
     return process.stderr.isTTY === true;
@@ -224,7 +224,7 @@ export class NodeShell implements Shell {
   }
 
   openTransport(tls: PageTls): Transport {
-    return new SocketTransport(openDialer(tls), this.#fallback);
+    return new SocketTransport(openDialer(tls), this.#routes);
   }
 
   readCertificates(file: string): CertificateSummary[] {
@@ -232,7 +232,7 @@ export class NodeShell implements Shell {
   }
 
   fetchPage(request: PageRequest): Promise<PageResponse> {
-    return fetchPage(request, this.#fallback);
+    return fetchPage(request, this.#routes);
   }
 }
 

@@ -3,7 +3,7 @@ import { connect as connectTcp, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
 import { isTlsSocket, nodeTls } from "./load-tls.ts";
-import { addressOf, type ProxyFallback, withReason } from "./net/index.ts";
+import { addressOf, highWaterMark, type Routes, withReason } from "./net/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 import { NodeClock } from "./node-clock.ts";
 import type { TlsDialer } from "./tls/index.ts";
@@ -15,7 +15,7 @@ export interface ConnectOptions {
   /** Unix socket path, used instead of host and port. */
   readonly path?: string;
   /** An open connection that leads to the host and port, such as a tunnel through a proxy. */
-  readonly tunnel?: Socket | undefined;
+  readonly socket?: Socket;
   /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
   /** The dialer whose certificates and verification replace Node's defaults. Setting it enables TLS. */
@@ -28,8 +28,6 @@ export interface ConnectOptions {
   readonly isDirect?: boolean;
 }
 
-const highWaterMark = 256 * 1024;
-
 /**
  * Opens a connection for a `GrpcClient`. Rejects if the connection or the TLS handshake fails or times out, or if a TLS
  * server selects a protocol other than `h2` by ALPN (RFC 9113 section 3.2). Selecting none is an error only with
@@ -38,13 +36,12 @@ const highWaterMark = 256 * 1024;
 export function connect(options: ConnectOptions): Promise<ByteStream> {
   const socket = openSocket(options);
   const stream = new NodeByteStream(socket, options);
-  if (socket === options.tunnel) return Promise.resolve(stream);
+  if (socket === options.socket) return Promise.resolve(stream);
 
   return new Promise((resolve, reject) => {
     const timer = new NodeClock().setTimer(options.timeoutMs ?? 10_000, () => {
       const target = targetOf(options);
-      const error = new Error(`connecting took too long (${"path" in target ? target.path : addressOf(target)})`);
-      socket.destroy(socket.connecting ? Object.assign(error, { syscall: "connect" }) : error);
+      socket.destroy(new Error(`connecting took too long (${"path" in target ? target.path : addressOf(target)})`));
     });
     const onError = (error: Error) => reject(withReason(error));
     const onClose = () => {
@@ -78,12 +75,12 @@ function targetOf({ host = "127.0.0.1", port = 0, path }: ConnectOptions): Targe
 }
 
 function openSocket(options: ConnectOptions): Socket {
-  const { host, tunnel, tls, dialer } = options;
+  const { host, socket, tls, dialer } = options;
   const target = targetOf(options);
   if (tls === undefined && dialer === undefined)
-    return tunnel ?? connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object);
+    return socket ?? connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object);
 
-  const secured = { ALPNProtocols: ["h2"], ...target, ...(tunnel && { socket: tunnel }), ...tls };
+  const secured = { ALPNProtocols: ["h2"], ...target, ...(socket && { socket }), ...tls };
   return dialer === undefined ? nodeTls().connect(secured) : dialer.connect({ host, ...secured });
 }
 
@@ -97,19 +94,31 @@ interface Endpoint {
 /** Opens a client's connections to its endpoints. All TLS endpoints use the same `TlsDialer`. */
 export class SocketTransport {
   readonly #dialer: TlsDialer;
-  readonly #fallback: ProxyFallback | undefined;
+  readonly #routes: Routes | undefined;
 
-  /** Without a `fallback`, all connections are direct. */
-  constructor(dialer: TlsDialer, fallback?: ProxyFallback) {
+  /** Without `routes`, all connections are direct. */
+  constructor(dialer: TlsDialer, routes?: Routes) {
     this.#dialer = dialer;
-    this.#fallback = fallback;
+    this.#routes = routes;
   }
 
-  connect({ host, port, path, isSecure }: Endpoint, timeoutMs: number): Promise<ByteStream> {
-    const common = { host, timeoutMs, dialer: isSecure ? this.#dialer : undefined };
-    if (path !== undefined) return connect({ ...common, path });
+  /** Opens a direct connection, or continues on `socket`. */
+  connect({ host, port, path, isSecure }: Endpoint, timeoutMs: number, socket?: Socket): Promise<ByteStream> {
+    const address = path === undefined ? { port } : { path };
+    return connect({
+      host,
+      ...address,
+      ...(socket && { socket }),
+      timeoutMs,
+      dialer: isSecure ? this.#dialer : undefined,
+    });
+  }
 
-    const attempt = (tunnel?: Socket) => connect({ ...common, port, tunnel });
-    return this.#fallback?.reach({ host, port }, timeoutMs, attempt) ?? attempt();
+  /** Resolves with the result of `handshake` on the route that `Routes.reach` chooses. */
+  reach<T>(endpoint: Endpoint, timeoutMs: number, handshake: (stream: ByteStream) => Promise<T>): Promise<T> {
+    const use = (socket?: Socket) => this.connect(endpoint, timeoutMs, socket).then(handshake);
+    return this.#routes === undefined || endpoint.path !== undefined
+      ? use()
+      : this.#routes.reach(endpoint, timeoutMs, use);
   }
 }

@@ -3,13 +3,14 @@
  * given name servers, or by default to the system's.
  */
 import { Resolver } from "node:dns/promises";
-import { lookUpServices, lookupFailure, SystemHosts } from "@etcd-ts/wire/node";
+import { lookUpServices, lookupFailure, patientHosts, SystemHosts } from "@etcd-ts/wire/node";
 import type { DnsResolver, HostLookup, ServiceRecord } from "../../ports/index.ts";
 
 export class NodeDns implements DnsResolver, HostLookup {
   readonly #servers: readonly string[];
   readonly #resolver = new Resolver();
   readonly #hosts = new SystemHosts();
+  readonly #patientHosts = patientHosts();
 
   /**
    * `servers` lists the IP addresses of name servers, with or without a port. If it is empty, the system's name servers
@@ -26,7 +27,7 @@ export class NodeDns implements DnsResolver, HostLookup {
   }
 
   async address(host: string): Promise<string> {
-    return (await this.addresses(host))[0]!;
+    return (await answered(host, this.#patientHosts.addresses(host)))[0]!.address;
   }
 
   async addresses(host: string): Promise<readonly string[]> {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type LookupFunction } from "node:net";
 import { test } from "node:test";
 import { TlsDialer } from "../tls/index.ts";
-import { isUnreachable, withReason } from "./connect-failure.ts";
+import { withReason } from "./connect-failure.ts";
 
 async function closedPort(): Promise<number> {
   const server = createServer().listen(0);
@@ -33,11 +33,6 @@ for (const [way, open] of Object.entries(ways)) {
 
       const expected = addresses.map((address) => `connect ECONNREFUSED ${address}:${port}`).join(", ");
       assert.equal(error.message, expected || "getaddrinfo ENOTFOUND m1");
-      assert.equal(isUnreachable(error), true);
     });
   }
 }
-
-test("a connection that was reset had reached its server", () => {
-  assert.equal(isUnreachable(Object.assign(new Error("read ECONNRESET"), { syscall: "read" })), false);
-});

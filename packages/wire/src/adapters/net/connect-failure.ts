@@ -9,11 +9,3 @@ export function withReason(error: Error): Error {
     error.message = (error.errors as readonly Error[]).map(({ message }) => message).join(", ");
   return error;
 }
-
-/** Returns whether an error ended an attempt before there was a connection, so that nothing has been sent. */
-export function isUnreachable(error: unknown): boolean {
-  if (error instanceof AggregateError) return error.errors.every(isUnreachable);
-
-  const { syscall } = error as NodeJS.ErrnoException;
-  return syscall === "connect" || syscall === "getaddrinfo";
-}

@@ -7,14 +7,18 @@ import { addressOf, type HostAndPort } from "./socket-address.ts";
 const timeoutMsMax = 30_000;
 
 /** Resolves with a connection to `target` through the proxy, which also resolves its name. Waits at most 30 s. */
-export function openTunnel(proxy: URL, target: HostAndPort, timeoutMs = timeoutMsMax): Promise<Socket> {
+export function openTunnel(
+  proxy: URL,
+  target: HostAndPort,
+  { timeoutMs = 0, signal }: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
+): Promise<Socket> {
   const path = addressOf(target);
   const headers = { host: path, ...proxyHeaders(proxy) };
   const timeout = Math.min(timeoutMs || timeoutMsMax, timeoutMsMax);
   const { request } = process.getBuiltinModule("node:http");
 
   return new Promise((resolve, reject) => {
-    const outgoing = request(proxy.origin, { method: "CONNECT", path, headers, timeout, agent: false });
+    const outgoing = request(proxy.origin, { method: "CONNECT", path, headers, timeout, signal, agent: false });
     outgoing.on("timeout", () => outgoing.destroy(new Error(`no response from ${proxy.host} within ${timeout} ms`)));
     outgoing.on("error", (error) => reject(withReason(error)));
     outgoing.on("connect", ({ statusCode }, socket, early) => {

@@ -10,7 +10,9 @@ const cases: readonly (readonly [what: string, name: string, config: string, exp
   ["a later domain line", "a", "search x y\ndomain z ignored", "a.z a"],
   ["the root, a rooted domain and CRLF", "a", "search . x.\r\n# search y\r\n", "a.x a"],
   ["a result that is too long", "a", `search ${"x".repeat(252)} y`, "a.y a"],
-  ["ndots above 15", `${"a.".repeat(15)}a`, "search .\noptions ndots:99", `${"a.".repeat(15)}a`],
+  ["ndots above 15", `${"a.".repeat(15)}a`, "domain .\noptions ndots:99", `${"a.".repeat(15)}a`],
+  ["only the root as the search list", "a", "search .", "a.own.test a"],
+  ["an empty domain line, and ndots without digits", "a", "search x\ndomain\noptions ndots:", "a a.x"],
 ];
 
 for (const [what, name, config, expected] of cases) {

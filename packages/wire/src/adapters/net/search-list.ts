@@ -15,13 +15,10 @@ export function namesToQuery(name: string, config: string, ownName: string): str
   if (name.endsWith(".")) return [name];
 
   let domains: string[] = [];
-  let dotsOfFullName = 1;
   for (const line of config.split("\n")) {
     const [key, ...words] = line.trim().split(/\s+/);
-    if (key === "search") domains = words;
-    if (key === "domain") domains = words.slice(0, 1);
-    const ndots = key === "options" && words.findLast((word) => /^ndots:\d+$/.test(word));
-    if (ndots) dotsOfFullName = Math.min(Number(ndots.slice("ndots:".length)), dotsMax);
+    if (key === "search") domains = words.filter((domain) => domain !== ".");
+    if (key === "domain" && words.length > 0) domains = words.slice(0, 1);
   }
   if (domains.length === 0) domains = /\.(.+)/.exec(ownName)?.slice(1) ?? [];
 
@@ -29,7 +26,15 @@ export function namesToQuery(name: string, config: string, ownName: string): str
     .filter((domain) => domain !== ".")
     .map((domain) => `${name}.${domain.replace(/\.$/, "")}`)
     .filter((full) => full.length <= nameLengthMax);
+  const dotsOfFullName = Math.min(optionOf(config, "ndots") ?? 1, dotsMax);
   return name.split(".").length > dotsOfFullName ? [name, ...longer] : [...longer, name];
+}
+
+/** Returns the last value of a numeric option in the text of resolv.conf. As in Go, one without digits is 0. */
+export function optionOf(config: string, name: "ndots" | "timeout" | "attempts"): number | undefined {
+  const words = config.match(/^[ \t]*options[ \t].*/gm)?.flatMap((line) => line.split(/\s+/));
+  const option = words?.findLast((word) => word.startsWith(`${name}:`));
+  return option === undefined ? undefined : Number(/:(\d*)/.exec(option)![1]);
 }
 
 /** Returns the text of a resolver's file, or an empty string if it cannot be read. */

@@ -7,6 +7,7 @@ import { after, before, test } from "node:test";
 import { lookUpServices } from "./service-records.ts";
 
 let server: Socket;
+let unansweredCount = 0;
 const dir = mkdtempSync(join(tmpdir(), "resolver-"));
 after(() => rmSync(dir, { recursive: true }));
 
@@ -42,7 +43,10 @@ function srvRecord(host: string, port: number): Buffer {
 
 before(async () => {
   server = createSocket("udp4");
-  server.on("message", (request, { port, address }) => server.send(answerTo(request), port, address));
+  server.on("message", (request, { port, address }) => {
+    if (request.includes("\x04gone")) unansweredCount++;
+    else server.send(answerTo(request), port, address);
+  });
   await new Promise<void>((resolve) => server.bind(0, "127.0.0.1", resolve));
 });
 after(() => server.close());
@@ -66,6 +70,12 @@ test("a lookup completes a name with the search list, unless it ends with a dot"
   assert.equal((await lookUp("_etcd-server._tcp.example", pod)).length, 2);
   assert.equal((await lookUp("_etcd-server._tcp.example.com", pod)).length, 2);
   await assert.rejects(lookUp("_etcd-server._tcp.example.", pod), /no such host/);
+});
+
+test("a silent search domain costs the timeout and the attempts of resolv.conf", { timeout: 10_000 }, async () => {
+  const config = "search gone.test\noptions timeout:1 attempts:1";
+  await assert.rejects(lookUp("_etcd-server-ssl._tcp.example.com", config), /did not respond|ETIMEOUT/);
+  assert.equal(unansweredCount, 1);
 });
 
 test("a name without records fails in Go's words, with the name as it was given", () =>

@@ -1,26 +1,18 @@
 /** Looks up SRV records as Go's `net.LookupSRV` does. Node's own lookup ignores the search list. */
 import type { SrvRecord } from "node:dns";
 import { hostname } from "node:os";
-import { contentOf, namesToQuery, systemResolverFile } from "./search-list.ts";
-
-/** The resolver of an SRV lookup; by default, the system's. */
-export interface ServiceLookupOptions {
-  /** The IP addresses of name servers, with or without a port. */
-  readonly servers?: readonly string[];
-  readonly resolverFile?: string;
-}
+import { isAbsence, type NameServerOptions, NameServers } from "./name-servers.ts";
+import { namesToQuery } from "./search-list.ts";
 
 /**
  * Resolves with the records of the first name in the search list that has any, the most preferred record first.
  * Otherwise rejects with a `lookupFailure`.
  */
-export async function lookUpServices(name: string, options: ServiceLookupOptions = {}): Promise<SrvRecord[]> {
-  const { servers = [], resolverFile = systemResolverFile } = options;
-  const resolver = new (process.getBuiltinModule("node:dns/promises").Resolver)();
-  if (servers.length > 0) resolver.setServers(servers);
+export async function lookUpServices(name: string, options?: NameServerOptions): Promise<SrvRecord[]> {
+  const resolver = new NameServers(options);
 
   // Ask for all names at once, so that a silent name server costs one timeout, however long the search list is.
-  const names = namesToQuery(name, contentOf(resolverFile), hostname());
+  const names = namesToQuery(name, resolver.config, hostname());
   const responses = names.map((one) => resolver.resolveSrv(one).catch((error: NodeJS.ErrnoException) => error));
 
   let failure: NodeJS.ErrnoException | undefined;
@@ -30,7 +22,9 @@ export async function lookUpServices(name: string, options: ServiceLookupOptions
       if (failure === undefined || isAbsence(failure)) failure = response;
     } else if (response.length > 0) {
       resolver.cancel();
-      return response.sort((left, right) => left.priority - right.priority || right.weight - left.weight);
+      // The target "." means that the service is not offered (RFC 2782).
+      const offered = response.filter((record) => record.name !== "");
+      return offered.sort((left, right) => left.priority - right.priority || right.weight - left.weight);
     }
   }
   throw lookupFailure(name, failure);
@@ -40,8 +34,4 @@ export async function lookUpServices(name: string, options: ServiceLookupOptions
 export function lookupFailure(name: string, cause?: NodeJS.ErrnoException): Error {
   const reason = cause === undefined || isAbsence(cause) ? "no such host" : cause.message;
   return new Error(`lookup ${name}: ${reason}`, { cause });
-}
-
-function isAbsence({ code }: NodeJS.ErrnoException): boolean {
-  return code === "ENOTFOUND" || code === "ENODATA";
 }

@@ -5,9 +5,9 @@
  * file I/O need those threads.
  */
 import type { LookupAddress } from "node:dns";
-import type { Resolver } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
 import { hostname } from "node:os";
+import { NameServers } from "./name-servers.ts";
 import { contentOf, namesToQuery, systemResolverFile } from "./search-list.ts";
 
 /** Sources for name resolution. Apart from `directory`, only tests override the system defaults. */
@@ -17,7 +17,7 @@ export interface SystemHostsOptions {
   readonly directory?: ((host: string) => Promise<readonly string[] | undefined>) | undefined;
   readonly resolverFile: string;
   ownName(): string;
-  openResolver(): Pick<Resolver, "resolve4" | "resolve6">;
+  openResolver(): Pick<NameServers, "resolve4" | "resolve6">;
   /** Resolves a host with getaddrinfo. Rejects if the host is unknown. */
   lookUpInSystem(host: string): Promise<readonly LookupAddress[]>;
   /** Maximum time that `addresses` waits for the name servers before it rejects. */
@@ -123,6 +123,11 @@ export class SystemHosts {
     if (silence !== undefined) throw silence;
     return this.#options.lookUpInSystem(host);
   }
+}
+
+/** Returns a resolver for a lookup that nobody repeats. It waits as long as resolv.conf allows, up to a minute. */
+export function patientHosts(): SystemHosts {
+  return new SystemHosts({ openResolver: () => new NameServers(), timeoutMs: 60_000 });
 }
 
 /** Returns the addresses of a host in a hosts(5) file, IPv4 first. */

@@ -84,8 +84,8 @@ export class TlsDialer {
     const { serverName, insecureSkipVerify, certFile = "" } = this.#options;
     const { secureContext, authorities, ownChain } = this.#currentContext();
     const host = serverName || options.host || "localhost";
-    // SNI does not allow IP addresses (RFC 6066 section 3). The certificate is still verified against the address.
-    const servername = isIP(host) === 0 ? host : "";
+    // SNI does not allow IP addresses or a final dot (RFC 6066 section 3). The certificate is still verified.
+    const servername = isIP(host) === 0 ? host.replace(/\.$/, "") : "";
 
     const connection = connectVerified({ ...options, secureContext, servername }, (socket, verdict) => {
       if (insecureSkipVerify === true || process.env["NODE_TLS_REJECT_UNAUTHORIZED"] === "0") return undefined;
