@@ -5,6 +5,9 @@ import { parseEndpoint } from "./parse-endpoint.ts";
 const longForms = {
   ":2379": "localhost:2379",
   "https://:2379/": "https://localhost:2379",
+  "http://a:1/v3": "http://a:1",
+  "https://ann:x@[::1]:1/a@b?c#d": "https://[::1]:1",
+  "http://:1?a": "localhost:1",
   "unix:etcd.sock": "unix://etcd.sock",
   "unixs:/run/etcd.sock": "unixs:///run/etcd.sock",
   "unix:2379": "http://unix:2379",

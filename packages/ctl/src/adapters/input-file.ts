@@ -4,6 +4,7 @@ import { existsSync, fstatSync, readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { systemPath } from "@etcd-ts/wire/node";
 import type { InputFile } from "../ports/index.ts";
 import { spool, unzipped } from "./unpack/index.ts";
 
@@ -47,7 +48,7 @@ export async function openInputFile(path: string, stdin: AsyncIterable<Uint8Arra
 }
 
 async function openSeekable(path: string): Promise<FileHandle> {
-  const handle = await open(path, "r");
+  const handle = await open(systemPath(path), "r");
   const stats = await handle.stat();
   if (stats.isFile()) return handle;
 

@@ -3,6 +3,7 @@
  * busy for seconds, and delay every write of a member on the same disk.
  */
 import { promises as files } from "node:fs";
+import { systemPath } from "@etcd-ts/wire/node";
 import type { FileWriter } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { removeOnExit } from "./remove-on-exit.ts";
@@ -18,8 +19,8 @@ const syncBytes = 16 * 1024 * 1024;
 export async function createFileWriter(path: string): Promise<FileWriter> {
   // Remove and recreate the file instead of truncating it, because another process may still be writing to the same
   // path.
-  await files.rm(path, { force: true });
-  const file = await files.open(path, "wx", ownerOnly);
+  await files.rm(systemPath(path), { force: true });
+  const file = await files.open(systemPath(path), "wx", ownerOnly);
   const keep = removeOnExit(path);
   const piece = new Uint8Array(pieceBytes);
 
@@ -53,7 +54,7 @@ export async function createFileWriter(path: string): Promise<FileWriter> {
       await flush().catch(fail);
       await syncing.catch(fail);
       await file.sync().catch(fail);
-      const [written, named] = await Promise.all([file.stat(), files.stat(path).catch(() => undefined)]);
+      const [written, named] = await Promise.all([file.stat(), files.stat(systemPath(path)).catch(() => undefined)]);
       if (written.ino !== named?.ino) throw new Error(`${path} was replaced by another process`);
       await file.close().finally(keep);
     },

@@ -7,7 +7,7 @@ import { existsSync, promises as files, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
-import { Routes, SocketTransport } from "@etcd-ts/wire/node";
+import { Routes, SocketTransport, systemPath } from "@etcd-ts/wire/node";
 import type {
   ArchiveSource,
   CertificateSummary,
@@ -23,7 +23,7 @@ import type {
   Shell,
   UseArchive,
 } from "../ports/index.ts";
-import { textOf } from "../text/index.ts";
+import { isUtf8, textOf } from "../text/index.ts";
 import { fetchPage, timerMaxMs } from "./fetch-page.ts";
 import { Input } from "./input.ts";
 import { createFileWriter } from "./node-file-writer.ts";
@@ -142,7 +142,7 @@ export class NodeShell implements Shell {
 
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending> {
     this.#output.flush();
-    return runChild(command, { env, stop });
+    return runChild(command, { env: { ...environmentOfProcess(), ...env }, stop });
   }
 
   elapsedMs(): number {
@@ -179,7 +179,7 @@ export class NodeShell implements Shell {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return files.readFile(path);
+    return files.readFile(systemPath(path));
   }
 
   async openInput(path: string): Promise<InputFile> {
@@ -197,9 +197,9 @@ export class NodeShell implements Shell {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await files.rename(from, to);
+    await files.rename(systemPath(from), systemPath(to));
     // Fsync the directory, so that the rename survives a power failure. Some systems cannot open or sync a directory.
-    const directory = await files.open(dirname(to), "r").catch(() => undefined);
+    const directory = await files.open(systemPath(dirname(to)), "r").catch(() => undefined);
     try {
       await directory?.sync();
     } catch (error) {
@@ -210,12 +210,12 @@ export class NodeShell implements Shell {
   }
 
   async isSpecialFile(path: string): Promise<boolean> {
-    const stats = await files.stat(path).catch(() => undefined);
+    const stats = await files.stat(systemPath(path)).catch(() => undefined);
     return stats !== undefined && !stats.isFile();
   }
 
   removeFile(path: string): Promise<void> {
-    return files.rm(path, { force: true, recursive: true });
+    return files.rm(systemPath(path), { force: true, recursive: true });
   }
 
   async discover(domain: string, serviceName: string): Promise<string[]> {
@@ -246,19 +246,14 @@ function wordsOfProcess(): string[] {
   return readProcList("cmdline")?.slice(-words.length) ?? words;
 }
 
-/**
- * Returns the environment variables. If Node has replaced invalid UTF-8 in an `ETCDCTL_` variable with U+FFFD, rereads
- * its bytes from /proc.
- */
+/** Returns the environment variables. If Node has replaced invalid UTF-8 with U+FFFD, rereads the bytes from /proc. */
 function environmentOfProcess(): Shell["env"] {
-  const isLossy = (name: string) => name.startsWith("ETCDCTL_") && process.env[name]?.includes("\ufffd");
-  const lossy = Object.keys(process.env).filter(isLossy);
-  if (lossy.length === 0) return process.env;
+  if (!Object.values(process.env).some((value) => value?.includes("\ufffd"))) return process.env;
 
   const env = { ...process.env };
-  for (const name of lossy) {
-    const entry = readProcList("environ")?.find((one) => one.startsWith(`${name}=`));
-    if (entry !== undefined) env[name] = entry.slice(name.length + 1);
+  for (const entry of readProcList("environ") ?? []) {
+    const [name = ""] = entry.split("=", 1);
+    if (name in env && !isUtf8(entry)) env[name] = entry.slice(name.length + 1);
   }
   return env;
 }

@@ -1,6 +1,7 @@
 /**
  * The shell completion scripts. Each queries the program through the hidden command `__complete` or `__completeNoDesc`,
- * so an installed script never becomes outdated.
+ * so an installed script never becomes outdated. `eval` expands an alias, `~` or a variable in the command's name.
+ * The functions of Bash and Zsh have cobra's names, because users register them for their aliases.
  */
 
 /** The shells that have a completion script. */
@@ -27,12 +28,12 @@ export function completionScript(shell: Shell, program: string): string {
 /** Returns the Bash script. Bash also splits words at `=` and `:`, so the script rejoins them for the program. */
 function bashScript(program: string, name: string): string {
   return `# bash completion for ${program}
-__${name}_complete() {
+__start_${name}() {
   local line="\${COMP_LINE:0:COMP_POINT}" words word answer directive prefix
   COMPREPLY=()
   read -r -a words <<< "$line"
   [[ "$line" == *[[:space:]] ]] && words+=("")
-  answer="$("\${words[0]}" __completeNoDesc "\${words[@]:1}" 2>/dev/null)" || return
+  answer="$(eval "\${words[0]}" __completeNoDesc '"\${words[@]:1}"' 2>/dev/null)" || return
   directive="\${answer##*:}"
   answer="\${answer%:*}"
   word="\${words[\${#words[@]}-1]}"
@@ -45,7 +46,7 @@ __${name}_complete() {
   done <<< "$answer"
   if [[ "$directive" == 0 && \${#COMPREPLY[@]} -eq 0 ]]; then compopt -o default 2>/dev/null; fi
 }
-complete -F __${name}_complete ${program}
+complete -F __start_${name} ${program}
 `;
 }
 
@@ -63,7 +64,7 @@ _${name}() {
     else
       offers+=("\${line//:/\\\\:}")
     fi
-  done < <("\${words[1]}" __complete "\${(@)words[2,CURRENT]}" 2>/dev/null)
+  done < <(eval "\${words[1]}" __complete '"\${(@)words[2,CURRENT]}"' 2>/dev/null)
   if (( \${#offers} )); then _describe '${program}' offers; elif [[ "$directive" == 0 ]]; then _files; fi
 }
 if [ "$funcstack[1]" = "_${name}" ]; then _${name}; else compdef _${name} ${program}; fi
@@ -72,16 +73,12 @@ if [ "$funcstack[1]" = "_${name}" ]; then _${name}; else compdef _${name} ${prog
 
 function fishScript(program: string, name: string): string {
   return `# fish completion for ${program}
-function __${name}_complete
+function __${name}_ask
     set -l words (commandline -opc) (commandline -ct)
-    $words[1] __complete $words[2..-1] 2>/dev/null | string match -v -r '^:[0-9]+$'
+    eval $words[1] __complete (string escape -- $words[2..-1]) 2>/dev/null
 end
-function __${name}_wants_files
-    set -l words (commandline -opc) (commandline -ct)
-    $words[1] __complete $words[2..-1] 2>/dev/null | string match -q ':0'
-end
-complete -c ${program} -f -a '(__${name}_complete)'
-complete -c ${program} -n '__${name}_wants_files' -F
+complete -c ${program} -f -a '(__${name}_ask | string match -v -r "^:[0-9]+\\$")'
+complete -c ${program} -n '__${name}_ask | string match -q :0' -F
 `;
 }
 

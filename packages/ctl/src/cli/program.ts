@@ -44,9 +44,11 @@ export interface Program<Context> {
  */
 export async function runProgram<Context>(program: Program<Context>, words: readonly string[]): Promise<number> {
   const { root, output } = program;
-  if (words[0] === "__complete" || words[0] === "__completeNoDesc") {
-    const { lines, directive } = completeWords(root, words.slice(1));
-    const shown = words[0] === "__complete" ? lines : lines.map((line) => line.split("\t", 1)[0]!);
+  // An alias may put flags before the request for completions.
+  const first = firstArgument([root], words);
+  if (words[first] === "__complete" || words[first] === "__completeNoDesc") {
+    const { lines, directive } = completeWords(root, words.toSpliced(first, 1));
+    const shown = words[first] === "__complete" ? lines : lines.map((line) => line.split("\t", 1)[0]!);
     output.out([...shown, `:${directive}\n`].join("\n"));
     return 0;
   }

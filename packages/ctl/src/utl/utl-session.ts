@@ -1,7 +1,8 @@
 /** The context of an `etcdutl` command: flags, arguments, files and output. */
 import type { FlagValues, Invocation, Program } from "../cli/index.ts";
-import type { Archives, DataFiles, Provisioning, Shell } from "../ports/index.ts";
+import { type Archives, type DataFiles, type Provisioning, type Shell, usageError } from "../ports/index.ts";
 import { type Format, formatNamed, showView, type View } from "../print/index.ts";
+import { goQuote, isUtf8 } from "../text/index.ts";
 
 /** The context of one `etcdutl` invocation. */
 export class UtlSession {
@@ -14,7 +15,7 @@ export class UtlSession {
   readonly program: Program<UtlSession>;
 
   constructor(
-    { flags, args }: Invocation<UtlSession>,
+    { path, flags, args }: Invocation<UtlSession>,
     world: {
       readonly shell: Shell;
       readonly files: DataFiles;
@@ -23,6 +24,13 @@ export class UtlSession {
       readonly program: Program<UtlSession>;
     },
   ) {
+    // Only a snapshot file is opened by the bytes of its name. Elsewhere, Node would use a different name in silence.
+    const names = args.slice(/^\w+ <filename/.test(path.at(-1)!.use) ? 1 : 0);
+    const values = flags.flags.filter(({ kind }) => kind === "string").map(({ name }) => flags.text(name));
+    const invalid = [...names, ...values].find((text) => !isUtf8(text));
+    if (invalid !== undefined)
+      throw usageError(`${goQuote(invalid)} is not UTF-8: use another name, or a path through a symbolic link`);
+
     this.flags = flags;
     this.args = args;
     this.shell = world.shell;

@@ -125,7 +125,13 @@ export async function connectTo(
   } catch (error) {
     // A RangeError means invalid endpoints. Anything else is a bug.
     if (!(error instanceof RangeError)) throw error;
-    throw new ExitError(exitCodes.badConnection, error.message);
+
+    // Like Go's etcdctl, go on with the other endpoints.
+    const endpoints = cluster.endpoints.filter((endpoint) => endpoint !== error.cause);
+    if (endpoints.length === 0 || endpoints.length === cluster.endpoints.length)
+      throw new ExitError(exitCodes.badConnection, error.message);
+    shell.err(`Warning: ${error.message}\n`);
+    return connectTo({ ...cluster, endpoints }, { shell, patience });
   }
 }
 

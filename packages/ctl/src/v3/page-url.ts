@@ -9,5 +9,6 @@ export async function pageUrl(session: Session, endpoint: string, path: string):
   const isSecure = cert !== "" || cacert !== "" || insecureSkipVerify || !isInsecure;
   const scheme = endpoint.includes("://") ? "" : isSecure ? "https://" : "http://";
 
-  return `${scheme}${endpoint.replace(/\/$/, "")}${path}`;
+  // Drop the endpoint's own path, as the client does.
+  return `${scheme}${endpoint}`.replace(/^(\w+:\/\/[^/?#]*).*/, "$1") + path;
 }

@@ -22,8 +22,7 @@ export async function openUpstream(flags: ProxyFlags, log: Logger): Promise<Upst
 
 /** Returns the initial endpoints: those given explicitly, or those in a domain's DNS records. */
 async function initialEndpoints(flags: ProxyFlags, log: Logger): Promise<readonly string[]> {
-  // As in etcd, the path of a URL is ignored.
-  if (flags["discovery-srv"] === "") return flags.endpoints.map((url) => url.replace(/^(https?:\/\/[^/]+)\/.*/i, "$1"));
+  if (flags["discovery-srv"] === "") return flags.endpoints;
 
   const discovery = {
     discoverySrv: flags["discovery-srv"],

@@ -8,4 +8,5 @@ export { NodeClock } from "./node-clock.ts";
 export { onProcessEnd } from "./on-process-end.ts";
 export { type PortMuxTargets, routeSocket } from "./port-mux.ts";
 export { realTimers } from "./real-timers.ts";
+export { systemPath } from "./system-path.ts";
 export * from "./tls/index.ts";

@@ -96,7 +96,8 @@ class Side {
   async run(line: GeneratedLine): Promise<Ended & { readonly store: string }> {
     const revision = line.isWatch ? String(await this.#putPool()) : "";
     const fill = (text: string): string => text.replace(poolRevision, revision);
-    const args = [`--endpoints=${this.#server.endpoint}`, ...line.args.map(fill)];
+    const endpoints = line.endpoints.replace("PORT", this.#server.endpoint.split(":").at(-1)!);
+    const args = [`--endpoints=${endpoints}`, ...line.args.map(fill)];
     const { code, stdout, stderr } = await this.#program({ ...line, args, stdin: fill(line.stdin) });
     // Drop the usage text that follows an invalid flag, because it differs between releases.
     const masked = stdout

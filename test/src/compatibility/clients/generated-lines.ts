@@ -12,6 +12,8 @@ import type { SeededRandom } from "../../harness/index.ts";
 export interface GeneratedLine {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  /** The value of `--endpoints`, in which `PORT` stands for the server's port. */
+  readonly endpoints: string;
   readonly stdin: string;
   readonly isWatch: boolean;
 }
@@ -51,6 +53,12 @@ const numbers = [
 const leaseIds = ["1F", "001f", "0x1f", "+1f", "-1f", "1_f", "16", "1fg", "1f ", "", "0", "ffffffffffffffff"];
 const booleans = ["true", "True", "TRUE", "t", "1", "false", "F", "0", "yes", "on", "tRUE", " true", ""];
 const durations = ["30s", "1m30s", ".5m", "+20s", "30000000us", "1000h", "30", "1d", "", "0", "-1s"];
+const oddEndpoints = [
+  ...["127.0.0.1:PORT", ":PORT", "localhost:PORT", "localhost.:PORT", "LOCALHOST:PORT", "[::ffff:127.0.0.1]:PORT"],
+  ...["/", "/v3", "/a b", "?a=b", "#a", ",", ",a:b", ",http://"].map((rest) => `http://127.0.0.1:PORT${rest}`),
+  ...["HTTP://127.0.0.1:PORT", "http://a:b@127.0.0.1:PORT", "http://:PORT/v3", " 127.0.0.1:PORT ", '"127.0.0.1:PORT"'],
+  ...["0.0.0.0:PORT", "127.0.0.1:0PORT", "127.0.0.1:+PORT"],
+];
 
 /** Generates command lines; the same seed gives the same sequence. */
 export class LineGenerator {
@@ -79,7 +87,8 @@ export class LineGenerator {
       () => plain(this.#accessCommand(), this.#random.pick(["word\n", "word\r\n", "word", "\n", "two words\n"])),
       () => ({ ...this.#watch(), isWatch: true }),
     ])();
-    return { args: [], stdin: "", isWatch: false, ...line, env: { ...this.#environment(), ...line.env } };
+    const endpoints = this.#mostly("http://127.0.0.1:PORT", oddEndpoints);
+    return { args: [], endpoints, stdin: "", isWatch: false, ...line, env: { ...this.#environment(), ...line.env } };
   }
 
   #maybe<Item>(chance: number, ...items: Item[]): Item[] {
@@ -195,7 +204,7 @@ export class LineGenerator {
         "lock",
         `lock ${this.#key()}`,
         ...this.#valued("ttl", this.#random.pick(["0", "-1", "0x20", "1m"])),
-        "true",
+        ...this.#mostly(["true"], [["--", "test", this.#key(), "=", this.#random.pick(["a\xff", "a\xfe"])]]),
       ],
     ])();
   }

@@ -86,16 +86,42 @@ test("etcdctl top counts keys by prefix", async () => {
   );
 });
 
+test("a job's arguments and environment, and file names, keep bytes that are not UTF-8", async (t) => {
+  const { endpoint } = await start();
+  const script = `set -e; name=$'\\xb1\\xb8 \\'\\n'; mkdir "$name"; export ETCDCTL_ENDPOINTS=${endpoint}
+    env A="$name" a.b="$name" "$1" lock "$name" -- printenv A a.b ETCD_LOCK_KEY | head -n 5
+    "$1" lock a -- printf %s "$name"
+    "$1" put a b >&2; "$1" snapshot save "$name/$name" >&2; "$2" snapshot status "$name/$name" >&2
+    "$1" export --output "$name/$name.json" >&2; "$1" import "$name/$name.json" >&2
+    test -s "$name/$name"; test -s "$name/$name.json"
+    "$2" snapshot restore "$name/$name" --data-dir "$name/data" 2>&1 || true
+    cd "$name"; "$2" snapshot restore "$name" --data-dir data 2>&1 || true`;
+  const options = { cwd: freshDirectory(t), encoding: "latin1" } as const;
+  const { stdout } = await run("bash", ["-c", script, "bash", etcdctl, bin("etcdutl")], options);
+
+  const name = "\xb1\xb8 '\n";
+  assert.equal(stdout.split("Error: ")[0], `${name}\n${name}\n${name}${name}`);
+  assert.match(stdout, /data" is not UTF-8: .*\nError: the working directory's name is not UTF-8/);
+});
+
+test("an endpoint's path is ignored, and so is an invalid endpoint among valid ones", async () => {
+  const { endpoint } = await start();
+  const { stdout, stderr } = await run(etcdctl, ["--endpoints", `a:b,http://${endpoint}/v3`, "put", "a", "b"]);
+  assert.deepEqual([stdout, stderr], ["OK\n", 'Warning: endpoint "a:b" is no URL of a host and a port\n']);
+});
+
 test("bash completes commands, flags and their values", async () => {
   const offersFor = async (line: string): Promise<string> => {
     const script = [
       `PATH="${join(etcdctl, "..")}:$PATH"; source <(etcdctl completion bash)`,
+      `HOME="${join(etcdctl, "..")}"; shopt -s expand_aliases; alias e='etcdctl --endpoints a:1'`,
       `COMP_LINE='${line}'; COMP_POINT=\${#COMP_LINE}; read -r -a COMP_WORDS <<< "$COMP_LINE"`,
-      `__etcdctl_complete; printf "%s " "\${COMPREPLY[@]}"`,
+      `__start_etcdctl; printf "%s " "\${COMPREPLY[@]}"`,
     ];
     return (await run("bash", ["-c", script.join("\n")])).stdout.trim();
   };
-  assert.equal(await offersFor("etcdctl mem"), "member");
+  for (const command of ["etcdctl", "~/etcdctl", "$HOME/etcdctl", "e"])
+    assert.equal(await offersFor(`${command} mem`), "member", command);
   assert.equal(await offersFor("etcdctl member "), "add leave list promote remove update");
   assert.equal(await offersFor("etcdctl get k --ord"), "--order");
   assert.equal(await offersFor("etcdctl get k --order D"), "DESCEND");

@@ -8,6 +8,7 @@ import type { RequestOptions } from "node:https";
 import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
 import { nodeCrypto, nodeTls } from "../load-tls.ts";
+import { systemPath } from "../system-path.ts";
 import { blameOnRejection, validityProblem } from "./own-expiry.ts";
 import { systemAndNodeAuthorities } from "./system-cas.ts";
 import { type KeyPair, readCertificates, readKeyPair, usableCertificates } from "./tls-files.ts";
@@ -72,7 +73,7 @@ export class TlsDialer {
     // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload an empty file is refused,
     // because it is assumed to be partly written.
     const readTrusted = () =>
-      this.#trusted === undefined ? usableCertificates(readFileSync(caFile)) : readCertificates(caFile);
+      this.#trusted === undefined ? usableCertificates(readFileSync(systemPath(caFile))) : readCertificates(caFile);
     if (caFile !== "") this.#trusted = new WatchedFiles([caFile], readTrusted);
   }
 

@@ -6,6 +6,7 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { nodeCrypto } from "../load-tls.ts";
+import { systemPath } from "../system-path.ts";
 
 /** One block of a PEM file. */
 export interface PemBlock {
@@ -107,7 +108,7 @@ function hint(bytes: Uint8Array, command: "x509" | "pkey"): string {
 
 /** Calls `read` with a file's content, and prefixes any error it throws with the file name. */
 export function explained<T>(file: string, read: (bytes: Uint8Array) => T): T {
-  const bytes = readFileSync(file);
+  const bytes = readFileSync(systemPath(file));
   try {
     return read(bytes);
   } catch (error) {

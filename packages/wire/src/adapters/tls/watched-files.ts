@@ -3,6 +3,7 @@
  * example while they are being replaced, the previous content stays in effect.
  */
 import { type Stats, statSync } from "node:fs";
+import { systemPath } from "../system-path.ts";
 
 /** Holds a value of type `T` that is parsed from a set of files. */
 export class WatchedFiles<T> {
@@ -42,7 +43,7 @@ export class WatchedFiles<T> {
    */
   #readFingerprint(): string {
     return this.#files
-      .map((file) => statSync(file, { throwIfNoEntry: false }))
+      .map((file) => statSync(systemPath(file), { throwIfNoEntry: false }))
       .filter((status): status is Stats => status?.isFile() === true)
       .map(({ ino, size, mtimeMs, ctimeMs }) => `${ino} ${size} ${mtimeMs} ${ctimeMs}`)
       .join(",");
