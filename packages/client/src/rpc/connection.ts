@@ -94,9 +94,12 @@ export class Connection {
     const { connectTimeoutMs } = this.#parts.settings;
     const handshake = (stream: ByteStream) => this.#handshake(stream);
 
+    // A transport that throws is misconfigured. Unlike a rejection, that is not worth a retry.
+    const opening =
+      transport.reach?.(this.target, connectTimeoutMs, handshake) ??
+      transport.connect(this.target, connectTimeoutMs).then(handshake);
     try {
-      return await (transport.reach?.(this.target, connectTimeoutMs, handshake) ??
-        transport.connect(this.target, connectTimeoutMs).then(handshake));
+      return await opening;
     } catch (cause) {
       if (cause instanceof EtcdError) throw cause;
       throw this.#unreachable(cause instanceof Error ? cause.message : String(cause), cause);

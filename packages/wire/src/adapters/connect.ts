@@ -114,8 +114,10 @@ export class SocketTransport {
     });
   }
 
-  /** Resolves with the result of `handshake` on the route that `Routes.reach` chooses. */
+  /** Resolves with the result of `handshake` on the route that `Routes.reach` chooses. Throws if TLS is unusable. */
   reach<T>(endpoint: Endpoint, timeoutMs: number, handshake: (stream: ByteStream) => Promise<T>): Promise<T> {
+    if (endpoint.isSecure) this.#dialer.check();
+
     const use = (socket?: Socket) => this.connect(endpoint, timeoutMs, socket).then(handshake);
     return this.#routes === undefined || endpoint.path !== undefined
       ? use()

@@ -15,7 +15,7 @@ export interface NameServerOptions {
 
 /** Asks the name servers in turn, until one has records or knows that there are none. */
 export class NameServers {
-  /** The text of resolv.conf. */
+  /** The text of resolv.conf, or an empty string without that file. */
   readonly config: string;
   readonly #servers: readonly string[];
   readonly #pending = new Set<Resolver>();

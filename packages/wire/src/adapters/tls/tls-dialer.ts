@@ -100,6 +100,11 @@ export class TlsDialer {
     return connection;
   }
 
+  /** Throws if OpenSSL refuses the client's own certificate or key. */
+  check(): void {
+    this.#currentContext();
+  }
+
   /** Returns when the client's own certificate chain expires, in Unix milliseconds. Returns infinity if it has none. */
   ownExpiryMs(): number {
     return Math.min(...this.#currentContext().ownChain.map(({ validTo }) => Date.parse(validTo)));
