@@ -21,7 +21,7 @@ import { StoreMeter } from "./store-meter.ts";
 const checkMs = 1_000;
 /** The largest fraction of the quota by which writes may exceed it during a compaction or a defragmentation. */
 const overdraftShare = 0.25;
-/** The change of size, as a fraction of the quota, that is decided on at once. Every batch would cost 5 % of CPU time. */
+/** The change of size, as a fraction of the quota, that is decided on at once. Every batch would cost 5 % of CPU. */
 const growthShareMin = 1 / 4096;
 
 /** The state of this member's disk space, for display. */
