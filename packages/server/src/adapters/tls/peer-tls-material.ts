@@ -2,10 +2,12 @@
  * Peer TLS, for both listeners and outgoing connections. As in etcd, a member with a self-signed certificate
  * (`--peer-auto-tls`) encrypts without verifying, because it has no way to trust the other members' certificates.
  */
+
 import { Agent, type AgentOptions } from "node:https";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import { connectVerified } from "@etcd-ts/wire/node";
 import type { TlsConfig } from "../../ports/index.ts";
+import { RevocationSweep } from "./tls-context.ts";
 import { openTlsMaterial, TlsMaterial, type TlsMaterialOptions } from "./tls-material.ts";
 
 export class PeerTlsMaterial {
@@ -14,12 +16,14 @@ export class PeerTlsMaterial {
   /** TLS material for outgoing connections. */
   readonly client: TlsMaterial;
   readonly #verifies: boolean;
+  readonly #sweep: RevocationSweep;
 
   /** `client` differs from `server` if a separate client certificate is configured for outgoing connections. */
   constructor(options: { readonly server: TlsMaterial; readonly client: TlsMaterial; readonly verifies: boolean }) {
     this.server = options.server;
     this.client = options.client;
     this.#verifies = options.verifies;
+    this.#sweep = new RevocationSweep(options.client);
   }
 
   /**
@@ -31,7 +35,9 @@ export class PeerTlsMaterial {
 
     return connectVerified({ ...options, secureContext }, (socket, verdict) => {
       // As in etcd, both ends of a peer connection check the names in the certificate.
-      const refusal = this.#verifies ? this.client.current().refuse(socket, verdict) : undefined;
+      const context = this.client.current();
+      const refusal = this.#verifies ? context.refuse(socket, verdict) : undefined;
+      if (refusal === undefined) this.#sweep.add(socket, context);
       return refusal === undefined ? undefined : new Error(refusal);
     });
   }

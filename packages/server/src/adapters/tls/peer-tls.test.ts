@@ -188,8 +188,7 @@ test("a peer with a revoked certificate is rejected on both incoming and outgoin
   assert.deepEqual([await asks(gone, kept), await asks(kept, gone)], [reached, reached]);
   await revoke(["99", "32"]);
   kept.materialClock.advance(1_000);
-  // Check only the stream, which opens a new connection. The request reuses an existing one, which stays open.
-  assert.match((await asks(gone, kept))[1], cutOff);
+  for (const outcome of await asks(gone, kept)) assert.match(outcome, cutOff);
   assert.equal((await asks(kept, gone))[1], "transport: certificate serial 32 revoked");
 });
 

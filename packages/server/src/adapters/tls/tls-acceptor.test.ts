@@ -249,3 +249,19 @@ test("a connection is rejected if the address check or the certificate verificat
   assert.notEqual(await said(port, alice), "hello");
   assert.deepEqual([...lookup.admitted, ...admitted], []);
 });
+
+test("a new CRL closes the open connections of the revoked certificate, and no others", async () => {
+  const crlFile = join(dir, "later.crl");
+  writeFileSync(crlFile, await authority.revoke(["99"]));
+  const { port, clock, admitted } = await start({ ...mutual, crlFile });
+  await enter(port, alice);
+  await enter(port, await authority.issue("CN=gone", { serial: "32" }));
+
+  writeFileSync(crlFile, await authority.revoke(["99", "32"]));
+  clock.advance(1_000);
+
+  assert.deepEqual(
+    admitted.map(({ destroyed }) => destroyed),
+    [false, true],
+  );
+});

@@ -11,7 +11,7 @@ import type { CertificateNames } from "../../peer/index.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { verificationErrorOf } from "./client-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
-import type { TlsContext } from "./tls-context.ts";
+import { RevocationSweep, type TlsContext } from "./tls-context.ts";
 import { alternativeNamesOf, commonNameIn, urisIn, verifiedCertificate } from "./tls-identity.ts";
 
 /** TLS material, certificate checks and connection handler of a `TlsAcceptor`. */
@@ -47,10 +47,12 @@ export class TlsAcceptor {
   /** Timeout timers of the handshakes in progress. */
   readonly #deadlines = new Map<Socket, Timer>();
   readonly #rejections: RejectionLog;
+  readonly #sweep: RevocationSweep;
 
   constructor(options: TlsAcceptorOptions) {
     this.#options = options;
     this.#rejections = new RejectionLog(options);
+    this.#sweep = new RevocationSweep(options.material);
   }
 
   /** Starts the TLS handshake on a newly accepted connection. */
@@ -105,6 +107,7 @@ export class TlsAcceptor {
       const context = material.current();
       if (context.snapshot.requiresClientCertificate)
         refusal = context.refuse(socket, { error: verificationErrorOf(socket), purpose: "client" });
+      if (refusal === undefined) this.#sweep.add(socket, context);
       const certificate = checkAddress && address !== "" ? verifiedCertificate(socket) : undefined;
       if (refusal === undefined && certificate !== undefined)
         refusal = await checkAddress?.(alternativeNamesOf(certificate), address);

@@ -2,6 +2,7 @@
  * TLS keys and certificates for clients or for peers, reloaded when their files change. A renewed certificate, CA
  * bundle or CRL applies to new connections without a restart. An unusable file does not block reloading the others.
  */
+
 import { constants, randomBytes, type X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { type KeyPair, readCertificates, readKeyPair, systemAuthoritiesFile, WatchedFiles } from "@etcd-ts/wire/node";
@@ -10,6 +11,7 @@ import type { Clock, Logger, PortTls, TlsConfig, TlsFileKind } from "../../ports
 import { absolutePath } from "../absolute-path.ts";
 import { checkClientVerification } from "./client-verification.ts";
 import { bundleExpiryMs, chainExpiryMs, describeCertificate } from "./describe-certificates.ts";
+import { privateCas } from "./private-cas.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { type RevocationList, readRevocationLists } from "./revocation-list.ts";
 import { RevocationMemory } from "./revocation-memory.ts";
@@ -81,10 +83,14 @@ export class TlsMaterial {
     const verifies = dials || this.requiresClientCertificate;
     const isLenient = config.trustedCaFile === "";
     const trusted = verifies ? config.trustedCaFile || systemAuthoritiesFile() : "";
-    if (trusted !== undefined)
-      this.#authorities = new WatchedFiles(filesOf(trusted), () =>
-        trusted === "" ? [] : readCertificates(trusted, { isLenient }),
-      );
+    // A public CA is of use only together with a list of the names that may connect.
+    const isNarrowed = isLenient && this.requiresClientCertificate && !hasAllowlist(config);
+    if (trusted !== undefined || isNarrowed)
+      this.#authorities = new WatchedFiles(filesOf(trusted ?? ""), () => {
+        const all = trusted ? readCertificates(trusted, { isLenient }) : [];
+        return isNarrowed ? privateCas(all, this.#own.value.chain) : all;
+      });
+
     this.#lists = new WatchedFiles(filesOf(crlFile), () => (crlFile === "" ? [] : readRevocationLists(crlFile)));
     this.#memory = new RevocationMemory(config.fixturesDir);
     this.#remember();
@@ -129,15 +135,15 @@ export class TlsMaterial {
   }
 
   #describe(): Omit<PortTls, "errors"> {
-    const { allowedHostnames, allowedCommonNames, allowedUris = [], crlFile } = this.#options.config;
+    const { config } = this.#options;
     const { authorities, revoked, revokedByOthers } = this.#context.snapshot;
     const listed = new RevokedSerials(this.#lists.value.flatMap(({ serials }) => serials));
 
     return {
       certificate: describeCertificate(this.#chain[0]!),
       cas: this.hasCaFile ? authorities.map(describeCertificate) : [],
-      hasAllowlist: [...allowedHostnames, ...allowedCommonNames, ...allowedUris].length > 0,
-      crlFile: absolutePath(crlFile),
+      hasAllowlist: hasAllowlist(config),
+      crlFile: absolutePath(config.crlFile),
       revoked: [...new Set([...revoked, ...revokedByOthers])].sort(),
       missingFromCrl: revoked.filter((serial) => !listed.covers(serial)).length,
     };
@@ -252,6 +258,7 @@ export class TlsMaterial {
       options: { ...options, ticketKeys: randomBytes(48) },
       requiresClientCertificate: this.requiresClientCertificate,
       authorities: this.#authorities?.value ?? [],
+      hasCrlFile: config.crlFile !== "",
       revoked: this.#memory.serials,
       revokedByOthers: new Set(otherLists.flatMap(({ serials }) => serials)),
       usesSpiffe: config.usesSpiffe,
@@ -281,6 +288,10 @@ export class TlsMaterial {
       sessionIdContext: "etcd",
     };
   }
+}
+
+function hasAllowlist({ allowedHostnames, allowedCommonNames, allowedUris = [] }: TlsConfig): boolean {
+  return allowedHostnames.length + allowedCommonNames.length + allowedUris.length > 0;
 }
 
 function filesOf(file: string): string[] {

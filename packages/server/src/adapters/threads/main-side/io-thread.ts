@@ -2,9 +2,9 @@
 import type { Socket } from "node:net";
 import { type HttpService, Metadata } from "@etcd-ts/wire";
 import { assert } from "../../../lib/assert.ts";
-import type { Logger } from "../../../ports/index.ts";
+import type { Logger, Timer } from "../../../ports/index.ts";
 import { setThreadHeapUse } from "../../os/heap-use.ts";
-import type { TlsContext } from "../../tls/tls-context.ts";
+import { crlPollMs, type TlsContext } from "../../tls/tls-context.ts";
 import { Ring } from "../channel/ring.ts";
 import { type MainChannel, metadataOf, nextFreeId, type Opening, openMainChannel, type ToMain } from "../protocol.ts";
 import type { ClientTraffic } from "../scaling/client-traffic.ts";
@@ -75,6 +75,7 @@ export class IoThread {
   readonly #requests: RemoteRequests;
   readonly #listeners = new Map<ThreadedListener, KnownListener>();
   readonly #connections = new Map<number, Connection>();
+  #crlTimer: Timer | undefined;
   #lastId = 0;
   #hasStarted = false;
   #isRetiring = false;
@@ -197,6 +198,7 @@ export class IoThread {
   close(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#crlTimer?.cancel();
 
     this.#handle.terminate();
     setThreadHeapUse(this, undefined);
@@ -220,6 +222,7 @@ export class IoThread {
     const known = earlier ?? { id: this.#listeners.size, listener, context, isClosed: false };
     known.context = context;
     this.#listeners.set(listener, known);
+    if (context?.snapshot.hasCrlFile === true) this.#followCrl();
 
     const settings = {
       tls: context?.snapshot,
@@ -228,6 +231,15 @@ export class IoThread {
     };
     this.#handle.postMessage({ kind: "setListener", listenerId: known.id, settings });
     return known;
+  }
+
+  /** Keeps announcing the listeners, so that the thread learns of a revocation without a new connection. */
+  #followCrl(): void {
+    this.#crlTimer ??= this.#host.clock.setTimer(crlPollMs, () => {
+      this.#crlTimer = undefined;
+      this.#followCrl();
+      for (const { listener, isClosed } of this.#listeners.values()) if (!isClosed) this.#announce(listener);
+    });
   }
 
   #onMessage(message: ThreadMessage): void {
