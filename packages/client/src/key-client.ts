@@ -132,7 +132,7 @@ export class KeyClient extends KeyValues {
    * @internal
    */
   async takeTurn(value: Bytes, options: LockOptions): Promise<Turn> {
-    const parts = { ...this.#queue, awaitsForeignKeys: true };
+    const parts = this.#queue;
     const turn = (await takeTurn(parts, { name: "", value, waits: true, options }))!;
     parts.leases.sessions.take(turn.lease);
     return turn;

@@ -3,7 +3,7 @@ import { checkBoolean, optionsCheck } from "../arguments/index.ts";
 import { type Condition, type Entry, Inspectable, op, ownGetters } from "../kv/index.ts";
 import { type CallOptions, callUsage, checkCallOptions, needsReload } from "../rpc/index.ts";
 import { errorOf } from "./deadline.ts";
-import { describeForeign, isForeign } from "./foreign-keys.ts";
+import { describeForeign, isForeign, refusePermanent } from "./foreign-keys.ts";
 import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
@@ -114,6 +114,7 @@ export class Election {
     const page = await this.#parts.values.getAll(this.#range, { sortBy: "createRevision", limit: 1, ...options });
     const [leader] = page.entries;
 
+    refusePermanent(this.name, leader);
     if (leader !== undefined && isForeign(this.name, leader)) {
       this.#parts.caller.warnings.warn(describeForeign(this.name, leader));
     }

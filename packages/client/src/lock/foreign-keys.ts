@@ -18,7 +18,7 @@ export function isForeign(name: string, { key, lease }: Entry): boolean {
 /**
  * Returns a message which explains that the lock or election is blocked by a key that does not belong to any waiter.
  */
-export function describeForeign(name: string, { key }: Entry): string {
+export function describeForeign(name: string, { key }: Pick<Entry, "key">): string {
   return (
     `the lock or election ${JSON.stringify(name)} is blocked by the key ${JSON.stringify(key)}, ` +
     "which is not one of its own: choose a name that no other keys start with"
@@ -29,7 +29,7 @@ export function describeForeign(name: string, { key }: Entry): string {
  * Throws `failedPrecondition` if the key that holds a lock has no lease, because such a key would block the lock
  * forever.
  */
-export function refusePermanent(name: string, holder: Entry | undefined): void {
+export function refusePermanent(name: string, holder: Pick<Entry, "key" | "lease"> | undefined): void {
   if (holder?.lease !== 0n) return;
   throw new EtcdError({ grpc: grpcCodes.failedPrecondition, text: describeForeign(name, holder) });
 }

@@ -49,8 +49,6 @@ export interface QueueParts {
   readonly values: KeyValues;
   readonly keys: KeySpace;
   readonly leases: LeaseKeeper;
-  /** Whether a key that belongs to no waiter is waited for like any other, as in Go's client. */
-  readonly awaitsForeignKeys?: boolean;
   watch(target: KeyTarget, options: WatchOptions): Watcher;
 }
 
@@ -191,11 +189,13 @@ function readHolder(name: string): Operation<Page> {
 
 /** Throws if the first key of the queue has no lease, and warns if it has a lease but belongs to no waiter. */
 function checkHolder(
-  { caller: { warnings }, awaitsForeignKeys }: QueueParts,
+  { caller: { warnings }, keys }: QueueParts,
   { name, holder, deadline }: { name: string; holder: Entry | undefined; deadline: Deadline },
 ): void {
-  if (awaitsForeignKeys) return;
-  refusePermanent(name, holder);
+  // The name of `etcdctl`'s lock is its client's namespace, which a message must show.
+  const prefix = name === "" ? utf8.decode(keys.prefix) : "";
+  refusePermanent(prefix + name, holder && { key: prefix + holder.key, lease: holder.lease });
+  if (name === "") return;
 
   deadline.obstacle = holder !== undefined && isForeign(name, holder) ? describeForeign(name, holder) : undefined;
   if (deadline.obstacle === undefined) return;

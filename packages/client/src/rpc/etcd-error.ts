@@ -68,7 +68,10 @@ function codeOf({ grpc, text }: { readonly grpc: number; readonly text: string }
   if (known === "contextCanceled") return "canceled";
   if (known === "contextDeadlineExceeded") return "deadlineExceeded";
   if (known !== undefined) return known;
-  if (text.startsWith(wireErrors.requestResultLost.text)) return "requestResultLost";
+  const detailed = (["requestResultLost", "appliedAnswerTooLarge"] as const).find((code) =>
+    text.startsWith(wireErrors[code].text),
+  );
+  if (detailed !== undefined) return detailed;
   const name = grpcCodeNames[grpc] ?? "Unknown";
   return (name === "OK" ? "ok" : `${name.charAt(0).toLowerCase()}${name.slice(1)}`) as ErrorCode;
 }

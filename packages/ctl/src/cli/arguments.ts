@@ -32,3 +32,8 @@ export function warnOfSurplus(use: string, args: readonly string[], output: Pick
   const named = use.replace(notArguments, "").match(placeholder)?.length ?? 0;
   if (args.length > named) output.err(`Warning: ignored ${args.length - named} extra argument(s); usage: ${use}\n`);
 }
+
+/** Throws a usage error if words follow a key and its value, because only the first word would be stored. */
+export function refuseSplitValue(args: readonly string[]): void {
+  if (args.slice(2).some((word) => word !== "")) throw usageError("the value must be one argument: put it in quotes");
+}

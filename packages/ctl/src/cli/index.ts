@@ -1,4 +1,4 @@
-export { onlyArgument, refuseArguments, warnOfSurplus } from "./arguments.ts";
+export { onlyArgument, refuseArguments, refuseSplitValue, warnOfSurplus } from "./arguments.ts";
 export { builtinCommands } from "./builtin-commands.ts";
 export {
   type Command,

@@ -14,11 +14,15 @@ export async function checkOutputPath(shell: Shell, path: string): Promise<void>
     throw usageError(`cannot save to ${goQuote(path)}: pass the path of a regular file`);
 }
 
-/** Lets `fill` write `PATH.part`, renames that to `path`, and returns its result. A failure removes the part file. */
+/**
+ * Lets `fill` write `PATH.part`, and returns its result. Renames that file to `path` unless `check` rejects. A failure
+ * removes it.
+ */
 export async function saveFile<Result>(
   shell: Shell,
   path: string,
   fill: (file: FileWriter) => Promise<Result>,
+  check?: (partPath: string) => Promise<void>,
 ): Promise<Result> {
   await checkOutputPath(shell, path);
 
@@ -30,6 +34,7 @@ export async function saveFile<Result>(
   try {
     const result = await fill(file);
     await file.finish();
+    await check?.(partPath);
     await shell.rename(partPath, path);
     return result;
   } catch (error) {

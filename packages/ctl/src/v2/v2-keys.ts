@@ -1,7 +1,7 @@
 /** The v2 commands for keys: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm`, `watch` and related ones. */
 
 import { cleanUrlPath } from "@etcd-ts/proto";
-import { numberFlag, switchFlag, textFlag } from "../cli/index.ts";
+import { numberFlag, refuseSplitValue, switchFlag, textFlag } from "../cli/index.ts";
 import { ExitError } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { parseJson, percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
@@ -90,6 +90,7 @@ function firstArgument(session: V2Session): string {
 }
 
 async function readValue(session: V2Session): Promise<string> {
+  refuseSplitValue(session.args);
   const value = session.args[1] ?? textOf(await session.shell.readInput());
   if (value === "" && session.args[1] === undefined) session.fail(v2ExitCodes.badArgs, new Error("value required"));
   return value;

@@ -2,8 +2,9 @@
  * `etcdctl history`: the changes to a key since the last compaction, oldest first. Upstream etcdctl has no such
  * command.
  */
+
 import { services } from "@etcd-ts/client";
-import { type KeyValue, mvccpb, WatchCreateRequest, WatchProgressRequest } from "@etcd-ts/proto";
+import { type KeyValue, mvccpb } from "@etcd-ts/proto";
 import { type Command, numberFlag, onlyArgument, switchFlag } from "../cli/index.ts";
 import { commandError } from "../ports/index.ts";
 import { historyView } from "../print/index.ts";
@@ -11,6 +12,7 @@ import { bytesOf } from "../text/index.ts";
 import { decodeFlags, decoderOf } from "./decode.ts";
 import { findAuthors } from "./find-authors.ts";
 import { helpTitles } from "./help-titles.ts";
+import { scanHistory } from "./scan-history.ts";
 import type { Session } from "./session.ts";
 
 /** Defines the command `etcdctl history`. */
@@ -68,44 +70,18 @@ interface Stretch {
   readonly until: number | undefined;
 }
 
-/**
- * The interval between progress requests. They are repeated because the server responds only once the watch has caught
- * up.
- */
-const retryMs = 50;
-
 /** Returns the changes from a revision on, or the compaction revision if some of them are compacted. */
 async function changesFrom(
   session: Session,
   { key, from, revision, until }: Stretch,
 ): Promise<mvccpb.Event[] | number> {
   const changes: mvccpb.Event[] = [];
-  const client = await session.client();
-  const stream = client.stream(services.Watch.Watch, { timeoutMs: session.timeoutMs });
-  void stream.send({ createRequest: WatchCreateRequest.create({ key, startRevision: from }) });
-
-  const done = new AbortController();
-  const retry = async (): Promise<void> => {
-    while (!done.signal.aborted) {
-      void stream.send({ progressRequest: WatchProgressRequest.create() });
-      await session.shell.sleep(retryMs, done.signal);
-    }
+  const scan = {
+    request: { key, startRevision: from },
+    revision: until ?? revision,
+    endsWithEvent: until !== undefined,
   };
-
-  try {
-    for await (const { canceled, compactRevision, cancelReason, created, events, header } of stream) {
-      if (compactRevision > 0) return compactRevision;
-      if (canceled) throw commandError(cancelReason);
-      changes.push(...events.filter(({ kv }) => (kv?.modRevision ?? 0) <= revision));
-      const last = changes.at(-1)?.kv?.modRevision ?? 0;
-      const isAnswered = !created && events.length === 0 && (header?.revision ?? 0) >= revision;
-      if (until === undefined ? isAnswered : last >= until) return changes;
-      if (created && until === undefined) void retry();
-    }
-    return changes;
-  } catch (error) {
-    throw session.failure(error);
-  } finally {
-    done.abort();
-  }
+  return (
+    (await scanHistory(session, { ...scan, timeoutMs: session.timeoutMs }, (event) => changes.push(event))) || changes
+  );
 }

@@ -46,13 +46,22 @@ const v2Reasons = {
   outdated: "Go etcd or its tools have modified the database since etcd-ts saved it, and do not update them",
 };
 
-/** Warns if a snapshot file cannot restore the v2 data of its source. Returns the names of the v2 data that it can. */
-export async function checkV2Data(shell: Shell, file: BoltFile): Promise<string | undefined> {
+/**
+ * Returns the names of the v2 data that a snapshot file can restore. If it lacks that of its source, warns, or with
+ * `isNeeded` rejects.
+ */
+export async function checkV2Data(
+  shell: Shell,
+  file: BoltFile,
+  { isNeeded = false } = {},
+): Promise<string | undefined> {
   const summary = await readV2Summary(file);
   if (summary === undefined) return undefined;
   if (summary.state === "included") return namesOf(summary);
 
-  shell.err(`Warning: the snapshot leaves out: ${namesOf(summary)}. ${v2Reasons[summary.state]}\n`);
+  const omission = `the snapshot leaves out: ${namesOf(summary)}. ${v2Reasons[summary.state]}`;
+  if (isNeeded && summary.state === "withheld") throw new Error(`${omission}. To save the rest, pass --drop-v2`);
+  shell.err(`Warning: ${omission}\n`);
   return undefined;
 }
 

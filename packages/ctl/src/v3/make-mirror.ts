@@ -1,21 +1,36 @@
 /**
  * `etcdctl make-mirror`: copies keys to another cluster and then follows every change, for ever.
  */
+
 import { type RawClient, services } from "@etcd-ts/client";
-import { type KeyValue, type MethodInfo, RequestOp, type WatchResponse } from "@etcd-ts/proto";
+import { compareBytes } from "@etcd-ts/data";
+import {
+  Compare,
+  CompareTarget,
+  type KeyValue,
+  type MethodInfo,
+  type mvccpb,
+  type RangeRequest,
+  type RangeResponse,
+  RequestOp,
+  type TxnRequest,
+  type WatchResponse,
+} from "@etcd-ts/proto";
 import { type Command, countFlag, numberFlag, onlyArgument, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
-import { bytesOf, goQuote, joinBytes, prefixEnd } from "../text/index.ts";
+import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts";
 import { fetchIdentity } from "./connect.ts";
 import { helpTitles } from "./help-titles.ts";
 import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
+import { scanHistory } from "./scan-history.ts";
 import type { Session } from "./session.ts";
 import { prefixRange } from "./sources/source.ts";
 import { watchResponses } from "./watch-responses.ts";
 
 const pageKeys = 1_000;
 const reportMs = 30_000;
+const leftoverBytesMax = 256 * 1024 * 1024;
 /**
  * Maximum bytes of keys and values in one transaction of the initial copy. It is below the default request limit of
  * 1.5 MiB.
@@ -110,6 +125,8 @@ class Mirror {
   readonly #options: MirrorOptions;
   readonly #key: Uint8Array;
   readonly #rangeEnd: Uint8Array;
+  /** The destination's keys that the source does not have. */
+  readonly #leftovers = new Map<string, KeyValue>();
   #copied = 0;
   #hasWarnedOfLease = false;
 
@@ -124,7 +141,7 @@ class Mirror {
 
   /** Copies all keys at one revision, and returns the revision from which to watch. */
   async copyAll(): Promise<number> {
-    await this.#warnIfOccupied();
+    const before = await this.#readTarget({ countOnly: true });
 
     const line = new ProgressLine(this.#session.shell, { title: "copying keys" });
     let key = this.#key;
@@ -141,6 +158,10 @@ class Mirror {
     }
 
     line.clear();
+
+    if (before !== undefined && before.count > 0) await this.#findLeftovers(before.header?.revision ?? 0);
+    else if (before === undefined) this.#warnOfLeftovers();
+    await this.#deleteLeftovers(revision);
     return revision + 1;
   }
 
@@ -150,9 +171,10 @@ class Mirror {
    */
   async follow(startRevision: number): Promise<void> {
     const { source, operationsMax } = this.#options;
-    const request = { key: this.#key, rangeEnd: this.#rangeEnd, startRevision };
-    for await (const response of watchResponses(source, request)) {
+    const range = { key: this.#key, rangeEnd: this.#rangeEnd };
+    for await (const response of watchResponses(source, { ...range, startRevision })) {
       refuseLoss(response);
+
       let batch: RequestOp[] = [];
       let revision = 0;
       for (const { type, kv } of response.events) {
@@ -169,19 +191,57 @@ class Mirror {
     }
   }
 
-  /** Warns if the destination has keys, because the initial copy deletes none. */
-  async #warnIfOccupied(): Promise<void> {
-    const { target, to } = this.#options;
-    const { shell, timeoutMs } = this.#session;
+  /** Reads the destination's keys. Resolves with undefined on failure, because a mirror may lack the permission. */
+  #readTarget(options: Partial<RangeRequest>): Promise<RangeResponse | undefined> {
+    const request = { ...prefixRange(this.#options.to), ...options };
+    return this.#options.target
+      .call(services.KV.Range, request, { timeoutMs: this.#session.timeoutMs })
+      .catch(() => undefined);
+  }
 
-    // A mirror needs no read permission at the destination. Any other failure recurs at the first write.
-    const request = { ...prefixRange(to), countOnly: true };
-    const found = await target.call(services.KV.Range, request, { timeoutMs }).catch(() => undefined);
-    if (found === undefined || found.count === 0) return;
+  /** Collects the destination's keys that the copy has not written, as they are no newer than `maxModRevision`. */
+  async #findLeftovers(maxModRevision: number): Promise<void> {
+    let bytes = 0;
+    for (let page = await this.#readTarget({ limit: pageKeys }); page !== undefined && bytes < leftoverBytesMax; ) {
+      for (const kv of page.kvs.filter(({ modRevision }) => modRevision <= maxModRevision)) {
+        this.#leftovers.set(textOf(kv.key), { ...kv, key: kv.key.slice(), value: kv.value.slice() });
+        bytes += kv.key.length + kv.value.length + 200;
+      }
+      if (!page.more) return;
+      page = await this.#readTarget({ limit: pageKeys, key: joinBytes([page.kvs.at(-1)!.key, new Uint8Array(1)]) });
+    }
+    this.#warnOfLeftovers();
+  }
 
-    shell.err(
-      "Warning: the destination is not empty, and keeps any keys that the source has already deleted; " +
-        'find them with "etcdctl diff"\n',
+  /** Deletes each leftover whose value the source's history shows up to a revision. Others have another origin. */
+  async #deleteLeftovers(revision: number): Promise<void> {
+    const deletions: Partial<TxnRequest>[] = [];
+    const visit = ({ prevKv }: mvccpb.Event) => {
+      const left = prevKv && this.#leftovers.get(textOf(this.#renamed(prevKv.key)));
+      if (prevKv === undefined || left === undefined || compareBytes(left.value, prevKv.value) !== 0) return;
+
+      this.#leftovers.delete(textOf(left.key));
+      const compare = [Compare.create({ key: left.key, target: CompareTarget.MOD, modRevision: left.modRevision })];
+      deletions.push({ compare, success: [this.#delete(prevKv.key)] });
+    };
+
+    let compacted = 0;
+    while (this.#leftovers.size > 0 && compacted < revision) {
+      const request = { key: this.#key, rangeEnd: this.#rangeEnd, prevKv: true, startRevision: compacted + 1 };
+      const found = await scanHistory(this.#session, { request, revision }, visit);
+      if (found === 0) break;
+      compacted = found;
+    }
+
+    if (compacted > 0 && this.#leftovers.size > 0) this.#warnOfLeftovers();
+    this.#leftovers.clear();
+    for (const request of deletions) await this.#call(this.#options.target, { method: services.KV.Txn, request });
+  }
+
+  #warnOfLeftovers(): void {
+    this.#session.shell.err(
+      "Warning: the destination may keep keys that the source has deleted, because a compaction or a permission " +
+        'prevents the check; find them with "etcdctl diff"\n',
     );
   }
 

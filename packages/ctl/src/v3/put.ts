@@ -1,7 +1,7 @@
 /** `etcdctl put`: writes one key, whose value may come from standard input. */
 import { services } from "@etcd-ts/client";
 import type { PutRequest } from "@etcd-ts/proto";
-import { type Command, type Flag, type FlagValues, switchFlag, textFlag } from "../cli/index.ts";
+import { type Command, type Flag, type FlagValues, refuseSplitValue, switchFlag, textFlag } from "../cli/index.ts";
 import { type Shell, usageError } from "../ports/index.ts";
 import { putView } from "../print/index.ts";
 import { bytesOf, parseInteger } from "../text/index.ts";
@@ -23,6 +23,7 @@ export async function putRequest(
   shell: Pick<Shell, "readInput">,
 ): Promise<Partial<PutRequest>> {
   const [key, given] = args;
+  refuseSplitValue(args);
   const ignoreValue = flags.isOn("ignore-value");
   const needed = "put command needs 1 argument and input from stdin or 2 arguments";
   if (key === undefined) throw usageError(needed);

@@ -23,6 +23,7 @@ const saveCommand: Command<Session> = {
   use: "save <filename>",
   short: "Stores an etcd node backend snapshot to a given file",
   example,
+  flags: [switchFlag("drop-v2", "Save the snapshot even if v2 authentication keeps the v2 data out of it")],
   async run(session) {
     const path = onlyArgument(session, "snapshot save expects one argument <filename>");
 
@@ -30,7 +31,8 @@ const saveCommand: Command<Session> = {
     const version = await saveSnapshot(session, { path, client });
     session.shell.out(`Snapshot saved at ${path}\n`);
     if (version !== "") session.shell.out(`Server version ${version}\n`);
-    await warnOfOmissions(session, { path, client });
+    const held = (await fetchHeldKinds(client, session.timeoutMs)) ?? [];
+    warnOfLeftOut(session.shell, { name: "the snapshot", way: "snapshot", held });
   },
 };
 
@@ -88,7 +90,7 @@ async function saveSnapshot(session: Session, { path, client }: { path: string; 
   };
 
   try {
-    return await saveFile(shell, path, download);
+    return await saveFile(shell, path, download, (part) => checkSaved(session, part));
   } catch (error) {
     throw failure(errorText(error));
   } finally {
@@ -96,20 +98,11 @@ async function saveSnapshot(session: Session, { path, client }: { path: string; 
   }
 }
 
-/** Warns of the cluster's state that the saved file lacks. */
-async function warnOfOmissions(
-  { shell, timeoutMs }: Session,
-  { path, client }: { path: string; client: RawClient },
-): Promise<void> {
-  warnOfLeftOut(shell, {
-    name: "the snapshot",
-    way: "snapshot",
-    held: (await fetchHeldKinds(client, timeoutMs)) ?? [],
-  });
-
+/** Rejects if a snapshot file lacks the cluster's v2 data, unless `--drop-v2` allows that. */
+async function checkSaved({ shell, flags }: Session, path: string): Promise<void> {
   const file = await shell.openInput?.(path);
   try {
-    if (file !== undefined) await checkV2Data(shell, await BoltFile.open(file));
+    if (file !== undefined) await checkV2Data(shell, await BoltFile.open(file), { isNeeded: !flags.isOn("drop-v2") });
   } finally {
     await file?.close();
   }

@@ -128,6 +128,14 @@ export const wireErrors = {
   contextCanceled: row(grpcCodes.canceled, "context canceled"),
   contextDeadlineExceeded: row(grpcCodes.deadlineExceeded, "context deadline exceeded"),
   // Returned by gRPC itself, which appends the actual and maximum sizes.
+  queueBlocked: row(
+    grpcCodes.failedPrecondition,
+    "etcdserver: choose a name for the lock or election that no other keys start with; it is blocked by the key",
+  ),
+  appliedAnswerTooLarge: row(
+    grpcCodes.resourceExhausted,
+    "grpc: trying to send message larger than max; the request was applied",
+  ),
   answerTooLarge: row(grpcCodes.resourceExhausted, "grpc: trying to send message larger than max"),
 
   // RangeStream rejects options that cannot be applied page by page.

@@ -125,6 +125,8 @@ function readMember(settings: Settings, { warn, greets }: BuildOptions) {
   if (settings.text("data-dir") === "" && !greets) warn(`'data-dir' was empty; using default: ${dataDirOf(settings)}`);
   return {
     compat: settings.compat,
+    isExact: settings.isSet("compat") || settings.compat !== "3.7",
+    isDataDirDefault: settings.text("data-dir") === "",
     reportedVersion: reportedVersions[settings.compat],
     name: settings.text("name"),
     dataDir: dataDirOf(settings),

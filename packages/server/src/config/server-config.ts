@@ -60,6 +60,9 @@ export interface LegacyClusterConfig {
 /** The configuration of a server. A field without a comment has the meaning of the flag with the same name. */
 export interface ServerConfig {
   readonly compat: Compat;
+  /** Whether a release was asked for, so that its ways of ignoring a guard are emulated too. */
+  readonly isExact: boolean;
+  readonly isDataDirDefault: boolean;
   /** The version reported to clients. */
   readonly reportedVersion: string;
   readonly name: string;

@@ -107,3 +107,24 @@ test("a cluster restored from a snapshot without authentication keeps it off, de
   assert.equal((await member.client.call("KV.Range", { key: Buffer.from("a") })).count, "1");
   assert.match(member.process?.output ?? "", /authentication is off/);
 });
+
+test("a member with a root password does not serve until its peers, which started without one, enable authentication", async (t) => {
+  const { cluster, flags } = await plan(t, 3);
+  const own = flags.splice(-2);
+  const [first, second, last] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await Promise.all([cluster.run(first), cluster.run(second)]);
+  await first.client.call("KV.Put", { key: Buffer.from("a") });
+
+  flags.push(...own);
+  const starting = cluster.run(last);
+  const statuses = firstStatuses(last);
+  await eventually("the member waits", async () => last.process?.output.includes("not serving clients") || undefined);
+  for (const line of [
+    ["user", "add", `root:${password}`],
+    ["auth", "enable"],
+  ])
+    await runProgram(bin("etcdctl"), [`--endpoints=${first.endpoint}`, ...line]);
+
+  assert.deepEqual(await statuses, [401, 400]);
+  await starting;
+});

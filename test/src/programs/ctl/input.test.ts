@@ -86,12 +86,16 @@ test("2^63 - 1 as a revision or a TTL does not overflow to a negative number", a
   assert.match((await run("txn", { stdin: `mod("a") < "${most}"\n\n\n\n` })).stdout, /^SUCCESS/);
 });
 
-test("an unquoted value with a space is cut as by Go's etcdctl, but with a warning", async () => {
+test("an unquoted value with a space is refused, unless the other arguments are empty", async () => {
   const v3 = await run("put spaced hello world");
   const v2 = await run("set /spaced hello world", { env: { ETCDCTL_API: "2" } });
 
-  assert.deepEqual([v3.code, v3.stdout, v2.code, v2.stdout], [0, "OK\n", 0, "hello\n"]);
-  for (const { stderr } of [v3, v2]) assert.match(stderr, /^Warning: ignored 1 extra argument/);
+  for (const { code, stdout, stderr } of [v3, v2]) {
+    assert.notEqual(code, 0);
+    assert.deepEqual([stdout, /put it in quotes/.test(stderr)], ["", true]);
+  }
+  assert.equal((await run("get spaced")).stdout, "");
+  assert.equal((await run("put spaced hello ")).stdout, "OK\n");
 });
 
 test("a TTL may be a duration, which is rounded up to seconds", async () => {

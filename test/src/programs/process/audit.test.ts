@@ -137,7 +137,7 @@ test("history --who finds the audit record of a transaction that was applied but
   const ranges = Array.from({ length: 400 }, () => ({ request_range: { key: "big/", range_end: "big0" } }));
   const body = JSON.stringify({ success: [put("big/first"), ...ranges, put("big/last")] });
   const response = await fetch(`http://${endpoint}/v3/kv/txn?encoding=utf8`, { method: "POST", body });
-  assert.match(await response.text(), /larger than max/);
+  assert.match(await response.text(), /larger than max; the request was applied: revision 3/);
   for (const key of ["big/first", "big/last"])
     assert.match(await inProcessEtcdctl.at(endpoint).text(`history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });

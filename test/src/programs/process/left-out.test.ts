@@ -1,10 +1,13 @@
 /** Tests that the commands that copy a cluster keep its state, or name what they leave out. */
+
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { bin, eventually, freePorts, ServerProcess, skipWithout } from "../../harness/index.ts";
+import { bin, eventually, freePorts, inProcessEtcdctl, ServerProcess, skipWithout } from "../../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
 
 /** Runs one of our tools, and returns its stderr. */
@@ -50,7 +53,9 @@ test("a snapshot has protected v2 data only for v3's root, and restores it on ev
   assert.ok((await v2(source, "auth/enable", { method: "PUT" })).ok);
 
   const warning = /leaves out: v2 keys, v2 users and roles\. They need a login/;
-  assert.match(await etcdctl(source, `snapshot save ${file}`), warning);
+  await assert.rejects(etcdctl(source, `snapshot save ${file}`), /They need a login.*pass --drop-v2/);
+  assert.equal(existsSync(file), false);
+  assert.match(await etcdctl(source, `snapshot save ${file} --drop-v2`), warning);
   assert.match(await run("etcdutl", `snapshot status ${file}`), warning);
 
   for (const line of ["user add root:v3", "auth enable"]) await etcdctl(source, line);
@@ -127,7 +132,7 @@ test("export, import, rollback, make-mirror and etcdutl export name the state th
     said += piece;
   });
   await eventually("the mirror warns", async () => all.test(said) || undefined);
-  assert.match(said, /the destination is not empty.*\n.*"lock", are mirrored without their leases/);
+  assert.match(said, /"lock", are mirrored without their leases/);
   mirror.kill();
 
   await source.stop();
@@ -138,4 +143,26 @@ test("export, import, rollback, make-mirror and etcdutl export name the state th
     await run("etcdutl", `export --data-dir ${dataDir} --drop-v2`),
     /leaves out: v2 keys, v2 users and roles, quotas and rate limits\n/,
   );
+});
+
+test("a restarted mirror deletes the keys that the source has deleted, and keeps those of another origin", async (t) => {
+  const [source, target] = await Promise.all([start(t), start(t)]);
+  for (const line of ["put old 1", "del old", "compact 3"]) await etcdctl(source, line);
+  for (const line of ["put gone 1", "put gone 2", "put changed 1", "del gone", "del changed"])
+    await etcdctl(source, line);
+  for (const line of ["put gone 1", "put changed mine", "put own 1"]) await etcdctl(target, line);
+
+  const mirror = spawn(process.execPath, [
+    bin("etcdctl"),
+    "--endpoints",
+    source.endpoint,
+    "make-mirror",
+    target.endpoint,
+  ]);
+  t.after(() => mirror.kill());
+  assert.match(String(await once(mirror.stderr, "data")), /may keep keys .* a compaction/);
+
+  const keys = () => inProcessEtcdctl.at(target.endpoint).text("get --from-key a --keys-only");
+  await eventually("the deleted key is gone", async () => ((await keys()).includes("gone") ? undefined : true));
+  assert.deepEqual((await keys()).split("\n").filter(Boolean), ["changed", "own"]);
 });

@@ -1,6 +1,7 @@
 /**
  * The differences between the JSON gateways of etcd 3.4 and 3.7: their paths, request parsing and HTTP status codes.
  */
+
 import {
   allMethods,
   gatewayStatusOf,
@@ -11,6 +12,7 @@ import {
   services,
 } from "@etcd-ts/proto";
 import { LocalCallError } from "../v3/index.ts";
+import { findGuardSlip } from "./guard-slips.ts";
 import { JsonFieldError, messageFromJson } from "./json-reader.ts";
 import { messageFromRaw } from "./json-reader-of-34.ts";
 import { JsonSyntaxError, jsonValues } from "./json-values.ts";
@@ -40,6 +42,15 @@ export const gatewayOf37: GatewayDialect = {
   httpStatusOf: gatewayStatusOf,
   *readRequests(method, body, form) {
     for (const value of jsonValues(body, Number.POSITIVE_INFINITY)) yield messageFromJson(method.request, value, form);
+  },
+};
+
+/** The gateway of 3.7, which refuses a request instead of ignoring its guard. */
+export const guardedGateway: GatewayDialect = {
+  ...gatewayOf37,
+  *readRequests(method, body, form) {
+    for (const value of jsonValues(body, Number.POSITIVE_INFINITY))
+      yield messageFromJson(method.request, value, form, findGuardSlip);
   },
 };
 

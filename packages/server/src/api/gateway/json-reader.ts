@@ -22,12 +22,19 @@ const ranges = {
 } as const;
 
 /** Converts a parsed JSON value to a message. Throws `JsonFieldError`. */
-export function messageFromJson<T>(type: MessageType<T>, value: unknown, form: BytesForm): T {
-  return readMessage(type, value, { form, path: "", depth: 0 }) as T;
+export function messageFromJson<T>(
+  type: MessageType<T>,
+  value: unknown,
+  form: BytesForm,
+  findSlip?: Place["findSlip"],
+): T {
+  return readMessage(type, value, { form, findSlip, path: "", depth: 0 }) as T;
 }
 
 interface Place {
   readonly form: BytesForm;
+  /** Returns why a message is refused although it can be read. */
+  readonly findSlip: ((type: MessageType<unknown>, json: object) => string | undefined) | undefined;
   /** The path of the value, for errors: `create_request.key`. */
   readonly path: string;
   readonly depth: number;
@@ -36,6 +43,8 @@ interface Place {
 function readMessage(type: MessageType<unknown>, value: unknown, place: Place): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) throw misfit(place, "an object", value);
   if (place.depth > depthMax) throw new JsonFieldError(`${place.path}: nested too deeply`);
+  const slip = place.findSlip?.(type, value);
+  if (slip !== undefined) throw new JsonFieldError(`${place.path || "the body"}: ${slip}`);
 
   const init: Record<string, unknown> = {};
   const chosen = new Map<string, string>();

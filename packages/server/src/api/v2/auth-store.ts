@@ -44,8 +44,10 @@ const root = namespaces.auth;
 export class V2AuthStore {
   readonly #member: V2Member;
   readonly #passwords: Passwords;
+  readonly #isClosed: (() => boolean) | undefined;
 
-  constructor({ member, passwords }: { member: V2Member; passwords: Passwords }) {
+  constructor({ member, passwords, isClosed }: { member: V2Member; passwords: Passwords; isClosed?: () => boolean }) {
+    this.#isClosed = isClosed;
     this.#member = member;
     this.#passwords = passwords;
   }
@@ -132,12 +134,13 @@ export class V2AuthStore {
     return failure === undefined ? { done: {} } : { failure };
   }
 
-  /** Enables authentication. A missing guest role is created with full access. */
+  /** Enables authentication. A missing guest role is created with the access that anonymous clients have had. */
   async enable(): Promise<AuthOutcome<object>> {
     if (this.isEnabled) return authProblem(409, "already enabled");
     if (this.user("root") === undefined) return authProblem(409, "No root user available, please create one");
     if (this.role(guestRole.role) === undefined) {
-      const guest = await this.createRole(guestRole);
+      const permissions = this.#isClosed?.() === true ? { read: [], write: [] } : guestRole.permissions;
+      const guest = await this.createRole({ ...guestRole, permissions });
       if (!("done" in guest)) return guest;
     }
     const failure = await this.#write(authEnabledPath, "true", true);

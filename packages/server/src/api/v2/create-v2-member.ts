@@ -11,6 +11,8 @@ import type { MembershipOutcome, V2Member } from "./v2-member.ts";
 export interface V2MemberParts {
   readonly clock: Clock;
   readonly stats: PeerStats | undefined;
+  /** Whether a release is emulated with its faults. */
+  readonly isExact?: boolean;
 }
 
 /** Estimated number of bytes that a v2 node occupies in the backend in addition to its path and value. */
@@ -21,7 +23,7 @@ const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
  * Adapts a member to the `V2Member` interface. The adapter's only state is its creation time, which clients see as the
  * member's start time.
  */
-export function createV2Member(member: FullMember, { clock, stats }: V2MemberParts): V2Member {
+export function createV2Member(member: FullMember, { clock, stats, isExact }: V2MemberParts): V2Member {
   const startTimeMs = clock.wallMs();
   const { v2, membership } = member;
   const outcomeOf = (id: bigint, outcome: ChangeOutcome) =>
@@ -37,7 +39,7 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
     read: (options) => v2.read(options),
     listings: { ...member.overload, isLarge: (options) => v2.isLargeRead(options) },
     peek: (path) => v2.peek(path),
-    watch: (options) => v2.watch(options),
+    watch: (options) => v2.watch({ ...options, followsHistory: isExact !== true }),
     members: () => membership.members,
     leaderId: () => (member.leaderId === 0n ? undefined : member.leaderId),
     addMember: async (peerUrls) => {

@@ -5,6 +5,7 @@ export { V2AuthGuard } from "./auth-guard.ts";
 export { V2AuthStore } from "./auth-store.ts";
 export { type Answer, whenAllowed } from "./authorized-answer.ts";
 export { withBusyResponse } from "./busy-response.ts";
+export { withoutConditionSlips } from "./condition-slips.ts";
 export type { V2MemberParts } from "./create-v2-member.ts";
 export { createV2Member, v2MemberOf } from "./create-v2-member.ts";
 export { withAdmission } from "./http-admission.ts";

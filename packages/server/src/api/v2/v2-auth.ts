@@ -18,12 +18,14 @@ export function createV2Auth(
   member: V2Member,
   options: {
     readonly passwords: Passwords;
+    /** Returns whether v3 authentication keeps anonymous clients out of the v2 API. */
+    readonly isClosed?: () => boolean;
     /** Whether a client certificate authenticates the user whose name is the certificate's common name. */
     readonly trustsCertificates: boolean;
     /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
     readonly usesSpiffe?: boolean | undefined;
   },
 ): V2Auth {
-  const store = new V2AuthStore({ member, passwords: options.passwords });
+  const store = new V2AuthStore({ ...options, member });
   return { store, guard: new V2AuthGuard({ ...options, store }) };
 }

@@ -4,11 +4,10 @@
  */
 import { etcdError, raw, writeBytes } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { failCall } from "./fail-call.ts";
 import { fieldBytes, messageBytesMax } from "./kvs-field.ts";
 import type { LongRead } from "./long-reads.ts";
 import type { ReadTxnParts } from "./read-txn.ts";
-import { reportWrite } from "./write-txn-response.ts";
+import { failApplied, reportWrite } from "./write-txn-response.ts";
 
 const prevKvsTag = 0x1a;
 /**
@@ -31,7 +30,9 @@ export function respondToDelete(
     yield reads.afterWrites;
     yield* sendInPieces(call, head, response.prevKvs);
   }
-  call.onCancel(reads.run(send(), (error) => failCall(router, call, error), call));
+  call.onCancel(
+    reads.run(send(), (error) => failApplied({ router, call }, error, response.header?.revision ?? 0), call),
+  );
 }
 
 function* sendInPieces(call: UnaryCall, head: Uint8Array, kvs: readonly Uint8Array[]): LongRead {

@@ -6,24 +6,23 @@ import { etcdError, mvccpb, services, type v3electionpb } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Caller } from "./caller.ts";
-import { KeyQueue } from "./key-queue.ts";
-import type { LocalCalls } from "./local-calls.ts";
+import { KeyQueue, type QueueParts } from "./key-queue.ts";
 import { callerOf, forCaller, statusForCaller } from "./serve-for-caller.ts";
 import { streaming } from "./stream.ts";
 import type { Handlers } from "./unary.ts";
 
 /** Returns the handlers of the Election service. */
-export function electionHandlers(calls: LocalCalls): Handlers<"Election"> {
+export function electionHandlers(parts: QueueParts): Handlers<"Election"> {
   return {
-    Campaign: forCaller((request, caller) => campaign(calls, request, caller)),
-    Proclaim: forCaller((request, caller) => proclaim(calls, request, caller)),
+    Campaign: forCaller((request, caller) => campaign(parts, request, caller)),
+    Proclaim: forCaller((request, caller) => proclaim(parts, request, caller)),
     Resign: forCaller(async ({ leader }, caller) => {
       if (leader === undefined) throw etcdError("missingLeaderKey");
-      const queue = new KeyQueue(calls, { caller, name: leader.name });
+      const queue = new KeyQueue(parts, { caller, name: leader.name });
       return { header: await queue.remove({ key: leader.key, createRevision: leader.rev }) };
     }),
     Leader: forCaller(async ({ name }, caller) => {
-      const { header, kv } = await new KeyQueue(calls, { caller, name }).first();
+      const { header, kv } = await new KeyQueue(parts, { caller, name }).first();
       if (kv === undefined) throw etcdError("electionNoLeader");
       return { header, kv };
     }),
@@ -34,7 +33,7 @@ export function electionHandlers(calls: LocalCalls): Handlers<"Election"> {
         onRequest({ name }) {
           // Ignore every request after the first, as Go's gRPC server does.
           if (queue !== undefined) return;
-          queue = new KeyQueue(calls, { caller: callerOf(call, gone.signal), name });
+          queue = new KeyQueue(parts, { caller: callerOf(call, gone.signal), name });
           void observe(queue, call);
         },
         onCancel: () => gone.abort(),
@@ -44,11 +43,11 @@ export function electionHandlers(calls: LocalCalls): Handlers<"Election"> {
 }
 
 async function campaign(
-  calls: LocalCalls,
+  parts: QueueParts,
   { name, lease, value }: v3electionpb.CampaignRequest,
   caller: Caller,
 ): Promise<v3electionpb.CampaignResponse> {
-  const queue = new KeyQueue(calls, { caller, name });
+  const queue = new KeyQueue(parts, { caller, name });
   const place = await queue.enter(lease, value);
   try {
     if (!equalBytes(place.value, value) && (await queue.write(place, value)) === undefined) {
@@ -65,12 +64,12 @@ async function campaign(
 }
 
 async function proclaim(
-  calls: LocalCalls,
+  parts: QueueParts,
   { leader, value }: v3electionpb.ProclaimRequest,
   caller: Caller,
 ): Promise<v3electionpb.ProclaimResponse> {
   if (leader === undefined) throw etcdError("missingLeaderKey");
-  const queue = new KeyQueue(calls, { caller, name: leader.name });
+  const queue = new KeyQueue(parts, { caller, name: leader.name });
   const header = await queue.write({ ...leader, createRevision: leader.rev }, value);
   if (header === undefined) throw etcdError("electionNotLeader");
   return { header };

@@ -52,16 +52,25 @@ export interface Place {
   readonly header: ResponseHeader;
 }
 
+/** The dependencies of the Lock and Election services. */
+export interface QueueParts {
+  readonly calls: LocalCalls;
+  /** Whether a key without a lease counts as a contender, as in etcd. */
+  readonly isExact?: boolean | undefined;
+}
+
 /** One lock or election queue, accessed on behalf of one caller. */
 export class KeyQueue {
   readonly #calls: LocalCalls;
+  readonly #isExact: boolean;
   readonly #caller: Caller;
   readonly #prefix: Uint8Array;
   readonly #prefixEnd: Uint8Array;
   /** The same caller without cancellation, for requests that must complete even if the client disconnects. */
   readonly #uncancellable: Caller;
 
-  constructor(calls: LocalCalls, { caller, name }: { caller: Caller; name: Uint8Array }) {
+  constructor({ calls, isExact }: QueueParts, { caller, name }: { caller: Caller; name: Uint8Array }) {
+    this.#isExact = isExact === true;
     this.#calls = calls;
     this.#caller = caller;
     this.#uncancellable = withoutCancellation(caller);
@@ -105,7 +114,6 @@ export class KeyQueue {
       sortOrder: SortOrder.DESCEND,
       sortTarget: SortTarget.CREATE,
       limit: 1,
-      keysOnly: true,
       maxCreateRevision: createRevision - 1,
     });
 
@@ -116,9 +124,15 @@ export class KeyQueue {
       if (!txn.succeeded) return undefined;
       // A `maxCreateRevision` of 0 means no bound, but no key can precede revision 1.
       const before = createRevision > 1 ? txn.responses[0]?.responseRange?.kvs[0] : undefined;
-      if (before !== undefined) await this.#waitForDelete([before.key, key], headerOf(txn).revision + 1);
-      else if (await this.#hasExpired(place.lease)) return undefined;
-      else return hasWaited ? headerOf(txn) : place.header;
+      if (before === undefined) {
+        if (await this.#hasExpired(place.lease)) return undefined;
+        return hasWaited ? headerOf(txn) : place.header;
+      }
+
+      // The holder may still delete a preceding key that is data, so that key counts only once it is first.
+      const { kv: holder = before } = await this.first();
+      const awaited = before.lease === 0n && holder.createRevision < createRevision ? holder : before;
+      await this.#waitForDelete([awaited.key, key], headerOf(txn).revision + 1);
     }
   }
 
@@ -128,8 +142,12 @@ export class KeyQueue {
     value: Uint8Array,
   ): Promise<ResponseHeader | undefined> {
     const { key, lease, createRevision } = place;
-    const success = [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })];
-    const txn = await this.#txn({ compare: [createdAt(key, createRevision)], success });
+    // A leader key that was sent without its lease must not make the leader permanent.
+    const requestPut = PutRequest.create({ key, value, lease, ignoreLease: lease === 0n });
+    const txn = await this.#txn({
+      compare: [createdAt(key, createRevision)],
+      success: [RequestOp.create({ requestPut })],
+    });
     return txn.succeeded ? headerOf(txn) : undefined;
   }
 
@@ -142,7 +160,7 @@ export class KeyQueue {
     return headerOf(await this.#txn({ compare: [createdAt(key, createRevision)], success }, caller));
   }
 
-  /** Returns the first key of the queue; `kv` is undefined if the queue is empty. */
+  /** Returns the first key of the queue; `kv` is undefined if the queue is empty. Rejects if that key is data. */
   async first(): Promise<{ header: ResponseHeader; kv: KeyValue | undefined }> {
     const range = await this.#range({
       key: this.#prefix,
@@ -151,7 +169,10 @@ export class KeyQueue {
       sortTarget: SortTarget.CREATE,
       limit: 1,
     });
-    return { header: headerOf(range), kv: range.kvs[0] };
+    const [kv] = range.kvs;
+    if (kv?.lease === 0n && !this.#isExact)
+      throw etcdError("queueBlocked", { detail: JSON.stringify(new TextDecoder().decode(kv.key)) });
+    return { header: headerOf(range), kv };
   }
 
   /** Watches one key, or the whole queue, from `startRevision`. Ends if that revision is compacted. */

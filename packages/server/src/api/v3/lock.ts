@@ -4,24 +4,23 @@
  */
 import { DeleteRangeRequest, etcdError, services, type v3lockpb } from "@etcd-ts/proto";
 import type { Caller } from "./caller.ts";
-import { KeyQueue } from "./key-queue.ts";
-import type { LocalCalls } from "./local-calls.ts";
+import { KeyQueue, type QueueParts } from "./key-queue.ts";
 import { forCaller } from "./serve-for-caller.ts";
 import type { Handlers } from "./unary.ts";
 
 /** Returns the handlers of the Lock service. */
-export function lockHandlers(calls: LocalCalls): Handlers<"Lock"> {
+export function lockHandlers(parts: QueueParts): Handlers<"Lock"> {
   return {
-    Lock: forCaller((request, caller) => lock(calls, request, caller)),
+    Lock: forCaller((request, caller) => lock(parts, request, caller)),
     Unlock: forCaller(async ({ key }, caller) => {
-      const { header } = await calls.call(services.KV.DeleteRange, DeleteRangeRequest.create({ key }), caller);
+      const { header } = await parts.calls.call(services.KV.DeleteRange, DeleteRangeRequest.create({ key }), caller);
       return { header };
     }),
   };
 }
 
-async function lock(calls: LocalCalls, request: v3lockpb.LockRequest, caller: Caller): Promise<v3lockpb.LockResponse> {
-  const queue = new KeyQueue(calls, { caller, name: request.name });
+async function lock(parts: QueueParts, request: v3lockpb.LockRequest, caller: Caller): Promise<v3lockpb.LockResponse> {
+  const queue = new KeyQueue(parts, { caller, name: request.name });
   const place = await queue.enter(request.lease, new Uint8Array(0));
   try {
     const header = await queue.waitForTurn(place);

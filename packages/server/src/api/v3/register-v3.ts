@@ -55,6 +55,8 @@ export interface V3Parts {
   readonly openSha256?: OpenDigest;
   /** Searches the audit log; absent if there is none. */
   readonly searchAudit?: AuditSearch | undefined;
+  /** Whether a release is emulated with its faults. */
+  readonly isExact?: boolean;
   /** Receives a function that ends all long-lived streams, to be called during graceful shutdown. */
   readonly onShutdown?: (endStreams: () => void) => void;
 }
@@ -95,8 +97,8 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
     Replica: replicaHandlers(router, member),
     Requests: requestsHandlers(member),
     Witness: witnessHandlers(member),
-    Lock: lockHandlers(calls),
-    Election: electionHandlers(calls),
+    Lock: lockHandlers({ calls, isExact: parts.isExact }),
+    Election: electionHandlers({ calls, isExact: parts.isExact }),
   };
   for (const service of Object.keys(all) as ServiceName[]) {
     const handlers = all[service];

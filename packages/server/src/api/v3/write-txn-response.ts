@@ -2,7 +2,7 @@
  * Responds to a transaction that went through the log. Its writes have taken effect, so its deferred ranges are never
  * rejected for lack of memory or of room in a queue: the client would mistake the rejection for a failed write.
  */
-import { etcdError, type ResponseHeader, raw } from "@etcd-ts/proto";
+import { EtcdError, etcdError, type ResponseHeader, raw } from "@etcd-ts/proto";
 import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
 import type { AppliedTxn, TxnParts } from "../../state/mvcc/index.ts";
 import { AdmittedUnary } from "./admitted-call.ts";
@@ -18,7 +18,7 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
 
   const { deferred } = response;
   if (response.isTooLarge === true) {
-    const fail = () => failCall(router, call, etcdError("answerTooLarge"));
+    const fail = () => failApplied({ router, call }, etcdError("answerTooLarge"), header.revision);
     const parts = deferred ?? { succeeded: response.succeeded, parts: response.responses };
     return call instanceof AdmittedUnary ? call.reportWrite(withoutRanges(parts, header), fail) : fail();
   }
@@ -38,7 +38,17 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
       stream.close();
     }
   }
-  call.onCancel(reads.run(send(), (error) => failCall(router, call, error), call));
+  call.onCancel(reads.run(send(), (error) => failApplied({ router, call }, error, header.revision), call));
+}
+
+/** Fails a call whose write was applied at `revision`. A response that is too large must not pass for a rejection. */
+export function failApplied(
+  { router, call }: Pick<ReadTxnParts, "router" | "call">,
+  error: unknown,
+  revision: number,
+): void {
+  const isTooLarge = error instanceof EtcdError && error.code === "answerTooLarge";
+  failCall(router, call, isTooLarge ? etcdError("appliedAnswerTooLarge", { detail: `revision ${revision}` }) : error);
 }
 
 /**

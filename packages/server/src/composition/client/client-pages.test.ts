@@ -14,6 +14,7 @@ interface Limits {
   readonly hostWhitelist?: readonly string[];
   readonly cors?: readonly string[];
   readonly dashboardReadOnly?: boolean;
+  readonly isExact?: boolean;
 }
 
 function api(dialect: Dialect, limits: Limits = {}): HttpHandler {
@@ -33,7 +34,15 @@ function partsOf(limits: Limits = {}): ClientPagesParts {
   const store = new V2AuthStore({ member, passwords });
   const guard = new V2AuthGuard({ store, passwords, trustsCertificates: false });
   const metrics = new RecordedMetrics();
-  const config = { enableV2: true, modules: true, hostWhitelist: [], cors: [], dashboardReadOnly: false, ...limits };
+  const config = {
+    enableV2: true,
+    modules: true,
+    hostWhitelist: [],
+    cors: [],
+    dashboardReadOnly: false,
+    isExact: true,
+    ...limits,
+  };
   const ops = {
     member: {
       alarms: () => [],

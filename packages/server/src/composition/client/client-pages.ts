@@ -30,6 +30,7 @@ import {
   type V2Auth,
   type V2Member,
   withBusyResponse,
+  withoutConditionSlips,
 } from "../../api/v2/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Clock, HttpHandler, HttpRoute, HttpTls, Logger } from "../../ports/index.ts";
@@ -37,7 +38,10 @@ import type { RouteProtection } from "./http-access.ts";
 
 /** Configuration, member APIs and dependencies for the HTTP routes, shared by all client listeners. */
 export interface ClientPagesParts {
-  readonly config: Pick<ServerConfig, "enableV2" | "modules" | "cors" | "hostWhitelist" | "dashboardReadOnly">;
+  readonly config: Pick<
+    ServerConfig,
+    "enableV2" | "modules" | "cors" | "hostWhitelist" | "dashboardReadOnly" | "isExact"
+  >;
   readonly member: V2Member;
   readonly auth: V2Auth;
   /** Access control for every route; see `route-rules.ts`. */
@@ -62,7 +66,9 @@ export interface ClientPagesParts {
  * and responds with 503 to a request whose password check finds the queue full.
  */
 export function createClientPages(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
-  const pages = withBusyResponse(withDashboard(pagesOf(dialect, parts), { ...parts, dialect }));
+  const emulated = pagesOf(dialect, parts);
+  const routes = parts.config.isExact ? emulated : withoutConditionSlips(emulated);
+  const pages = withBusyResponse(withDashboard(routes, { ...parts, dialect }));
   return withBrowserGuards(parts.config.dashboardReadOnly ? withoutChanges(pages) : pages, parts);
 }
 

@@ -20,6 +20,7 @@ import {
   gatewayCallerOf,
   gatewayOf34,
   gatewayOf37,
+  guardedGateway,
   webSocketPaths,
 } from "../../api/gateway/index.ts";
 import {
@@ -122,6 +123,7 @@ export class ClientServer {
       callers,
       openSha256,
       searchAudit: parts.searchAudit,
+      isExact: config.isExact,
       onShutdown: (endStreams) => {
         this.#endStreams = endStreams;
       },
@@ -132,7 +134,7 @@ export class ClientServer {
     const served = { calls, log, observed: { observer, clock }, wholeLines: wholeLinesOf(config, memory) };
     const gatewayAs = (dialect: GatewayDialect) =>
       config.enableGrpcGateway ? createGateway({ ...served, dialect }) : undefined;
-    const gateway = gatewayAs(config.compat === "3.7" ? gatewayOf37 : gatewayOf34);
+    const gateway = gatewayAs(dialectOf(config));
     const refusesCommonNames = ({ clientUris }: HttpTls) =>
       gateway !== undefined &&
       config.clientTls.clientCertAuth &&
@@ -290,4 +292,9 @@ function logSlowUnary(
     "response size": name === undefined ? -1 : call.answerBytes,
     "request content": content,
   });
+}
+
+function dialectOf({ isExact, compat }: ClientServerParts["config"]): GatewayDialect {
+  if (!isExact) return guardedGateway;
+  return compat === "3.7" ? gatewayOf37 : gatewayOf34;
 }

@@ -128,6 +128,14 @@ interface AssembledServer extends ReturnType<typeof createApis> {
 /** Starts a server. If a component fails to start, closes everything and rejects. */
 export async function startServer(parts: ServerParts): Promise<RunningServer | EndedStart> {
   const { config, ports, log } = parts;
+  // The container image keeps its data there, and any argument replaces the flag that says so.
+  const mayMissData = config.isDataDirDefault && config.journal === undefined && parts.place === undefined;
+  if (mayMissData && !(await ports.disk.stat(`${config.dataDir}/member`)) && (await ports.disk.stat("data/member")))
+    throw new Error(
+      `./data has a member's data, but the default data directory ${config.dataDir} has none: ` +
+        `pass --data-dir=data to serve that data, or --data-dir=${config.dataDir} to start without it`,
+    );
+
   const audit = openAudit(config, ports);
   const server = await assembleServer(parts, audit).catch(async (error: Error) => {
     await audit?.close();
@@ -237,8 +245,13 @@ interface ApiParts extends ServerParts {
 function createApis(member: FullMember, parts: ApiParts) {
   const { config, ports, log, metrics, peers, passwords, signer, tlsStatus, audit } = parts;
   const certificates = { trustsCertificates: config.clientTls.clientCertAuth, usesSpiffe: config.clientCertSpiffe };
-  const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
-  const v2Auth = createV2Auth(v2Member, { passwords: new PasswordChecks(passwords, v2Line), ...certificates });
+  const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats, isExact: config.isExact });
+  const isClosed = () => member.auth.store.isEnabled && !config.unsafeAuthV3Only;
+  const v2Auth = createV2Auth(v2Member, {
+    isClosed,
+    passwords: new PasswordChecks(passwords, v2Line),
+    ...certificates,
+  });
   const v2 = { member: v2Member, auth: v2Auth };
   const opsFor = createOpsOptions(
     { metrics, log, enablePprof: config.enablePprof, auditFailure: audit?.failure },

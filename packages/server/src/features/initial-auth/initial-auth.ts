@@ -1,9 +1,11 @@
 /** Enables authentication in a new cluster before any member serves clients. The README has the protocol. */
+
 import { EMPTY_BYTES, etcdserverpb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, jsonSection, type Member, MemberCluster, type ReportSection } from "../../member/index.ts";
 import { rootName } from "../../state/auth/index.ts";
-import { isNewCluster, nextStep, type SetupStep } from "./new-cluster.ts";
+import { readAppliedTerm } from "../../state/mvcc/index.ts";
+import { hasData, isNewCluster, nextStep, type SetupStep } from "./new-cluster.ts";
 
 /** The root user of a new cluster. */
 export interface InitialRoot {
@@ -27,6 +29,7 @@ const section: ReportSection<{ readonly setsUpRoot: boolean }> = {
 
 /** The maximum number of times that a member asks its peers before it starts without responses from a majority. */
 const surveysMax = 5;
+const pollsPerWarning = 60;
 
 /**
  * Delays publishing a member's client URLs until authentication is enabled in a new cluster, if any member is
@@ -35,6 +38,7 @@ const surveysMax = 5;
 export class InitialAuth {
   readonly #member: Member;
   readonly #root: InitialRoot | undefined;
+  readonly #wasRestored: boolean;
   /**
    * Map from peer ID to whether that peer last reported that it sets up the root user. A peer that has crashed since is
    * still waited for.
@@ -44,6 +48,7 @@ export class InitialAuth {
   constructor(member: Member, { root }: InitialAuthOptions) {
     this.#member = member;
     this.#root = root;
+    this.#wasRestored = hasData(member) && readAppliedTerm(member.state.backend) <= 1;
     member.report.provide(section, () => ({ setsUpRoot: root !== undefined }));
   }
 
@@ -59,6 +64,7 @@ export class InitialAuth {
     if (this.#root === undefined) return raftCluster && this.#waitForPeers();
 
     if (await this.#isNew()) await this.#setUp(this.#root);
+    else if (this.#isLate()) await this.#waitForAuth();
     if (member.auth.store.isEnabled) return;
     member.ports.log.warn(
       "authentication is off: --initial-root-auth and --initial-root-password-file apply only to a new cluster, " +
@@ -81,6 +87,32 @@ export class InitialAuth {
 
       const error = await new Promise((resolve) => this.#member.propose(step, requestOf(step, hash), resolve));
       if (error !== undefined && nextStep(auth) === step) await waitMs(ports.clock, options.heartbeatMs);
+    }
+  }
+
+  /** Returns whether peers have begun to serve without this member, although it was to start with them. */
+  #isLate(): boolean {
+    const member = this.#member;
+    const { options, membership, memberId, cluster, isReadOnly } = member;
+    if (!(cluster instanceof MemberCluster) || isReadOnly || membership.member(memberId)?.clientUrls.length !== 0)
+      return false;
+
+    const isInitial = options.initialClusterState === "new" && options.wantsPromotion !== true && !this.#wasRestored;
+    return isInitial || !hasData(member);
+  }
+
+  /** Resolves once an operator has enabled authentication. Rejects if the member stops first. */
+  async #waitForAuth(): Promise<void> {
+    const { auth, ports, options } = this.#member;
+    for (let polls = 0; !auth.store.isEnabled; polls++) {
+      if (polls % pollsPerWarning === 0)
+        ports.log.error(
+          "not serving clients: this member is to require authentication, but the others have started without it. " +
+            'On one of them, add the user root and run "etcdctl auth enable". Or start this member without ' +
+            "--initial-root-auth and --initial-root-password-file",
+        );
+      await waitMs(ports.clock, options.electionMs);
+      await this.#catchUp();
     }
   }
 

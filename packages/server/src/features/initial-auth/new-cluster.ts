@@ -9,10 +9,14 @@ export type SetupStep = "authRoleAdd" | "authUserAdd" | "authUserGrantRole" | "a
  * Returns whether no member has served clients yet. Missing client URLs do not prove that, because a restore resets
  * them and a journal does not store them. So the cluster must also have no data.
  */
-export function isNewCluster({ membership, store, lessor, v2, auth }: Member): boolean {
-  const hasServed = membership.members.some(({ clientUrls }) => clientUrls.length > 0);
-  const hasData = store.currentRevision > 1 || lessor.size > 0 || v2.hasKeys;
-  return !hasServed && !hasData && nextStep(auth) !== undefined;
+export function isNewCluster(member: Member): boolean {
+  const hasServed = member.membership.members.some(({ clientUrls }) => clientUrls.length > 0);
+  return !hasServed && !hasData(member) && nextStep(member.auth) !== undefined;
+}
+
+/** Returns whether a cluster has ever had a v3 key, or holds a lease or a v2 key. */
+export function hasData({ store, lessor, v2 }: Member): boolean {
+  return store.currentRevision > 1 || lessor.size > 0 || v2.hasKeys;
 }
 
 /**

@@ -75,6 +75,7 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
   ports.log.info("importing the bbolt database of Go etcd", { path, "consistent-index": appliedIndex });
 
   try {
+    await refuseGardener(ports.disk, options.dataDir);
     await checkVersion(found, options.version);
     const term = storage.raftLog.term(appliedIndex);
     if (typeof term === "string") {
@@ -189,6 +190,16 @@ export async function openDatabase(disk: MemberPorts["disk"], path: string): Pro
     await file.close();
     throw explained(error, path);
   }
+}
+
+/** Gardener's etcd-backup-restore keeps this file beside a data directory, and deletes one without `db`. */
+async function refuseGardener(disk: MemberPorts["disk"], dataDir: string): Promise<void> {
+  const path = `${dataDir}/../safe_guard`;
+  if ((await disk.stat(path)) === undefined) return;
+  throw new Error(
+    `${path} shows that Gardener manages this member, and Gardener would delete a migrated data directory: ` +
+      "stay on Go etcd, or delete that file if Gardener no longer manages the member",
+  );
 }
 
 function explained(error: unknown, path: string): unknown {

@@ -180,9 +180,15 @@ export class V2Store {
     if (found !== undefined && "code" in found) return { ...found, index: startIndex };
     const leave = (one: HubWatcher): void => this.#hub.remove(one);
     const watcher = new HubWatcher({ ...options, path }, { sinceIndex, startIndex, leave });
-    // As in etcd, a watch from a past index gets only that one event, even if it is streaming.
-    if (found !== undefined) watcher.push(found);
-    else this.#hub.add(watcher);
+    let past: V2Event | V2Failure | undefined = found;
+    while (past !== undefined && !("code" in past)) {
+      watcher.push(past);
+      // In etcd, a stream from a past index falls silent after that one event.
+      if (watcher.isEnded || options.followsHistory !== true) return watcher;
+      const next: number = past.node.modifiedIndex + 1;
+      past = this.#history.find(next, { path, recursive, rules });
+    }
+    this.#hub.add(watcher);
     return watcher;
   }
 

@@ -19,6 +19,8 @@ export interface WatchOptions {
   /** The v2 index from which to watch, or 0 to watch from the next change. */
   readonly sinceIndex: number;
   readonly rules: WatchRules;
+  /** Whether a stream from a past index goes on after its first event. */
+  readonly followsHistory?: boolean | undefined;
 }
 
 /** A watch that waits for events. */
@@ -49,6 +51,10 @@ export class HubWatcher implements V2Watcher {
     this.sinceIndex = at.sinceIndex;
     this.startIndex = at.startIndex;
     this.#leave = at.leave;
+  }
+
+  get isEnded(): boolean {
+    return this.#ended;
   }
 
   next(): Promise<V2Event | undefined> {

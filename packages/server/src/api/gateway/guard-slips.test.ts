@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { services } from "@etcd-ts/proto";
+import { type GatewayDialect, gatewayOf37, guardedGateway } from "./gateway-dialect.ts";
+
+const read = (dialect: GatewayDialect, body: object) => [
+  ...dialect.readRequests(services.KV.Txn, JSON.stringify(body), "utf8"),
+];
+const comparing = (fields: object) => ({ compare: [{ key: "k", ...fields }] });
+const putting = (fields: object) => ({ success: [{ request_put: { key: "k", ...fields } }] });
+
+const refused: [body: object, advice: RegExp][] = [
+  [{ compares: [{ key: "k" }] }, /"compares" would be ignored: write "compare"/],
+  [{ success: [{ request_txn: { Compare: [{ key: "k" }] } }] }, /success.request_txn: .* write "compare"/],
+  [comparing({ result: "NOTEQUAL" }), /write one of EQUAL, .*NOT_EQUAL/],
+  [comparing({ target: "value", value: "v" }), /target "value" is unknown/],
+  [comparing({ operator: "NOT_EQUAL" }), /write "result"/],
+  [comparing({ target: "MOD", version: "9" }), /write "mod_revision"/],
+  [comparing({ value: "v" }), /operand "value" would be ignored/],
+  [comparing({ target: "MOD", ModRevision: 9 }), /write "mod_revision"/],
+  [putting({ leaseID: "7" }), /write "lease"/],
+];
+for (const [body, advice] of refused) {
+  test(`${JSON.stringify(body)} is refused, unless etcd is emulated exactly`, () => {
+    assert.throws(() => read(guardedGateway, body), advice);
+    assert.equal(read(gatewayOf37, body).length, 1);
+  });
+}
+
+for (const body of [
+  comparing({ operator: "EQUAL", target: "VALUE", value: "0" }),
+  comparing({ result: "==", target: "version", version: 3 }),
+  comparing({ target: "CREATE", version: 0 }),
+  comparing({ target: 2, modRevision: "9", note: "x" }),
+  putting({ leaseID: "7", lease: "7" }),
+  putting({ leaseID: 0, TTL: 5 }),
+  { compares: [] },
+]) {
+  test(`${JSON.stringify(body)} is read as by etcd`, () => {
+    assert.deepEqual(read(guardedGateway, body), read(gatewayOf37, body));
+  });
+}
