@@ -1,5 +1,5 @@
 /**
  * The command line tools as functions, for callers that provide their own shell.
  */
-export { ExitError, exitCodes, type Shell } from "./ports/index.ts";
+export { ExitError, type Shell } from "./ports/index.ts";
 export { runEtcdctl } from "./run-etcdctl.ts";

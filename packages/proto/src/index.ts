@@ -10,9 +10,10 @@ export {
   allocateBytes,
   DecodeError,
   type DecodeLimits,
+  decodeDocument,
+  decodeStrictText,
+  decodeText,
   depthMax,
-  /** @deprecated Use `emptyBytes`. */
-  emptyBytes as EMPTY_BYTES,
   emptyBytes,
   type FieldInfo,
   type FieldType,

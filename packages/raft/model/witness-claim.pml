@@ -15,7 +15,7 @@
  *
  * Left to the simulations: drills, tokens, the loss of a quorum, `witness forget`, and a recovery on a recovered cluster.
  *
- * Bounds: PAIR (the cluster with two members: OLD or RECOVERED; the others have one) and DECISIONS (runs of `rejoin --keep-data`).
+ * Bounds: PAIR (the cluster with two members: OLD or RECOVERED; the others have one) and DECISIONS (runs of `recover --keep this`).
  * ERROR seeds a protocol error. GAP is 0, or adds a case in which the protocol is known to violate a property:
  * - VOID_FENCE: the record has the fence of a canceled recovery, which the same member's next recovery may replace unless it is
  *   overruled. The old members can overrule it between that check and the write, because the two are different objects.
@@ -256,7 +256,7 @@ inline fenceAtOnce() {
   fi
 }
 
-/* `rejoin --keep-data`. After the first one, the old members record the fence as void: witness/witness-retirement.ts. */
+/* `recover --keep this`. After the first one, the old members record the fence as void: witness/witness-retirement.ts. */
 inline keepData() {
   decisions++;
   me.overrules = me.payload; me.hasUnusedDecision = true;

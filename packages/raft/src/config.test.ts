@@ -64,7 +64,6 @@ test("every option that is set is kept", () => {
   } as const;
 
   assert.deepEqual(check(options), { ...required, ...options });
-  assert.equal(check({ tellsTermWithReads: true }).forwardsTermWithReads, true);
 });
 
 test("the limit on committed entries defaults to the message size, but lets at least one entry through", () => {

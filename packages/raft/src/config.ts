@@ -93,8 +93,6 @@ export interface RaftConfig {
    * confirms the read with a round of heartbeats.
    */
   forwardsTermWithReads?: boolean | undefined;
-  /** @deprecated Use `forwardsTermWithReads`. */
-  tellsTermWithReads?: boolean | undefined;
   /** If true, followers drop proposals instead of forwarding them to the leader. */
   disableProposalForwarding?: boolean | undefined;
   /**
@@ -163,7 +161,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     preVote: config.preVote ?? false,
     reportsLogWithVotes: config.reportsLogWithVotes ?? false,
     readOnlyOption: config.readOnlyOption ?? ReadOnlyOption.safe,
-    forwardsTermWithReads: config.forwardsTermWithReads ?? config.tellsTermWithReads ?? false,
+    forwardsTermWithReads: config.forwardsTermWithReads ?? false,
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     keepsLastVoter: config.keepsLastVoter ?? false,

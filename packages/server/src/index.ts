@@ -7,36 +7,18 @@ import { Member as MemberClass } from "./member/index.ts";
 
 export type {
   AlarmReport,
-  /** @deprecated Use `AlarmReport`. */
-  AlarmReport as AlarmAnswer,
   ChangeReport,
-  /** @deprecated Use `ChangeReport`. */
-  ChangeReport as ChangeAnswer,
   ChangesReport,
-  /** @deprecated Use `ChangesReport`. */
-  ChangesReport as ChangesAnswer,
   ChildReport,
-  /** @deprecated Use `ChildReport`. */
-  ChildReport as ChildAnswer,
   ClusterEvent,
   ClusterReport,
-  /** @deprecated Use `ClusterReport`. */
-  ClusterReport as ClusterAnswer,
   FigureName,
   HistoryReport,
-  /** @deprecated Use `HistoryReport`. */
-  HistoryReport as HistoryAnswer,
   LockKey,
   LockReport,
-  /** @deprecated Use `LockReport`. */
-  LockReport as LockAnswer,
   MemberSummary,
-  /** @deprecated Use `MemberSummary`. */
-  MemberSummary as MemberAnswer,
   SlowRequest,
   WatchedReport,
-  /** @deprecated Use `WatchedReport`. */
-  WatchedReport as WatchedAnswer,
 } from "./api/dashboard/index.ts";
 export { createOpsMember } from "./api/ops/index.ts";
 export {
@@ -45,7 +27,6 @@ export {
   V2AuthGuard,
   V2AuthStore,
   type V2Dialect,
-  v2MemberOf,
 } from "./api/v2/index.ts";
 export { registerV3 } from "./api/v3/index.ts";
 export {
@@ -98,8 +79,6 @@ export {
   type PeerReceiver,
   type PeerRequest,
   type PeerResponse,
-  /** @deprecated Use `PeerResponse`. */
-  type PeerResponse as PeerAnswer,
   type PortTls,
   type Random,
   silentLogger,

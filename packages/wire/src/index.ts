@@ -46,5 +46,5 @@ export {
   type WireLimits,
   writeHeaders,
 } from "./http2/index.ts";
-export { BufferPool, retainable } from "./lib/index.ts";
+export { BufferPool, decodeBase64, encodeBase64, retainable } from "./lib/index.ts";
 export { streamPair } from "./memory/index.ts";

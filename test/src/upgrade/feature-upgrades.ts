@@ -3,16 +3,21 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bin, type ClusterMember, eventually, loopbackPlace, type Resources, runProgram } from "../harness/index.ts";
-import { type Release, upgraded } from "./releases.ts";
-import { catchUpBySnapshot, checkRollingUpgrade, logIn, type Stage, serveUnder } from "./rolling-upgrade.ts";
+import { lastCommit, type Release, upgraded } from "./releases.ts";
+import {
+  catchUpBySnapshot,
+  checkRollingUpgrade,
+  logIn,
+  rollThrough,
+  type Stage,
+  serveUnder,
+  upgradeStopped,
+} from "./rolling-upgrade.ts";
 import { rootPassword } from "./v2-requests.ts";
-
-/** The leader compares the members' old witnesses every 30 s. */
-const repairMsMax = 90_000;
 
 /**
  * Checks that members that bootstrapped with `--join` keep their IDs during an upgrade, and afterwards admit and
- * promote a member of the old release.
+ * promote a further member, of the old release if that is the last one.
  */
 export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<string> {
   const tokenFile = join(dir, "join-token");
@@ -24,7 +29,7 @@ export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<
 
     async after({ cluster, supervisor, load }) {
       const added = await cluster.plan("m4");
-      await supervisor.start(added, release);
+      await supervisor.start(added, release.commit === lastCommit ? release : upgraded);
 
       // A learner refuses logins, so this waits for the promotion.
       await logIn(added);
@@ -38,7 +43,34 @@ export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<
  * record that the other build wrote.
  */
 export function checkWitnessUpgrade(release: Release, { dir }: Resources): Promise<string> {
-  return checkRollingUpgrade(release, { flags: ["--witness-url", `file://${dir}`], size: 2, upgrade: upgradePair });
+  const upgrade = release.commit === lastCommit ? upgradePair : upgradeStoppedPair;
+  return checkRollingUpgrade(release, { flags: ["--witness-url", `file://${dir}`], size: 2, upgrade });
+}
+
+async function upgradeStoppedPair(stage: Stage): Promise<void> {
+  const [first] = stage.cluster.members as [ClusterMember];
+  await expectWitnessReady(first);
+  await upgradeStopped(stage);
+  await loseLeader(stage, first, "SIGKILL");
+  await stage.supervisor.start(first, upgraded);
+  await serveUnder(stage, first);
+}
+
+/** Checks that an upgraded member refuses the members of an old release and says why, and that `last` leads there. */
+export function checkUpgradeThrough(release: Release, last: Release): Promise<string> {
+  return checkRollingUpgrade(release, {
+    async upgrade(stage) {
+      const { cluster, supervisor } = stage;
+      const [first] = cluster.members as [ClusterMember];
+      await supervisor.stop(first);
+      const early = await cluster.spawn(first, "new", { binary: bin("etcd") });
+      await eventually("it says why", async () => early.output.includes("older than 1.6") || undefined);
+      await early.stop();
+      await supervisor.start(first, release);
+
+      await rollThrough(stage, [last, upgraded]);
+    },
+  });
 }
 
 async function upgradePair(stage: Stage): Promise<void> {
@@ -62,76 +94,6 @@ async function upgradePair(stage: Stage): Promise<void> {
   await expectWitnessReady(first);
 }
 
-/**
- * Moves the witness through each release in a mixed cluster, and checks that both members watch the former ones after
- * the upgrade.
- */
-export function checkWitnessMove(release: Release, { dir }: Resources): Promise<string> {
-  const url = `file://${dir}`;
-
-  return checkRollingUpgrade(release, {
-    flags: ["--witness-url", url],
-    size: 2,
-
-    async upgrade(stage) {
-      const { cluster, supervisor } = stage;
-      const [first, second] = cluster.members as [ClusterMember, ClusterMember];
-      await loseLeader(stage, first, "SIGTERM");
-      await supervisor.start(first, upgraded);
-      await expectWitnessReady(first);
-      for (const member of [first, second]) await runWitnessCommand(member, "set", url);
-      await expectOldWitnesses(first, 2);
-
-      await loseLeader(stage, second, "SIGTERM");
-      await supervisor.start(second, upgraded);
-      for (const member of cluster.members) await expectOldWitnesses(member, 2);
-    },
-  });
-}
-
-/**
- * Removes the witness through the old release while the only upgraded member is down. That member must still record the
- * former one.
- */
-export function checkMissedWitnessChange(release: Release, { dir }: Resources): Promise<string> {
-  const url = `file://${dir}`;
-
-  return checkRollingUpgrade(release, {
-    size: 3,
-
-    async upgrade(stage) {
-      const { cluster, supervisor } = stage;
-      const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
-      const missChange = async () => {
-        await serveUnder(stage, second);
-        await runWitnessCommand(second, "set", url);
-        await supervisor.stop(first);
-        await runWitnessCommand(second, "remove");
-      };
-
-      await missChange();
-      await supervisor.start(first, upgraded);
-      await expectOldWitnesses(first, 1);
-
-      await missChange();
-      await catchUpBySnapshot(stage, first, upgraded);
-      await expectOldWitnesses(first, 2);
-
-      const [, folder] = /^old witness: (\S+)/m.exec((await attemptWitnessCommand(first, "status")).stdout)!;
-      assert.match((await attemptWitnessCommand(second, "forget", folder!)).stderr, /etcd-ts 1.2 or later/);
-      const everyMember = { endpoint: [second, third, first].map(({ endpoint }) => endpoint).join() };
-      await runWitnessCommand(everyMember, "forget", folder!);
-
-      for (const member of [third, second]) {
-        await supervisor.stop(member);
-        await supervisor.start(member, upgraded);
-        await serveUnder(stage, member);
-        await expectOldWitnesses(member, 1);
-      }
-    },
-  });
-}
-
 /** Makes `member` the leader, then stops it with `signal`. The other member must keep accepting writes alone. */
 async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   await serveUnder(stage, member);
@@ -143,15 +105,6 @@ async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM"
 
 async function expectWitnessReady(member: ClusterMember): Promise<void> {
   await eventually("the witness is ready", () => runWitnessCommand(member, "status"));
-}
-
-async function expectOldWitnesses(member: ClusterMember, count: number): Promise<void> {
-  const check = async () => {
-    const { stdout } = await attemptWitnessCommand(member, "status");
-    assert.equal(stdout.match(/^old witness: /gm)?.length, count, stdout);
-    return true;
-  };
-  await eventually(`${member.name} watches the old witnesses`, check, repairMsMax);
 }
 
 /** Runs a subcommand of `etcdctl witness`, and returns its output. Rejects unless it exits with 0. */

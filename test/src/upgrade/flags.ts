@@ -1,7 +1,6 @@
 /** Checks that the help of every command still lists the flags and subcommands that it listed in a release. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
@@ -15,8 +14,7 @@ const commandsMax = 1_000;
 export const checkFlags = surfaceCheck("flags and commands", flagsOf);
 
 async function flagsOf(root: string): Promise<Surface> {
-  // The first release had only the `etcd` command.
-  const commands = new Set(existsSync(join(root, "bin/etcdctl")) ? topCommands : ["etcd"]);
+  const commands = new Set(topCommands);
   const offered: string[] = [];
 
   for (const command of commands) {
@@ -30,8 +28,7 @@ async function flagsOf(root: string): Promise<Surface> {
     assert.ok(commands.size < commandsMax, `the help of ${command} was misread: its subcommands do not end`);
   }
 
-  const ofTools = commands.has("etcdctl") ? ["etcdctl get --prefix", "etcdutl snapshot restore --data-dir"] : [];
-  for (const known of ["etcd --data-dir", ...ofTools])
+  for (const known of ["etcd --data-dir", "etcdctl get --prefix", "etcdutl snapshot restore --data-dir"])
     assert.ok(offered.includes(known), `the help in ${root} does not list ${known}`);
   assert.ok(offered.length > 50, `the help was misread: it lists only ${offered.length} flags`);
   return offered;

@@ -1,6 +1,6 @@
 /**
- * Upgrades three servers of a release on one PostgreSQL journal, one at a time, under v2 and v3 writes with simple
- * tokens.
+ * Upgrades three servers of a release on one PostgreSQL journal, under v2 and v3 writes with simple tokens: those
+ * of the last release one at a time, and older ones after a full stop.
  */
 
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ import {
   ProcessCluster,
   startJournalServer,
 } from "../harness/index.ts";
-import { type Release, workingTree } from "./releases.ts";
+import { lastCommit, type Release, workingTree } from "./releases.ts";
 import { compareMembers, enableAuthWithRetries, logIn } from "./rolling-upgrade.ts";
 import { WriteLoad } from "./write-load.ts";
 
@@ -50,7 +50,14 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
     const { ID: lease } = await first.client.call("Lease.LeaseGrant", { TTL: 3600 });
     load = new WriteLoad(cluster.members, lease);
     await load.expectProgress();
-    for (const member of [...cluster.members]) {
+    const isRolling = release.commit === lastCommit;
+    if (!isRolling) {
+      await Promise.all(cluster.members.map(({ process }) => process!.stop()));
+      for (const member of [...cluster.members]) await run(member, workingTree);
+      await load.expectProgress();
+    }
+
+    for (const member of isRolling ? [...cluster.members] : []) {
       const { code } = await member.process!.kill("SIGTERM");
       assert.equal(code, 0, `${member.name} did not shut down gracefully`);
       await load.expectProgress();
@@ -72,11 +79,12 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
 
 /**
  * Deploys a service from a release to the working tree, back, and forward again, with overlapping instances. Throws if
- * they disagree on a lock or tick, or if a leader trusts the timers from before a term of a release that keeps none.
+ * they disagree on a lock or tick. The journal of a release before the last is only opened.
  */
 export async function checkEmbeddedDeploy(release: Release): Promise<string> {
   const postgres = await PostgresProcess.start({ fsync: "off" });
   const keepsTimers = release.commit !== "e91f2b55";
+  const deploys = release.commit === lastCommit ? [workingTree, release.root, workingTree] : [];
   const servers: EtcdServer[] = [];
   const start = async (root: string) => {
     const library: { EtcdServer: typeof EtcdServer } = await import(pathToFileURL(join(root, "dist/index.js")).href);
@@ -90,7 +98,7 @@ export async function checkEmbeddedDeploy(release: Release): Promise<string> {
     let previous = await start(release.root);
     await previous.client().put("setting", "1", { ttlSeconds: 200 });
 
-    for (const [step, root] of [workingTree, release.root, workingTree].entries()) {
+    for (const [step, root] of deploys.entries()) {
       const next = await start(root);
       await next.client().lock(`job${step}`);
       assert.equal(await previous.client().tryLock(`job${step}`), undefined);
@@ -98,8 +106,6 @@ export async function checkEmbeddedDeploy(release: Release): Promise<string> {
       assert.equal(claims.filter(Boolean).length, 1);
       assert.ok(claims.find(Boolean)!.revision < 100, "the deploy has raised the revision");
 
-      if (step === 2 && !keepsTimers)
-        await postgres.query("UPDATE etcd_timers SET started_at = started_at - interval '1 day'");
       await previous.stop();
       await eventually("the new instance leads", async () => next.leader);
       previous = next;
@@ -107,7 +113,7 @@ export async function checkEmbeddedDeploy(release: Release): Promise<string> {
 
     await previous.stop();
     assert.equal((await (await start(workingTree)).client().get("setting"))?.value, "1");
-    return "three deploys";
+    return `${deploys.length + 1} deploys`;
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
     await postgres.stop();

@@ -46,6 +46,9 @@ export const releasedCommits = [
   { commit: "be541740", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
+/** The only release beside which the working tree's build runs, and whose manual it keeps. */
+export const lastCommit = releasedCommits.at(-1)!.commit;
+
 /** A built source tree, from which members can be started. */
 export interface Build {
   /** The directory with the build's sources, `bin/` and build output. */

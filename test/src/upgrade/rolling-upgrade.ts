@@ -1,6 +1,7 @@
 /**
- * Upgrades three members of a release to the working tree, one at a time, under v2 and v3 writes. It tests each mix of
- * versions with an old and with a new leader, and has snapshots sent in both directions.
+ * Upgrades three members of a release to the working tree, under v2 and v3 writes. Those of the last release go one at
+ * a time: each mix of versions is tested with an old and with a new leader, and snapshots are sent in both directions.
+ * Those of an older release all stop first.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -15,7 +16,7 @@ import {
   sendAuthSetup,
   snapshotsSentBy,
 } from "../harness/index.ts";
-import { type Build, type Release, upgraded } from "./releases.ts";
+import { type Build, lastCommit, type Release, upgraded } from "./releases.ts";
 import { Supervisor } from "./supervisor.ts";
 import { requestV2, rootPassword } from "./v2-requests.ts";
 import { WriteLoad } from "./write-load.ts";
@@ -84,8 +85,9 @@ async function planCluster({ hasAuth }: Release, feature: Feature): Promise<Proc
   return cluster;
 }
 
-async function upgradeAndCompare(stage: Stage, { before, upgrade = upgradeThree, after }: Feature): Promise<string> {
+async function upgradeAndCompare(stage: Stage, feature: Feature): Promise<string> {
   const { release, cluster, load } = stage;
+  const { before, upgrade = release.commit === lastCommit ? upgradeThree : upgradeStopped, after } = feature;
   const memberIds = () => Promise.all(cluster.members.map(async (member) => (await statusOf(member)).header.memberId));
   const idsBefore = await memberIds();
   await before?.(stage);
@@ -108,8 +110,6 @@ async function upgradeThree(stage: Stage): Promise<void> {
   await supervisor.stop(first);
   await catchUpBySnapshot(stage, first, upgraded);
   await serveUnder(stage, second);
-  if (!release.hasAuth)
-    await assert.rejects(first.client.call("Auth.RoleAdd", { name: "early" }), /etcdserver: not capable/);
   await serveUnder(stage, first);
 
   await supervisor.stop(third, "SIGKILL");
@@ -125,6 +125,25 @@ async function upgradeThree(stage: Stage): Promise<void> {
   await supervisor.stop(third);
   await supervisor.start(third, upgraded);
   await serveUnder(stage, third);
+}
+
+/** Stops all members while they take writes, and starts them with the working tree's build. */
+export async function upgradeStopped(stage: Stage): Promise<void> {
+  const { cluster, supervisor, load } = stage;
+  await load.expectProgress();
+  await Promise.all(cluster.members.map((member) => supervisor.stop(member)));
+  await Promise.all(cluster.members.map((member) => supervisor.start(member, upgraded)));
+  await serveUnder(stage, cluster.members[0]!);
+}
+
+/** Restarts one member after the other with each of `builds` in turn. */
+export async function rollThrough(stage: Stage, builds: readonly Build[]): Promise<void> {
+  for (const build of builds)
+    for (const member of stage.cluster.members) {
+      await stage.supervisor.stop(member);
+      await stage.supervisor.start(member, build);
+      await serveUnder(stage, member);
+    }
 }
 
 /** Transfers leadership to `leader`, then checks writes and leases through every member. */

@@ -6,18 +6,12 @@ import { type Check, defineSuite, type Resources } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
 import { checkDataDirectory } from "./data-directory.ts";
 import { checkExports } from "./exports.ts";
-import {
-  checkJoinUpgrade,
-  checkMissedWitnessChange,
-  checkThreadsUpgrade,
-  checkWitnessMove,
-  checkWitnessUpgrade,
-} from "./feature-upgrades.ts";
+import { checkJoinUpgrade, checkThreadsUpgrade, checkUpgradeThrough, checkWitnessUpgrade } from "./feature-upgrades.ts";
 import { checkFlags } from "./flags.ts";
 import { checkEmbeddedDeploy, checkJournalUpgrade } from "./journal-upgrade.ts";
 import { checkNodeUpdate, installOtherNode } from "./node-update.ts";
-import { buildRelease, type Release, releasedCommits } from "./releases.ts";
-import { checkRollingUpgrade } from "./rolling-upgrade.ts";
+import { buildRelease, lastCommit, type Release, releasedCommits, upgraded } from "./releases.ts";
+import { checkRollingUpgrade, rollThrough } from "./rolling-upgrade.ts";
 import { checkMetrics, checkRoutes } from "./served-surface.ts";
 import { checkFencedUpgrade, checkWaitingUpgrade } from "./waiting-directories.ts";
 
@@ -34,24 +28,33 @@ interface ReleaseCheck extends Omit<Check, "run"> {
 const releaseChecks: readonly ReleaseCheck[] = [
   // The next two checks are exclusive because they load whole releases into this process, which would stall the clients
   // of other checks.
-  { name: "exports", isExclusive: true, run: checkExports },
-  { name: "flags", isExclusive: true, run: checkFlags },
-  { name: "rolling upgrade", run: (release) => checkRollingUpgrade(release) },
+  { name: "exports", since: lastCommit, isExclusive: true, run: checkExports },
+  { name: "flags", since: lastCommit, isExclusive: true, run: checkFlags },
+  { name: "cluster", run: (release) => checkRollingUpgrade(release) },
+  {
+    name: "rollback",
+    since: lastCommit,
+    run: (release) => checkRollingUpgrade(release, { upgrade: (stage) => rollThrough(stage, [upgraded, release]) }),
+  },
   { name: "waiting members", since: "c80cd9f1", isInSample: false, run: checkWaitingUpgrade },
   { name: "fenced members", since: "c80cd9f1", isInSample: false, run: checkFencedUpgrade },
   { name: "members with --join", since: "0a243e62", run: checkJoinUpgrade },
   { name: "two members and a witness", since: "0a243e62", run: checkWitnessUpgrade },
-  { name: "a witness that is moved", since: "0a243e62", until: "0a243e62", run: checkWitnessMove },
-  { name: "a missed change of the witness", since: "0a243e62", until: "0a243e62", run: checkMissedWitnessChange },
-  { name: "I/O threads", since: "0a243e62", run: checkThreadsUpgrade },
+  {
+    name: "through the last release",
+    since: "e91f2b55",
+    until: "e91f2b55",
+    run: async (release) => checkUpgradeThrough(release, await buildRelease(releasedCommits.at(-1)!)),
+  },
+  { name: "I/O threads", since: lastCommit, run: checkThreadsUpgrade },
   { name: "encrypted backup and replica", since: "5e95a8c7", run: checkArchiveUpgrade },
   { name: "journal", since: "5e95a8c7", run: checkJournalUpgrade },
   { name: "embedded journal", since: "e91f2b55", run: checkEmbeddedDeploy },
   { name: "data directory after a graceful shutdown", run: (release) => checkDataDirectory(release, "SIGTERM") },
   { name: "data directory after SIGKILL", run: (release) => checkDataDirectory(release, "SIGKILL") },
   { name: "compile cache of another Node release", since: "b838e57", until: "b838e57", run: checkNodeUpdate },
-  { name: "routes", run: checkRoutes },
-  { name: "metrics", run: checkMetrics },
+  { name: "routes", since: lastCommit, run: checkRoutes },
+  { name: "metrics", since: lastCommit, run: checkMetrics },
 ];
 
 /** Runs the suite and prints a line per check; returns the exit code. */

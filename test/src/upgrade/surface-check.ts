@@ -8,11 +8,14 @@ import { type Release, workingTree } from "./releases.ts";
 /** The names of everything of one kind that a build offers, such as its flags. */
 export type Surface = readonly string[];
 
+/** The names that the changelog lists as removed since the last release, each with an upgrade step. */
+const removed = [/^etcdutl (rejoin|recover-quorum)\b/, /^etcd-ts\/proto (type )?EMPTY_BYTES$/];
+
 /** Throws unless `now` contains every name in `before`. Returns the number of distinct names in `before`. */
 export function expectKept(before: Surface, now: Surface): number {
   const offered = new Set(before);
   const remaining = new Set(now);
-  const gone = [...offered].filter((name) => !remaining.has(name));
+  const gone = [...offered].filter((name) => !remaining.has(name) && !removed.some((one) => one.test(name)));
 
   assert.ok(offered.size > 0, "the release was misread: it offers nothing");
   assert.ok(gone.length === 0, `gone since the release:\n${gone.join("\n")}`);

@@ -3,6 +3,7 @@
  * verified by reading its result through the schema. An update that cannot be verified, and would lose data, is
  * refused.
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import type { Warnings } from "../arguments/index.ts";
 import { InvalidValueError, parseValue, stringifyValue } from "./json-entry.ts";
 import { formatSource, keepsNamesAndDigits, parseSource, type Source } from "./json-source.ts";
@@ -10,7 +11,6 @@ import { Merge } from "./merge.ts";
 import { isSame, type Path, partAt, type Snapshot, snapshotOf } from "./snapshot.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 
-const utf8 = new TextDecoder();
 const refusal =
   "update cannot apply this change without altering other stored data: " +
   "modify array elements in place, or update the key through client.json() without a schema";
@@ -33,7 +33,7 @@ export class JsonUpdate {
 
   constructor(context: UpdateContext, { json, current }: { readonly json: Uint8Array; readonly current: unknown }) {
     this.#context = context;
-    this.#stored = parseSource(utf8.decode(json));
+    this.#stored = parseSource(decodeDocument(json));
     this.#shown = snapshotOf(current);
     this.#shownJson = tryStringify(current);
   }

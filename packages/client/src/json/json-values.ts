@@ -1,4 +1,5 @@
 /** The key-value API for values that are JSON, typed and optionally validated. */
+import { decodeText } from "@etcd-ts/proto";
 import { checkFunction, copyBytes } from "../arguments/index.ts";
 import {
   type Bytes,
@@ -25,8 +26,6 @@ import type { WatchEvent, WatchOptions } from "../watch/index.ts";
 import { type InvalidValueError, JsonEntry, parseValue, stringifyValue } from "./json-entry.ts";
 import { JsonUpdate } from "./json-update.ts";
 import type { StandardSchema } from "./standard-schema.ts";
-
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * A change of one key. A put of an invalid value is reported as an `invalid` event, so that one bad write does not end
@@ -102,7 +101,7 @@ export class JsonValues<Input, Output = Input> {
     const { warnings } = this.#parts.caller;
     warnings.checkUnused(options, callUsage("update", ["lease", "guard"]));
 
-    const context = { key: utf8.decode(ownKey), schema: this.#schema, warnings };
+    const context = { key: decodeText(ownKey), schema: this.#schema, warnings };
     const commitOptions = { ...checkCallOptions(options), guard: options?.guard };
     return await this.#parts.values.transact(async (attempt) => {
       const json = await attempt.getBytes(ownKey);
@@ -170,7 +169,7 @@ export class JsonValues<Input, Output = Input> {
   async #encode(key: Uint8Array, value: Input): Promise<string> {
     const json = stringifyValue(value);
     // Validate the JSON that readers will parse, which may differ from the value: a Date becomes a string, for example.
-    if (this.#schema !== undefined) await parseValue(this.#schema, { key: utf8.decode(key), json });
+    if (this.#schema !== undefined) await parseValue(this.#schema, { key: decodeText(key), json });
     return json;
   }
 

@@ -1,12 +1,10 @@
 /** The key-value pairs that the client returns. Keys and values are decoded to text only on access. */
+
 import type { KeyValue } from "@etcd-ts/proto";
+import { decodeStrictText, decodeText } from "@etcd-ts/proto";
+import { encodeBase64 } from "@etcd-ts/wire";
 import { Inspectable, ownGetters } from "./inspectable.ts";
 import type { KeySpace } from "./key-space.ts";
-import { base64Of } from "./serializable.ts";
-
-/** A decoder that keeps a leading byte order mark, because the mark is part of the key or value. */
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
-const strictUtf8 = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
 /** An entry as `JSON.stringify` writes it. */
 export interface EntryJson {
@@ -60,12 +58,12 @@ export class Entry extends Inspectable {
 
   /** The key, decoded as UTF-8 text. */
   get key(): string {
-    return utf8.decode(this.keyBytes);
+    return decodeText(this.keyBytes);
   }
 
   /** The value, decoded as UTF-8 text. */
   get value(): string {
-    return utf8.decode(this.valueBytes);
+    return decodeText(this.valueBytes);
   }
 
   /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. */
@@ -79,8 +77,8 @@ export class Entry extends Inspectable {
     return {
       key,
       value,
-      ...(isUtf8(keyBytes) ? {} : { keyBase64: base64Of(keyBytes) }),
-      ...(isUtf8(valueBytes) ? {} : { valueBase64: base64Of(valueBytes) }),
+      ...(isUtf8(keyBytes) ? {} : { keyBase64: encodeBase64(keyBytes) }),
+      ...(isUtf8(valueBytes) ? {} : { valueBase64: encodeBase64(valueBytes) }),
       createRevision,
       modRevision,
       version,
@@ -93,7 +91,7 @@ const exposeGetters = ownGetters(Entry.prototype, ["key", "value"]);
 
 function isUtf8(bytes: Uint8Array): boolean {
   try {
-    strictUtf8.decode(bytes);
+    decodeStrictText(bytes);
     return true;
   } catch {
     return false;

@@ -67,7 +67,7 @@ export const checkTarget: Check<KeyTarget> = (value, name) =>
   typeof value === "string" || isBytes(value) ? copyBytes(value, name) : checkRange(value, name);
 
 /** Validates and copies a range. Rejects ambiguous input, because a misread range could select every key. */
-export function checkRange(value: unknown, name: string): KeyRange {
+function checkRange(value: unknown, name: string): KeyRange {
   if (!isRecord(value)) throw wrongType(name, { wanted: "a key, { prefix } or { from, to }", value });
 
   const { key, prefix, from, to } = value;

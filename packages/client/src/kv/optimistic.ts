@@ -2,6 +2,7 @@
  * Optimistic transactions (software transactional memory). The commit compares the modification revision of every key
  * that was read; if one has changed, the function runs again. All reads of one attempt see the same revision.
  */
+import { decodeText } from "@etcd-ts/proto";
 import { borrowBytes, copyBytes, type Warnings } from "../arguments/index.ts";
 import type { EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
@@ -31,8 +32,6 @@ interface Write {
   readonly operation: Operation<unknown>;
 }
 
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
-
 /** One attempt of an optimistic transaction, with its read set and write set. */
 export class Run implements Attempt {
   readonly #read: ReadKey;
@@ -51,7 +50,7 @@ export class Run implements Attempt {
 
   async get(key: Bytes): Promise<string | undefined> {
     const value = await this.getBytes(key);
-    return value === undefined ? undefined : utf8.decode(value);
+    return value === undefined ? undefined : decodeText(value);
   }
 
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {

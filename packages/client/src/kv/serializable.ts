@@ -2,6 +2,7 @@
  * Lets `JSON.stringify` serialize etcd's protobuf messages. It would otherwise throw on their 64-bit ids, which are
  * bigints.
  */
+import { encodeBase64 } from "@etcd-ts/wire";
 import { isBytes, isRecord } from "../arguments/index.ts";
 
 const hiddenToJson: PropertyDescriptor = {
@@ -30,18 +31,13 @@ export function deeplySerializable<Message>(message: Message): Message {
   return serializable(message);
 }
 
-/** Returns bytes in the standard Base64 encoding. */
-export function base64Of(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-}
-
 function fieldsAsJson(message: object): object {
   return Object.fromEntries(Object.entries(message).map(([name, field]) => [name, asJson(field)]));
 }
 
 function asJson(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
-  if (isBytes(value)) return base64Of(value);
+  if (isBytes(value)) return encodeBase64(value);
   if (Array.isArray(value)) return value.map(asJson);
   return isRecord(value) ? fieldsAsJson(value) : value;
 }

@@ -6,6 +6,7 @@
  * Waiters and holders watch their own key. If it is deleted, the lease is marked as lost, which aborts the turn's
  * signal.
  */
+import { decodeStrictText } from "@etcd-ts/proto";
 import { borrowBytes, checkBoolean, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
 import {
   type Bytes,
@@ -37,7 +38,6 @@ import { retryUnavailable } from "./retry-unavailable.ts";
 const ttlSecondsDefault = 10;
 /** Maximum time that a failed lock or campaign attempt waits for its key to be deleted before it rejects. */
 const cleanupMs = 1_000;
-const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const checkTurnOptions = optionsCheck(
   { ttlSeconds: checkCount, excludesEtcd3: checkBoolean },
   { ttl: "use ttlSeconds", lease: "every lock and campaign gets a lease of its own" },
@@ -139,7 +139,7 @@ export async function takeTurn(
  */
 export function checkName(name: unknown, argument = "name"): string {
   if (typeof name === "bigint" || Number.isSafeInteger(name)) return String(name);
-  return utf8.decode(borrowBytes(name, argument));
+  return decodeStrictText(borrowBytes(name, argument));
 }
 
 /**
@@ -193,7 +193,7 @@ function checkHolder(
   { name, holder, deadline }: { name: string; holder: Entry | undefined; deadline: Deadline },
 ): void {
   // The name of `etcdctl`'s lock is its client's namespace, which a message must show.
-  const prefix = name === "" ? utf8.decode(keys.prefix) : "";
+  const prefix = name === "" ? decodeStrictText(keys.prefix) : "";
   refusePermanent(prefix + name, holder && { key: prefix + holder.key, lease: holder.lease });
   if (name === "") return;
 

@@ -2,6 +2,7 @@
  * A live local copy of a range: loads it page by page at one revision, follows it with a watch from the next revision,
  * and loads it again if that watch falls behind a compaction, or the cluster was restored.
  */
+import { decodeText } from "@etcd-ts/proto";
 import {
   borrowBytes,
   checkBoolean,
@@ -38,7 +39,6 @@ import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./reci
 
 /** Maximum number of attempts at the first load, which a compaction can interrupt. */
 const loadAttemptsMax = 5;
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const checkOptions = optionsCheck({
   signal: checkSignal,
   timeoutMs: checkMilliseconds,
@@ -472,6 +472,6 @@ function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
  * binary key lists its byte values.
  */
 function idOf(key: Uint8Array): string {
-  const text = utf8.decode(key);
+  const text = decodeText(key);
   return text.includes("\uFFFD") ? `\uFFFD${key.join()}` : text;
 }

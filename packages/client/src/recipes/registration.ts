@@ -1,4 +1,5 @@
 /** Service registration: a key on a lease, which is put again whenever the lease is lost or the key is deleted. */
+import { decodeText } from "@etcd-ts/proto";
 import { checkCount, checkMilliseconds, checkSignal, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Bytes, Inspectable, ownGetters } from "../kv/index.ts";
 import type { Lease } from "../lease/index.ts";
@@ -8,7 +9,6 @@ import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./reci
 
 const ttlSecondsDefault = 10;
 const backoffMaxMs = 2_000;
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const checkOptions = optionsCheck(
   { ttlSeconds: checkCount, signal: checkSignal, timeoutMs: checkMilliseconds, onError: checkErrorCallback },
   { ttl: "use ttlSeconds", lease: "every registration gets a lease of its own" },
@@ -93,7 +93,7 @@ export class Registration<Value = Bytes> extends Inspectable {
 
   /** The key, decoded as UTF-8 text. */
   get key(): string {
-    return utf8.decode(this.#key);
+    return decodeText(this.#key);
   }
 
   /** Whether the key exists, as far as this process knows. Sends no request. */

@@ -1,6 +1,6 @@
 export { Backoff } from "./backoff.ts";
 export { type CallOptions, callUsage, checkCallOptions } from "./call-options.ts";
-export { Caller, type CallerOptions, closedError, lastCallTimeoutMs } from "./caller.ts";
+export { Caller, closedError, lastCallTimeoutMs } from "./caller.ts";
 export type { Identity } from "./credentials.ts";
 export { type ErrorCode, EtcdError, throwAtCaller } from "./etcd-error.ts";
 export { type HistoryPoint, isOtherCluster } from "./history-point.ts";

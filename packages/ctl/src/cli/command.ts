@@ -55,6 +55,8 @@ export interface Command<Context> {
   readonly isWhole?: boolean;
   /** The same command in the other tool, and the subcommands or flags that only it has, separated by spaces. */
   readonly elsewhere?: { readonly command: string; readonly words: string };
+  /** The subcommands that no longer exist, and the command lines to use instead. */
+  readonly replaced?: Readonly<Record<string, readonly string[]>>;
   /** Runs the command. If absent, the command only prints its help. */
   readonly run?: (context: Context) => Promise<void> | void;
 }

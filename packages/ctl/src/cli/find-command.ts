@@ -28,7 +28,7 @@ export function findCommand<Context>(root: Command<Context>, words: readonly str
  * Returns the subcommand with this name, or else the only one that `name` abbreviates. Hidden and `isWhole` ones need
  * full names.
  */
-export function commandNamed<Context>(parent: Command<Context>, name: string): Command<Context> | undefined {
+function commandNamed<Context>(parent: Command<Context>, name: string): Command<Context> | undefined {
   const commands = parent.commands ?? [];
   const exact = commands.find((command) => nameOf(command) === name);
   const alike = commands.filter(({ use, isHidden, isWhole }) => !isHidden && !isWhole && use.startsWith(name));
@@ -58,7 +58,9 @@ export function firstArgument<Context>(path: CommandPath<Context>, words: readon
 }
 
 /** Returns lines that suggest the commands that a user may have meant by an unknown word, or "" if there are none. */
-export function suggestCommands({ elsewhere, commands = [] }: Command<never>, typed: string): string {
+export function suggestCommands({ elsewhere, replaced = {}, commands = [] }: Command<never>, typed: string): string {
+  if (Object.hasOwn(replaced, typed)) return `\n\nIt has been replaced by:\n\t${replaced[typed]!.join("\n\t")}\n`;
+
   const names = commands.filter(({ isHidden }) => !isHidden).map(nameOf);
   const isElsewhere = elsewhere?.words.split(" ").includes(typed);
   const meant = isElsewhere ? [`${elsewhere!.command} ${typed}`] : similarNames(typed, names);

@@ -25,9 +25,7 @@ export interface DataFiles {
   ) => Promise<string>;
   readonly defragment: typeof server.defragmentDirectory;
   readonly rebuild: typeof server.rebuildDirectory;
-  readonly recoverQuorum: typeof server.recoverDirectory;
   readonly cancelRecovery: typeof server.cancelDirectoryRecovery;
-  readonly rejoin: typeof server.rejoinDirectory;
   /** Reads a member's settings from its config file. */
   readMemberConfig(path: string): Promise<ReturnType<typeof server.memberInConfig>>;
   readonly chooseHistory: typeof server.chooseInDirectory;

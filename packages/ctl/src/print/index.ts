@@ -13,21 +13,12 @@ export {
   statusView,
 } from "./cluster-views.ts";
 export { formatBinaryBytes, formatBytes } from "./format-bytes.ts";
-export { formatTable, type Rows } from "./format-table.ts";
+export { formatTable } from "./format-table.ts";
 export { historyView } from "./history-view.ts";
 export { deleteView, hexText, putView, rangeView } from "./key-views.ts";
 export { grantView, keepAliveView, leasesView, revokeView, timeToLiveView } from "./lease-views.ts";
 export { messageJson } from "./message-json.ts";
 export { deletedView, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";
 export { txnView } from "./txn-view.ts";
-export {
-  type Format,
-  formatNamed,
-  formats,
-  leaseName,
-  type Style,
-  showView,
-  type ValueDecoder,
-  type View,
-} from "./view.ts";
+export { type Format, formatNamed, formats, leaseName, showView, type ValueDecoder, type View } from "./view.ts";
 export { eventName, watchView } from "./watch-view.ts";

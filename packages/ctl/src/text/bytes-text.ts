@@ -3,19 +3,20 @@
  * represented by the lone surrogates U+DC80 to U+DCFF, which valid text never contains, so nothing is lost between the
  * command line and the server.
  */
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+import { decodeStrictText } from "@etcd-ts/proto";
+
 const encoder = new TextEncoder();
 const loneByte = /[\udc80-\udcff]/;
 
 /** Converts bytes to a string losslessly. `bytesOf` is the inverse. */
 export function textOf(bytes: Uint8Array): string {
   try {
-    return strict.decode(bytes);
+    return decodeStrictText(bytes);
   } catch {
     let text = "";
     for (const { rune, size, at } of runesOf(bytes)) {
       text +=
-        rune === undefined ? String.fromCharCode(0xdc00 + bytes[at]!) : strict.decode(bytes.subarray(at, at + size));
+        rune === undefined ? String.fromCharCode(0xdc00 + bytes[at]!) : decodeStrictText(bytes.subarray(at, at + size));
     }
     return text;
   }
@@ -58,7 +59,7 @@ export function* runesOf(bytes: Uint8Array): Generator<Rune> {
 
 function decodeOne(bytes: Uint8Array): string | undefined {
   try {
-    const text = strict.decode(bytes);
+    const text = decodeStrictText(bytes);
     return text.length > 0 && [...text].length === 1 ? text : undefined;
   } catch {
     return undefined;

@@ -57,7 +57,6 @@ for (const [line, surplus] of [
   ["etcdctl help", 0],
   ["etcdutl init", 0],
   ["etcdutl cert issue", 2],
-  ["etcdutl rejoin", 4],
 ] as const) {
   test(`the usage line of ${line} leaves ${surplus} of four arguments over`, () => {
     const [, { use }] = commands.find(([words]) => words.join(" ") === line)!;

@@ -15,8 +15,6 @@ import { chartSecretsCommand } from "./provision/chart-secrets-command.ts";
 import { initCommand } from "./provision/init-command.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
 import { recoverCommand } from "./recover-command.ts";
-import { recoverQuorumCommand } from "./recover-quorum-command.ts";
-import { rejoinCommand } from "./rejoin-command.ts";
 import {
   backupCommand,
   defragCommand,
@@ -29,16 +27,7 @@ import { UtlSession } from "./utl-session.ts";
 import { withOwnerGuard } from "./with-owner-guard.ts";
 
 /** The commands that Go's etcdutl lacks. */
-const ownCommands = [
-  exportCommand,
-  initCommand,
-  certCommand,
-  chartSecretsCommand,
-  rebuildCommand,
-  recoverCommand,
-  recoverQuorumCommand,
-  rejoinCommand,
-];
+const ownCommands = [exportCommand, initCommand, certCommand, chartSecretsCommand, rebuildCommand, recoverCommand];
 
 /** The tree of all commands of `etcdutl`. */
 export const rootCommand: Command<UtlSession> = {
@@ -60,6 +49,14 @@ export const rootCommand: Command<UtlSession> = {
       "alarm auth check compaction del diff doctor downgrade elect endpoint get history import lease lock ls " +
       "make-mirror member move-leader options put quota rate-limit replica role rollback top txn usage user " +
       "watch witness",
+  },
+  replaced: {
+    rejoin: ["recover --keep cluster", "recover --keep this    (for --keep-data)"],
+    "recover-quorum": [
+      "recover --keep this",
+      "recover --as-copy      (for --drill)",
+      "recover                (for --dry-run)",
+    ],
   },
   commands: [
     defragCommand,

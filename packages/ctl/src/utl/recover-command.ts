@@ -3,7 +3,6 @@
 import { type Command, type Flag, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
 import { archiveFlags, pointFlags, pointOf } from "./archive-source.ts";
-import { cancelRecovery, locationFlags } from "./recover-quorum-command.ts";
 import { restoreSnapshotFile } from "./utl-commands.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -42,7 +41,12 @@ Stop it first if it has no data, and stop any other server first.`,
       "accept-data-loss",
       "With --keep this: go on although other members run or have more, and let them set their writes aside",
     ),
-    ...locationFlags,
+    textFlag(
+      "once",
+      "Do nothing if this token was used before or there is no data, for a script that runs before every start",
+    ),
+    textFlag("wal-dir", "Path to the WAL directory (default: that of the last start)"),
+    textFlag("backup-url", "URL of the continuous backup (default: that of the last start)"),
     ...restoreFlags,
     ...archiveFlags,
   ],
@@ -56,13 +60,17 @@ Stop it first if it has no data, and stop any other server first.`,
     try {
       const config = flags.isSet("config-file") ? await files.readMemberConfig(flags.text("config-file")) : undefined;
       const dataDir = flags.text("data-dir") || (config?.dataDir ?? "");
-      if (flags.isOn("cancel")) return print([await cancelRecovery(session, dataDir)]);
+      if (flags.isOn("cancel")) {
+        const wasRequested = await files.cancelRecovery(dataDir, flags.durationMs("timeout"));
+        return print([wasRequested ? "Canceled the recovery." : "Nothing to do: no recovery is requested."]);
+      }
 
       const path = flags.text("snapshot");
       const peerUrls = flags.text("initial-advertise-peer-urls");
       await files.chooseHistory(dataDir, {
         ...point,
         keep,
+        once: flags.text("once") || undefined,
         timeoutMs: flags.durationMs("timeout"),
         walDir: flags.text("wal-dir") || config?.walDir,
         backupUrl: flags.text("backup-url") || config?.backupUrl,
@@ -92,6 +100,8 @@ function keepOf({ flags, args }: UtlSession): (typeof keeps)[number] | "copy" | 
   if ([keep !== undefined, flags.isOn("as-copy"), flags.isOn("cancel")].filter(Boolean).length > 1)
     throw usageError("--keep, --as-copy and --cancel cannot be combined");
   if (flags.isOn("accept-data-loss") && keep !== "this") throw usageError("--accept-data-loss needs --keep this");
+
+  if (flags.isSet("once") && keep === undefined && !flags.isOn("as-copy")) throw usageError("--once needs a choice");
 
   const ofBackup = ["timeline", ...restoreFlags.map(({ name }) => name)].filter((name) => flags.isSet(name));
   const ofArchive = ofBackup.find((name) => name === "timeline" || name.startsWith("to-"));

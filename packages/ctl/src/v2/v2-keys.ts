@@ -39,7 +39,7 @@ export function keyPath(key: string): string {
 }
 
 /** Sends a keys request; throws a V2KeysError when the member refuses. */
-export async function sendKeysRequest(client: V2Client, request: V2Request): Promise<V2Response> {
+async function sendKeysRequest(client: V2Client, request: V2Request): Promise<V2Response> {
   const { status, headers, text } = await client.ask(request);
   const parsed = parseJson(text);
   if (status !== 200 && status !== 201) throw new V2KeysError(parsed as V2Refusal);
@@ -47,7 +47,7 @@ export async function sendKeysRequest(client: V2Client, request: V2Request): Pro
 }
 
 /** Prints a response about one key in the form that `--output` names. */
-export function printResponse({ shell, format }: V2Session, { action, node, prevNode, index }: V2Response): void {
+function printResponse({ shell, format }: V2Session, { action, node, prevNode, index }: V2Response): void {
   const isDeleted = action === "delete";
   if (format === "simple") {
     return shell.out(isDeleted ? `PrevNode.Value: ${prevNode?.value ?? ""}\n` : `${node.value ?? ""}\n`);

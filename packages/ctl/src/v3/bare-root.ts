@@ -10,6 +10,6 @@ export const bareRoot: Command<Session> = {
   short: "A simple command line client for etcd3.",
   groups: Object.values(helpTitles),
   commonFlags: [...globalFlags, overrideEndpointsFlag],
-  elsewhere: { command: "etcdutl", words: "cert hashkv init migrate rebuild recover recover-quorum rejoin" },
+  elsewhere: { command: "etcdutl", words: "cert hashkv init migrate rebuild recover" },
   ignoredFlags: ["max-request-bytes", "max-recv-bytes"],
 };

@@ -143,9 +143,6 @@ to match only one of these. The limit named "default" applies to each other clie
           watches,
         });
         session.show(rateLimitListView(response));
-
-        if (response.limits[0]?.writeBytes !== writeBytes)
-          throw commandError("--write-bytes was not set: the member or proxy runs an earlier release");
       },
     },
     {
@@ -192,7 +189,7 @@ async function call<Request, Response>(
   const client = await session.client();
   return client.call(method, request, { timeoutMs: session.timeoutMs }).catch((error: unknown) => {
     if (!(error instanceof EtcdError) || error.code !== "unimplemented") throw session.failure(error);
-    const reason = "it runs Go etcd or an earlier release of etcd-ts";
+    const reason = "it runs Go etcd";
     throw commandError(`${error.endpoint ?? "the member"} does not support this command: ${reason}`);
   });
 }

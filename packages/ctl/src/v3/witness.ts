@@ -3,7 +3,7 @@
  * has no such command.
  */
 import { EtcdError, services } from "@etcd-ts/client";
-import { etcdError, grpcCodes, type witnesspb } from "@etcd-ts/proto";
+import { etcdError, type witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { commandError, ExitError, exitCodes } from "../ports/index.ts";
 import { Contacts, isReached, type Reached } from "./contacts.ts";
@@ -80,7 +80,7 @@ Make sure first that no member with the other history can start again: it could 
 A majority of the members must be running.`,
   argumentCount: 1,
   async run(session) {
-    await forgetAtUpgradedMember(session, session.args[0]!);
+    await session.call(services.Witness.Forget, { folder: session.args[0]! });
     const text =
       "Old witness forgotten. Keep all members on another timeline stopped: " +
       "they could now serve beside this cluster.\n";
@@ -96,29 +96,6 @@ export const witnessCommand: Command<Session> = {
   group: helpTitles.cluster,
   commands: [forgetCommand, removeCommand, setCommand, statusCommand],
 };
-
-/** Calls Forget. Release 1.1 lacks that method, so after its refusal each endpoint is tried in turn. */
-async function forgetAtUpgradedMember(session: Session, folder: string): Promise<void> {
-  const { endpoints } = await session.cluster();
-  const client = await session.client();
-  const { timeoutMs } = session;
-
-  let outage: unknown;
-  for (const endpoint of [undefined, ...endpoints]) {
-    try {
-      await client.call(services.Witness.Forget, { folder }, { timeoutMs, ...(endpoint && { endpoint }) });
-      return;
-    } catch (error) {
-      const code = error instanceof EtcdError ? error.grpc : undefined;
-      const isDown = endpoint !== undefined && (code === grpcCodes.unavailable || code === grpcCodes.deadlineExceeded);
-      if (isDown) outage = error;
-      else if (code !== grpcCodes.unimplemented) throw session.failure(error);
-    }
-  }
-
-  if (outage !== undefined) throw session.failure(outage);
-  throw commandError("witness forget needs the endpoint of a member with etcd-ts 1.2 or later");
-}
 
 /** Requests the status. With a password, it logs in as `doctor` does, because an ordinary login needs a quorum. */
 async function statusWithoutQuorum(session: Session): Promise<witnesspb.WitnessStatusResponse> {

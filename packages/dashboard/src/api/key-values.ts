@@ -175,7 +175,7 @@ function unchangedSince({ key, seenRevision }: Pick<GuardedPut, "key" | "seenRev
 }
 
 /** Converts a key-value from the gateway's JSON to the dashboard's type. */
-export function keyValueOf(raw: RawKeyValue): KeyValue {
+function keyValueOf(raw: RawKeyValue): KeyValue {
   return {
     key: atob(raw.key ?? ""),
     value: atob(raw.value ?? ""),

@@ -1,11 +1,11 @@
 export { AllMembers, type Reported, useAllMembers } from "./all-members.tsx";
-export { type App, appContext, useApp } from "./app-context.ts";
+export { appContext, useApp } from "./app-context.ts";
 export { Awaited } from "./awaited.tsx";
 export { Choice } from "./choice.tsx";
 export { Command, CopyButton } from "./command.tsx";
 export { Dialog, submitOnSingleClick, useSubmit } from "./dialog.tsx";
 export { KeyText } from "./key-text.tsx";
-export { type Place, parsePlace, placeText, usePlace } from "./place.ts";
+export { type Place, placeText, usePlace } from "./place.ts";
 export { Notice, type State, StateMark } from "./state-mark.tsx";
 export { type Column, Table } from "./table.tsx";
 export { type RequestState, useNow, useRequest } from "./use-request.ts";

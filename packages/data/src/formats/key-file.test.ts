@@ -139,20 +139,6 @@ test("text that happens to be valid Base64 is imported as text", async () => {
   assert.deepEqual(await pairsOf(exportOf('{"key":"YQ==","value":"MQ=="}')), ["YQ===MQ=="]);
 });
 
-test("text that PowerShell has read in a legacy code page is refused, and real text in those letters is not", async () => {
-  for (const garbled of ["Z├╝rich", "ZÃ¼rich", "µù¥µ£¼", "╨Ь╨╕╤А"]) {
-    const text = `\ufeffa: 1\r\ncity: ${garbled}`;
-    for (const content of [text, Buffer.from(text, "utf16le")]) {
-      await assert.rejects(open(content), /line 2: the text is garbled/);
-    }
-    assert.deepEqual(await pairsOf(`city: ${garbled}`), [`city=${garbled}`]);
-  }
-
-  for (const text of ["Zürich", "größer", "рай и ад", "日本", "├── a"]) {
-    assert.deepEqual(await pairsOf(Buffer.from(`\ufeffa: ${text}`, "utf16le")), [`a=${text}`]);
-  }
-});
-
 test("with isNested, the maps and lists of JSON and YAML become the same paths", async () => {
   const json = '{"/app/":{"db":{"/host":"a","port":1.10},"zones":["x",{"n":"no"}],"none":{}},"top":""}';
   const yaml = "/app/:\n  db: {/host: a, port: 1.10}\n  zones:\n  - x\n  - n: no\n  none: {}\ntop:";

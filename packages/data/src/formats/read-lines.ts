@@ -1,5 +1,4 @@
 /** Decodes a stream of bytes into lines: UTF-8, or the UTF-16 that Windows PowerShell writes, with any line ending. */
-import { MisreadDetector } from "./code-pages.ts";
 import { KeyFileError } from "./key-file-error.ts";
 
 /** The bytes of a file, in pieces of any size. */
@@ -26,18 +25,13 @@ const packers = [
  */
 export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
-  let detector: MisreadDetector | undefined;
   let line = 1;
   let rest = "";
   let followsReturn = false;
 
   for await (const chunk of chunks) {
     if (chunk.length === 0) continue;
-    if (decoder === undefined) {
-      decoder = new TextDecoder(encodingOf(chunk), { fatal: true });
-      // PowerShell writes UTF-16, or UTF-8 with a byte order mark.
-      if (decoder.encoding !== "utf-8" || chunk[0] === 0xef) detector = new MisreadDetector();
-    }
+    decoder ??= new TextDecoder(encodingOf(chunk), { fatal: true });
 
     let text: string;
     try {
@@ -52,7 +46,6 @@ export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
     followsReturn = text.endsWith("\r");
     lines[0] = rest + lines[0];
     rest = lines.pop()!;
-    if (detector !== undefined) for (const [at, one] of lines.entries()) detector.add(one, line + at);
     line += lines.length;
     if (rest.length > textLengthMax) throw new KeyFileError(line, "the line is longer than 256 MiB");
     yield lines;
@@ -64,8 +57,6 @@ export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
     throw new KeyFileError(line, "the file is cut off in the middle of a character, or is not UTF-8");
   }
 
-  detector?.add(rest, line);
-  refuseMisread(detector);
   yield [rest];
 }
 
@@ -74,16 +65,6 @@ export async function readText(bytes: Uint8Array): Promise<string> {
   const batches: string[][] = [];
   for await (const lines of readLines([bytes])) batches.push(lines);
   return batches.flat().join("\n");
-}
-
-function refuseMisread(detector: MisreadDetector | undefined): void {
-  const finding = detector?.finding();
-  if (finding === undefined) return;
-
-  const cause = `UTF-8 was read as code page ${finding.codePage}, as PowerShell's ">" and "|" do`;
-  const problem = `the text is garbled: ${cause}`;
-  const advice = "use the original file or, if the text is right, save it as UTF-8 without a byte order mark";
-  throw new KeyFileError(finding.line, `${problem}; ${advice}`);
 }
 
 /**

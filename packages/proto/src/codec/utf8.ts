@@ -6,6 +6,7 @@ import { DecodeError } from "./decode-error.ts";
 
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const lossy = new TextDecoder("utf-8", { ignoreBOM: true });
+const ofDocuments = new TextDecoder();
 const encoder = new TextEncoder();
 const asciiSizeMax = 32;
 
@@ -31,6 +32,21 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
 /** Decodes `bytes[start, end)`; a bad sequence becomes U+FFFD. */
 export function decodeUtf8Lossy(bytes: Uint8Array, start: number, end: number): string {
   return decodeAscii(bytes, start, end) ?? lossy.decode(bytes.subarray(start, end));
+}
+
+/** Decodes a key, a value or a name. A byte order mark is part of it, and a bad sequence becomes U+FFFD. */
+export function decodeText(bytes: Uint8Array | undefined): string {
+  return lossy.decode(bytes);
+}
+
+/** Like `decodeText`, but throws a TypeError if the bytes are not UTF-8. */
+export function decodeStrictText(bytes: Uint8Array): string {
+  return strict.decode(bytes);
+}
+
+/** Like `decodeText`, but for a file or a JSON document, whose byte order mark is dropped. */
+export function decodeDocument(bytes: Uint8Array): string {
+  return ofDocuments.decode(bytes);
 }
 
 function decodeAscii(bytes: Uint8Array, start: number, end: number): string | undefined {

@@ -1,3 +1,3 @@
 // Encoded protobuf sizes, and varint encoding.
-export { entriesSize, entrySize, fittingEnd, payloadsSize, type Run } from "./entry-size.ts";
+export { entriesSize, entrySize, fittingEnd, payloadsSize } from "./entry-size.ts";
 export { VarintReader, varintSize, writeVarint } from "./varint.ts";

@@ -11,7 +11,6 @@ export {
 export {
   asConfChangeV2,
   type ConfChange,
-  type ConfChangeKind,
   type ConfChangeSingle,
   ConfChangeTransition,
   ConfChangeType,

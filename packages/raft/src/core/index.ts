@@ -1,5 +1,5 @@
 // The Raft state machine of one node. Read raft.ts (the state), then step.ts (the entry point), then each role.
-export { appendOwnEntries, newEntry } from "./append-own-entries.ts";
+export { newEntry } from "./append-own-entries.ts";
 export { createRaft } from "./create.ts";
 export { hup, timeoutCampaign } from "./election.ts";
 export { takeSnapshotStatus, takeUnreachable } from "./leader.ts";

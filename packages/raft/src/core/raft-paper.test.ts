@@ -307,8 +307,8 @@ function messagesOfRead(group: Group, id: number): number[] {
   return group.sent.slice(before).map(({ type }) => type);
 }
 
-test("the deprecated tellsTermWithReads still enables forwardsTermWithReads", () => {
-  const group = new Group({ voters: 3, config: { tellsTermWithReads: true } });
+test("with forwardsTermWithReads, a forwarded read carries the term", () => {
+  const group = new Group({ voters: 3, config: { forwardsTermWithReads: true } });
   group.elect(1);
   assert.deepEqual(messagesOfRead(group, 2), [MessageType.readIndex, MessageType.readIndexResp]);
 });

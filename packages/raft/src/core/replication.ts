@@ -22,7 +22,7 @@ export function sendAppend(raft: Raft, to: Progress): boolean {
 }
 
 /** Like `sendAppend`, but sends nothing when there are no entries to send. */
-export function sendNewEntries(raft: Raft, to: Progress): boolean {
+function sendNewEntries(raft: Raft, to: Progress): boolean {
   return sendAppendIf(raft, to, false);
 }
 

@@ -2,5 +2,5 @@
 
 export type { EarlierEntries, EarlierLog, EarlierRequest } from "./earlier-log.ts";
 export { MemoryStorage } from "./memory-storage.ts";
-export { type AppendRequest, type LogPosition, RaftLog } from "./raft-log.ts";
+export { RaftLog } from "./raft-log.ts";
 export type { InitialState, Storage, StorageError } from "./storage.ts";

@@ -9,8 +9,6 @@ export {
   handleDaemonSignals,
   NodeClock,
   notifyServiceManager,
-  /** @deprecated Use `notifyServiceManager`. */
-  notifyServiceManager as tellServiceManager,
   openArchive,
   openWitnessStore,
   PageServer,
@@ -21,10 +19,9 @@ export {
   tryLockDescriptor,
 } from "../adapters/index.ts";
 export { type ArchivePoint, isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
-export { parseGoDuration as parseWithDays } from "../lib/go-duration.ts";
 export type { RestoreOptions } from "../member/index.ts";
 export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
-export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
+export { openProxyListener, type ProxyTls } from "./client/open-proxy-listener.ts";
 export { createProxyMonitoring } from "./client/proxy-monitoring.ts";
 export {
   type ArchiveSource,
@@ -45,12 +42,9 @@ export {
   type JournalRestore,
   memberInConfig,
   type OfflinePorts,
-  type RestoredMember,
   rebuildDirectory,
-  recoverDirectory,
-  rejoinDirectory,
   restoreDirectory,
   restoreToJournal,
 } from "./offline/index.ts";
 export { restoreKeys } from "./offline/restore-keys.ts";
-export { type ClientDiscovery, discoverClients } from "./process/discover-clients.ts";
+export { discoverClients } from "./process/discover-clients.ts";

@@ -29,7 +29,7 @@ test("--join and --bootstrap-expect are refused with invalid values or conflicti
   const cases: [string[], RegExp][] = [
     [["--bootstrap-expect=3"], /needs --join/],
     [[join, "--bootstrap-expect=4"], /all initial members/],
-    [[join, "--force-new-cluster"], /recover-quorum/],
+    [[join, "--force-new-cluster"], /recover --keep this/],
     [[join, "--discovery-srv=example.com"], /discovery/],
     [[join, "--journal-url=postgres://host/db"], /--journal-url/],
     [["--join=a:2380"], /URL/],

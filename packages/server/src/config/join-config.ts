@@ -34,7 +34,7 @@ export function readJoin(settings: Settings, warn: (line: string) => void): Pars
 function conflictOf(settings: Settings): string | undefined {
   if (settings.text("journal-url") !== "") return "--journal-url, whose servers need no membership changes";
   if (isLegacy(settings.compat)) return `--compat ${settings.compat}: use --peers`;
-  if (settings.switch("force-new-cluster")) return "--force-new-cluster: run `etcdutl recover-quorum` instead";
+  if (settings.switch("force-new-cluster")) return "--force-new-cluster: run `etcdutl recover --keep this` instead";
   return discovers(settings) ? "discovery" : undefined;
 }
 

@@ -3,6 +3,7 @@
  * through the function passed in, prints nothing and never exits. The caller acts on the result.
  */
 
+import { decodeDocument } from "@etcd-ts/proto";
 import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
 import { suggestFlags } from "../lib/similar-names.ts";
 import { type Parsed, quote } from "../state/membership/index.ts";
@@ -193,7 +194,7 @@ function decodeText(bytes: Uint8Array): Parsed<string> {
     const value = lines.replace(/^[ \u00a0]*(- )?[\w-]*:?[ \u00a0]+/gm, (start) => start.replaceAll("\u00a0", " "));
     return { ok: true, value };
   } catch {
-    const good = new TextDecoder().decode(bytes).split("\ufffd", 1)[0]!;
+    const good = decodeDocument(bytes).split("\ufffd", 1)[0]!;
     const line = good.split(/\r\n?|\n/).length;
     const reason = encoding === "utf-8" ? `line ${line} is not UTF-8` : "it is not valid UTF-16";
     return { ok: false, error: `${reason}: save the file as UTF-8` };

@@ -27,7 +27,6 @@ import {
   type BumpRequest,
   noticeCancellation,
   OldWitnesses,
-  OldWitnessRepair,
   RevisionBump,
   readBumpRequest,
   WritePause,
@@ -100,7 +99,6 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const autopilot = cluster instanceof MemberCluster ? new Autopilot(member, cluster, ports.peerAuth) : undefined;
   const oldWitnesses = new OldWitnesses(member, ports.witness);
   const witness = new Witness(member, oldWitnesses, ports.witness);
-  const repair = new OldWitnessRepair(member);
   const pause = new WritePause(member, { takeovers: ports.takeovers ?? [], oldWitnesses });
   const bump = ports.bump && new RevisionBump(member, ports.bump);
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
@@ -114,19 +112,7 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   doctor.addCheck("members", async () => ({ problems: await oldWitnesses.problems() }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
-  local.services.add([
-    witness,
-    oldWitnesses,
-    repair,
-    pause,
-    autopilot,
-    memory,
-    replica,
-    backup,
-    rejoin,
-    initialAuth,
-    bump,
-  ]);
+  local.services.add([witness, oldWitnesses, pause, autopilot, memory, replica, backup, rejoin, initialAuth, bump]);
   return { extensions, overload, traffic, replica, autopilot, doctor, witness, backupStatus: () => backup?.status() };
 }
 

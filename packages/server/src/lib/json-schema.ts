@@ -2,6 +2,7 @@
  * The parts of the schemas for JSON that other releases write too. A field that such a release may omit, or fill with a
  * value unknown here, has a fallback, so that the other fields stay usable.
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import * as v from "valibot";
 
 /** A boolean that is false unless it is `true`. */
@@ -43,7 +44,7 @@ export function validated<Output>(schema: v.GenericSchema<unknown, Output>, valu
 /** Parses JSON text and returns the object's fields. There are none unless the input is a JSON object or array. */
 export function fieldsOf(input: Uint8Array | string = ""): Record<string, unknown> {
   try {
-    const value: unknown = JSON.parse(typeof input === "string" ? input : new TextDecoder().decode(input));
+    const value: unknown = JSON.parse(typeof input === "string" ? input : decodeDocument(input));
     return typeof value === "object" ? { ...value } : {};
   } catch {
     return {};

@@ -1,5 +1,5 @@
 /** Matches key prefixes, converts them to ranges, and quotes them for messages. */
-import { prefixEnd } from "@etcd-ts/proto";
+import { decodeStrictText, prefixEnd } from "@etcd-ts/proto";
 
 /** Returns whether `bytes` begins with `prefix`. */
 export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
@@ -15,15 +15,13 @@ export function prefixRange(prefix: Uint8Array): { start: Uint8Array; end: Uint8
   return { start, end: rangeEnd.at(-1) === 0 ? undefined : rangeEnd };
 }
 
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
 /**
  * Returns a key in double quotes, for messages. If it is not UTF-8, `"`, `\` and bytes outside printable ASCII are
  * written as `\xNN`.
  */
 export function quoteKey(key: Uint8Array): string {
   try {
-    return JSON.stringify(strictDecoder.decode(key));
+    return JSON.stringify(decodeStrictText(key));
   } catch {
     const isPlain = (byte: number) => byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c;
     const escaped = (byte: number) => `\\x${byte.toString(16).padStart(2, "0")}`;

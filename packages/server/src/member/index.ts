@@ -8,25 +8,18 @@ export {
   isClientWrite,
   judgeRemoval,
   type OwnHistory,
-  type RemovalVerdict,
 } from "./cluster/judge-removal.ts";
 export { LeaseCalls } from "./cluster/lease-calls.ts";
 export { MemberCluster, type PeerConnection } from "./cluster/member-cluster.ts";
 export type { MessageFilter } from "./cluster/member-peers.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
-export {
-  checkAuthor,
-  jsonSection,
-  type ReportSection,
-  requestSection,
-  type SectionResult,
-} from "./cluster/peer-report.ts";
+export { checkAuthor, jsonSection, PeerReport, type ReportSection, requestSection } from "./cluster/peer-report.ts";
 export { servePeer } from "./cluster/peer-requests.ts";
 export { type CreateMember, createMember } from "./create-member.ts";
 export { LeaderHistory } from "./election/leader-history.ts";
 export { PeerHashes } from "./integrity/peer-hashes.ts";
 export { VersionMonitor } from "./leader/version-monitor.ts";
-export type { LocalState, MemberStart } from "./local-state.ts";
+export type { LocalState } from "./local-state.ts";
 export { Member } from "./member.ts";
 export type { MemberCore } from "./member-core.ts";
 export type { AutomaticAction, MemberEvents, Supersession } from "./member-events.ts";
@@ -47,12 +40,7 @@ export { backUpV2 } from "./offline/back-up-v2.ts";
 export { exportSnapshot } from "./offline/export-snapshot.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./offline/export-store.ts";
 export { LogReplay, openOfflineState } from "./offline/log-replay.ts";
-export {
-  type RestoreOptions,
-  type RestorePorts,
-  type RestoreRecovery,
-  restoreMember,
-} from "./offline/restore-member.ts";
+export { type RestoreOptions, type RestoreRecovery, restoreMember } from "./offline/restore-member.ts";
 export { WalFeed } from "./raft/wal-feed.ts";
 export type { WitnessLink } from "./raft/witness-link.ts";
 export { recordAction } from "./record-action.ts";
@@ -82,7 +70,7 @@ export {
   type WatchCreation,
 } from "./requests/admission.ts";
 export { ApplyMonitor } from "./requests/apply-monitor.ts";
-export { BackendQuota, leaseGrantCostBytes, putCostBytes, txnCostBytes } from "./requests/backend-quota.ts";
+export { leaseGrantCostBytes, putCostBytes, txnCostBytes } from "./requests/backend-quota.ts";
 export { catchUp } from "./requests/catch-up.ts";
 export { EntryApplier } from "./requests/entry-applier.ts";
 export { commitNoOp } from "./requests/no-op.ts";
@@ -95,7 +83,6 @@ export type { Service } from "./services.ts";
 export { type EndableView, endable } from "./snapshot/endable-view.ts";
 export { readSnapshotFile, snapshotFileContent } from "./snapshot/snapshot-file.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";
-export { SpaceManager } from "./space/space-manager.ts";
 export { largestPart, type SpaceCause } from "./space/space-policy.ts";
 export { followLog, isInEveryMajority, type LogEnd, type StoredHistory } from "./start/follow-log.ts";
 export type { MemberState, StatePorts, StateSource } from "./start/member-state.ts";

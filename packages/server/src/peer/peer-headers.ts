@@ -2,6 +2,8 @@
  * The headers by which members identify themselves, and the checks for whether two may communicate: same cluster, and
  * compatible versions. Texts and status codes are etcd's, because Go members act on them.
  */
+
+import { decodeText } from "@etcd-ts/proto";
 import { extensionKinds } from "../features/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
 import {
@@ -11,6 +13,7 @@ import {
   type PeerRelease,
   releaseHeader,
 } from "../ports/index.ts";
+import { recoveryKind } from "../state/apply/index.ts";
 import { formatId, parseId } from "../state/membership/index.ts";
 
 /** The oldest cluster version that a member of this release works with, as etcd reports it. */
@@ -36,6 +39,10 @@ export const refusals = {
   unknownSender: "error sender not found",
   wrongTarget: "to field mismatch",
 } as const;
+
+/** Why a member does not work with a peer of an old release. */
+export const outdatedRelease =
+  "a member runs an etcd-ts older than 1.6: upgrade all members to 1.6 first, or stop all and upgrade them together";
 
 /** Returns the headers of a request to another member. */
 export function requestHeaders(self: PeerIdentity): Record<string, string> {
@@ -63,8 +70,8 @@ function senderHeaders(self: PeerIdentity): Record<string, string> {
 }
 
 /**
- * Returns the first reason for which one of `self.guards` rejects a peer. `dialedId` is the peer's ID if `headers` name
- * no sender.
+ * Returns the first reason for which a peer is rejected: by its age, or by one of `self.guards`. `dialedId` is the
+ * peer's ID if `headers` name no sender.
  */
 export function guardRefusal(
   headers: LinkHeaders,
@@ -73,6 +80,9 @@ export function guardRefusal(
 ): string | undefined {
   const peerId = parseId(headers["x-server-from"] ?? "") ?? dialedId;
   if (peerId === undefined || headers["x-etcd-cluster-id"] !== formatId(self.clusterId)) return undefined;
+
+  const release = releaseIn(headers);
+  if (release?.isOurs && release.extensions?.includes(recoveryKind) !== true) return outdatedRelease;
 
   for (const guard of self.guards ?? []) {
     const refusal = guard.refusal(peerId, headers);
@@ -117,5 +127,5 @@ export function emptyResponse(self: PeerIdentity, status: number): LinkResponse 
 
 /** Returns the text of a response, without its trailing newline. */
 export function textOf({ body }: LinkResponse): string {
-  return new TextDecoder().decode(body).replace(/\n$/, "");
+  return decodeText(body).replace(/\n$/, "");
 }

@@ -15,6 +15,7 @@ import { FakeClock, RecordedMetrics, recordingReceiver } from "../ports/testing/
 import { entriesForRelease } from "../state/apply/index.ts";
 import { fromHex, recordedEntries, toHex } from "../state/apply/testing/index.ts";
 import { AppendDecoder } from "./append-codec.ts";
+import { incompatibility, requestHeaders } from "./peer-headers.ts";
 import { PeerTransport } from "./peer-transport.ts";
 
 const nobody: PeerConnector = {
@@ -70,7 +71,7 @@ test("cluster version entries are converted to the formats of Go etcd 3.4 and 3.
   for (const [name, headers] of [
     ["etcd 3.4", { "x-server-version": "3.4.37" }],
     ["etcd 3.7", { "x-server-version": "3.7.4" }],
-    ["ours", { "x-server-version": "3.4.45", "x-server-release": "3.7.1" }],
+    ["ours", { "x-server-version": "3.4.45", "x-server-release": "3.7.1", "x-server-extensions": "recovery" }],
   ] as const) {
     const { read } = connect(headers);
     send(entry(old.v2Version));
@@ -84,7 +85,7 @@ test("cluster version entries are converted to the formats of Go etcd 3.4 and 3.
     "etcd 3.7": "request of v3,request of v3",
     ours: "request of v2,request of v3",
   });
-  assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: true });
+  assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: true, extensions: ["recovery"] });
 });
 
 /**
@@ -111,18 +112,27 @@ const v2Write = Request.encode(Request.create({ id: 7n, method: "PUT", path: "/1
 const authEnable = wrapInternalRequest({ headerId: 8n, field: "authEnable", raw: new Uint8Array(0) });
 
 for (const version of ["3.7.1", "3.4.23"]) {
-  test(`a probe detects a first-release etcd-ts peer that reports ${version}, which is sent unwrapped v2 writes but no auth change`, async () => {
+  test(`a probe detects a first-release etcd-ts peer that reports ${version}, which is sent no entry that it might skip`, async () => {
     const { network, connect, send, respond } = probedFixture();
     const { read } = connect({ "x-server-version": version });
     for (const data of [v2Write, authEnable]) send(entry(toHex(data)));
     assert.deepEqual([read, network.releaseOf(2n)], [[], undefined], "nothing is assumed before the probe returns");
     await respond(true);
-    assert.deepEqual(network.releaseOf(2n), { version, isOurs: true, isFirstRelease: true });
+    assert.deepEqual(network.releaseOf(2n), undefined);
     const carried = entriesForRelease([entry(toHex(v2Write))], "3.7.1")![0]!.data;
     for (const data of [v2Write, carried, authEnable]) send(entry(toHex(data)));
-    assert.deepEqual(dataIn(read), [toHex(v2Write), toHex(v2Write)]);
+    assert.deepEqual(dataIn(read), []);
   });
 }
+
+test("a peer of a release before 1.5 is refused, with the reason", () => {
+  const self = { memberId: 1n, clusterId: 9n, version: "3.7.1", advertisePeerUrls: [] };
+  const headers = Object.fromEntries(
+    Object.entries(requestHeaders(self)).map(([name, one]) => [name.toLowerCase(), one]),
+  );
+  assert.equal(incompatibility(headers, self), undefined);
+  assert.match(incompatibility({ ...headers, "x-server-extensions": "quota" }, self)!, /older than 1\.6/);
+});
 
 test("a peer is identified again on each stream, and a late probe response from its previous process is ignored", async () => {
   const { network, connect, send, respond } = probedFixture();

@@ -3,6 +3,7 @@
  * other messages), POST requests while no stream is open, separate requests for snapshots, and a probe that measures
  * the round-trip time. Each stream is opened by the member that reads it, so the reader chooses the connection.
  */
+import { decodeText } from "@etcd-ts/proto";
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { formatGoDuration } from "../lib/go-duration.ts";
 import {
@@ -20,10 +21,11 @@ import {
   silenceReason,
   type Timer,
 } from "../ports/index.ts";
-import { entriesForFirstRelease, entriesForRelease, unsupportedExtensionIn } from "../state/apply/index.ts";
+import { entriesForRelease, unsupportedExtensionIn } from "../state/apply/index.ts";
 import { formatId } from "../state/membership/index.ts";
 import { AppendDecoder, AppendEncoder } from "./append-codec.ts";
 import type { EntriesEncoder } from "./entries-encoder.ts";
+import { outdatedRelease } from "./peer-headers.ts";
 import { type PeerMetrics, peerMetrics } from "./peer-metrics.ts";
 import type { PeerStats } from "./peer-stats.ts";
 import { PeerStatus } from "./peer-status.ts";
@@ -91,6 +93,7 @@ export class Peer {
     this.#release = new ReleaseTracker({
       clock,
       isOurs: () => this.takesPairs(),
+      onOutdated: () => log.error(outdatedRelease, { "remote-peer-id": formatId(remote) }),
       isConnected: () => this.status.activeSinceMs !== undefined,
     });
     this.#writers = {
@@ -167,13 +170,9 @@ export class Peer {
       if (release !== undefined) this.#reportUnsupported(unsupported);
       return undefined;
     }
-    const isFirstRelease = release?.isFirstRelease === true;
-    if (release?.isOurs === true && !isFirstRelease) return message;
-    const entries = isFirstRelease
-      ? entriesForFirstRelease(message.entries)
-      : entriesForRelease(message.entries, release?.version);
+    if (release?.isOurs === true) return message;
+    const entries = entriesForRelease(message.entries, release?.version);
     if (entries === message.entries) return message;
-    if (entries === undefined && isFirstRelease) this.#warnOfWithholding("auth or downgrade");
     return entries && { ...message, entries };
   }
 
@@ -306,7 +305,7 @@ export class Peer {
    */
   #compareClocks(response: Uint8Array, roundTripMs: number): void {
     const { clock, log, remote } = this.#parts;
-    const theirMs = Date.parse(/"Now":"([^"]+)"/.exec(new TextDecoder().decode(response))?.[1] ?? "");
+    const theirMs = Date.parse(/"Now":"([^"]+)"/.exec(decodeText(response))?.[1] ?? "");
     const driftMs = Math.abs(clock.wallMs() - roundTripMs / 2 - theirMs);
     const isOff = driftMs > driftMsMax;
     if (isOff && !this.#hasOtherTime)

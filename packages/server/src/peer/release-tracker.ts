@@ -1,7 +1,8 @@
 /**
  * Identifies the release that one peer runs. The headers of a connection usually name it. The first etcd-ts release
  * (commit 0d187ec) sends the same headers as Go etcd, so a peer with one of its versions is probed on every new stream.
- * The probe tells the two apart, because only the response of etcd-ts names a snapshot format.
+ * The probe tells the two apart, because only the response of etcd-ts names a snapshot format. That release skips
+ * unknown entries, so it stays unidentified, and is sent none of them.
  */
 import type { Clock, LinkHeaders, PeerRelease, Timer } from "../ports/index.ts";
 import { releaseIn } from "./peer-headers.ts";
@@ -19,6 +20,8 @@ export interface ReleaseTrackerParts {
   /** Probes the peer; resolves with whether it runs etcd-ts, and rejects when it does not respond. */
   isOurs(): Promise<boolean>;
   isConnected(): boolean;
+  /** Called when the peer turns out to run the first release. */
+  onOutdated(): void;
 }
 
 /** Tracks which etcd release a peer runs, which may change when the peer restarts. */
@@ -75,7 +78,8 @@ export class ReleaseTracker {
     const found = await isOurs().catch(() => undefined);
     if (generation !== this.#generation) return;
     if (found !== undefined) {
-      this.#latest = found ? { ...claimed, isOurs: true, isFirstRelease: true } : claimed;
+      this.#latest = found ? undefined : claimed;
+      if (found) this.#parts.onOutdated();
       this.#isConfirmed = true;
     } else if (isConnected()) this.#retry = clock.setTimer(retryMs, () => void this.#probe(claimed));
   }

@@ -74,7 +74,7 @@ export function takeUint64(buffer: FrameBuffer, max: number): number | undefined
 }
 
 /** Whether a message only keeps the stream alive. */
-export function isKeepAlive(message: Message): boolean {
+function isKeepAlive(message: Message): boolean {
   return message.type === MessageType.heartbeat && message.from === 0n && message.to === 0n;
 }
 

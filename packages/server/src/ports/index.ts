@@ -34,7 +34,7 @@ export type {
   ReadableSeries,
 } from "./metrics.ts";
 export { unreadMetrics } from "./metrics.ts";
-export type { ListOptions, ObjectInfo, ObjectStore, ObjectStoreFailure } from "./object-store.ts";
+export type { ListOptions, ObjectInfo, ObjectStore } from "./object-store.ts";
 export { ObjectStoreError } from "./object-store.ts";
 export type { PageFile, PageFiles } from "./page-files.ts";
 export { type Passwords, PasswordsBusyError } from "./passwords.ts";

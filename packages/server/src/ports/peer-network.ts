@@ -106,16 +106,8 @@ export const releaseHeader = "x-server-release";
 export interface PeerRelease {
   /** The version that the peer reports, such as `3.6.5`. */
   readonly version: string;
-  /**
-   * Whether the peer runs etcd-ts instead of Go etcd. Such a peer has a v2 store and, unless `isFirstRelease` is set,
-   * can read every log entry format.
-   */
+  /** Whether the peer runs etcd-ts instead of Go etcd. Such a peer has a v2 store, and reads every form of an entry. */
   readonly isOurs: boolean;
-  /**
-   * True if the peer runs the first etcd-ts release (commit 0d187ec), which silently skips unknown entries, such as
-   * auth requests.
-   */
-  readonly isFirstRelease?: true;
   /**
    * The kinds of extension requests that the peer can apply (`state/apply/extension.ts`); absent if it advertises none.
    */

@@ -1,4 +1,5 @@
 /** Reads and replaces small text files through the disk port. */
+import { decodeDocument } from "@etcd-ts/proto";
 import { ended } from "../lib/ended.ts";
 import type { Disk } from "./disk.ts";
 
@@ -10,7 +11,7 @@ export async function readTextFile(disk: Disk, path: string): Promise<string | u
   const file = await disk.open(path, "read");
   try {
     const bytes = new Uint8Array(Math.min(await file.sizeBytes(), sizeBytesMax));
-    return new TextDecoder().decode(bytes.subarray(0, await file.read(bytes, 0)));
+    return decodeDocument(bytes.subarray(0, await file.read(bytes, 0)));
   } finally {
     await file.close();
   }

@@ -5,18 +5,10 @@ export { SeededRandom } from "@etcd-ts/raft/testing";
 export { LmdbBackend, NodeDisk, openSha256, PostgresJournal, unreadMetrics } from "../adapters/index.ts";
 export { MemoryNetwork } from "../adapters/memory/index.ts";
 export { DatagramReceiver } from "../adapters/testing/index.ts";
-export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
+export { clientRouteRules, defaultRouteRule, peerRouteRules, routeRuleOf } from "../api/http/index.ts";
 export { legacyTraits } from "../api/legacy/index.ts";
 export { plainPasswords } from "../api/v3/testing/index.ts";
-export {
-  type ClientPort,
-  localFacts,
-  noPeers,
-  obeyTrigger,
-  PeerServer,
-  runServer,
-  startServer,
-} from "../composition/index.ts";
+export { type ClientPort, noPeers, obeyTrigger, PeerServer, runServer, startServer } from "../composition/index.ts";
 export { type FlagRow, flagRows, parseConfig, reportedVersions, type ServerConfig } from "../config/index.ts";
 export {
   ArchiveError,
@@ -38,23 +30,17 @@ export {
 } from "../features/backup/archive/index.ts";
 export { detachFromCluster } from "../features/backup/index.ts";
 export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "../features/backup/testing/index.ts";
-export { extensionKinds, startJournalMember } from "../features/index.ts";
+export { extensionKinds } from "../features/index.ts";
 export {
-  type ChoicePorts,
-  chooseHistory,
   Joining,
-  type JoiningOptions,
   type Keep,
-  moveAside,
-  PeerAuth,
   type RecoveryOptions,
   type RecoveryResult,
   requestRecovery,
-  requestRejoin,
-  requestReplacement,
   type WaitingReport,
   waitCauses,
   waitingPage,
+  writeDecision,
 } from "../features/joining/index.ts";
 export {
   type JournalDatabase,
@@ -63,7 +49,7 @@ export {
   JournalUnavailableError,
 } from "../features/journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../features/journal/testing/index.ts";
-export { RecoveryTrigger, readSurvivor } from "../features/recovery/index.ts";
+export { onlyOnce, RecoveryTrigger } from "../features/recovery/index.ts";
 export {
   type ClusterHost,
   FakeCluster,
@@ -75,7 +61,7 @@ export { WitnessRecord } from "../features/witness/index.ts";
 export { AssertionError } from "../lib/assert.ts";
 export { MemberCluster, memberPaths, restoreMember, WalFeed } from "../member/index.ts";
 export { baseOptions } from "../member/testing/index.ts";
-export { guardRefusal, PeerTransport, requestHeaders } from "../peer/index.ts";
+export { guardRefusal, requestHeaders } from "../peer/index.ts";
 export { WireLinks } from "../peer/testing/index.ts";
 export type {
   ArrivedRequest,
@@ -83,38 +69,26 @@ export type {
   LinkRequest,
   LinkResponse,
   LogFields,
-  NetworkFaults,
   PeerConnector,
   PeerEndpoint,
   StreamEvents,
 } from "../ports/index.ts";
-export {
-  buckets,
-  DiskError,
-  forwardTypes,
-  isForward,
-  ObjectStoreError,
-  type PeerRelease,
-  silenceReason,
-} from "../ports/index.ts";
-export type { DiskFault, DiskOperation, FakeDiskOptions, Survival } from "../ports/testing/index.ts";
+export { buckets, DiskError, forwardTypes, isForward, ObjectStoreError, silenceReason } from "../ports/index.ts";
+export type { DiskOperation, FakeDiskOptions } from "../ports/testing/index.ts";
 export {
   FakeClock,
   FakeDisk,
-  LifeClock,
   LonelyNetwork,
   MemoryWitnessStore,
   objectStoreContract,
   PowerCutError,
   RecordedMetrics,
-  survivals,
   type WitnessOperation,
   witnessStoreContract,
 } from "../ports/testing/index.ts";
-export { fromHex, recordedEntries, toHex } from "../state/apply/testing/index.ts";
 export { nobody } from "../state/auth/index.ts";
 export { formatId } from "../state/membership/index.ts";
 export { decodeRevisionKey, isFailure } from "../state/mvcc/index.ts";
-export { type BeforeCommit, MemoryBackend, MemoryDisk } from "../storage/backend/testing/index.ts";
-export { CommittedCursor, ShortWalError, Wal, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
+export { MemoryBackend, MemoryDisk } from "../storage/backend/testing/index.ts";
+export { CommittedCursor, Wal, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
 export { type DurableLog, DurableWal } from "../storage/wal/testing/index.ts";

@@ -33,7 +33,7 @@ export class Metadata {
     assert(nameRule.test(lower), `invalid metadata name ${name}`);
     assert(typeof value === "string" || lower.endsWith("-bin"), `bytes need a -bin name: ${name}`);
     assert(typeof value !== "string" || /^[\x20-\x7e]*$/.test(value), `metadata ${name} is not printable ASCII`);
-    this.#entries.push([lower, typeof value === "string" ? value : encodeBase64(value)]);
+    this.#entries.push([lower, typeof value === "string" ? value : encodeBase64(value).replaceAll("=", "")]);
     return this;
   }
 

@@ -61,13 +61,13 @@ describe("grpc-message", () => {
 });
 
 describe("base64 of metadata", () => {
-  it("encodeBase64() matches Buffer but omits the padding, and decodeBase64() accepts padded and unpadded input", () => {
+  it("encodeBase64() matches Buffer, and decodeBase64() accepts padded and unpadded input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 50 }), (bytes) => {
         const padded = Buffer.from(bytes).toString("base64");
-        assert.equal(encodeBase64(bytes), padded.replaceAll("=", ""));
+        assert.equal(encodeBase64(bytes), padded);
         assert.deepEqual(decodeBase64(padded), bytes);
-        assert.deepEqual(decodeBase64(encodeBase64(bytes)), bytes);
+        assert.deepEqual(decodeBase64(padded.replaceAll("=", "")), bytes);
       }),
     );
   });

@@ -1,4 +1,4 @@
-export { AssertionError, assert } from "./assert.ts";
+export { assert } from "./assert.ts";
 export { decodeBase64, encodeBase64 } from "./base64.ts";
 export { BufferPool, connectionBuffers } from "./buffer-pool.ts";
 export { copyOf } from "./copy-of.ts";

@@ -1,4 +1,4 @@
-export { type Cut, Link, settle } from "./link.ts";
+export { Link, settle } from "./link.ts";
 export { ManualClock } from "./manual-clock.ts";
 export { MemoryStream } from "./memory-stream.ts";
 export { RawLink } from "./raw-link.ts";

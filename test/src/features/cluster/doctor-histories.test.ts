@@ -47,7 +47,7 @@ async function waitingMajority(t: TestContext) {
   await eventually("both have the write", () => etcdctl.at(majority[1]!.clientUrl).output("get", "key"));
   await Promise.all(first.slice(1).map((one) => one.kill("SIGKILL")));
 
-  await runProgram(bin("etcdutl"), ["recover-quorum", "--data-dir", survivor.dataDir]);
+  await runProgram(bin("etcdutl"), ["recover", "--keep=this", "--data-dir", survivor.dataDir]);
   const recovered = survivor.start();
   await recovered.serving();
   const waiting = majority.map((one) => one.start());

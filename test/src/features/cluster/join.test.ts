@@ -1,5 +1,5 @@
 /**
- * Tests `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication.
+ * Tests `--join`, `--bootstrap-expect` and `etcdutl recover` on real processes, with and without authentication.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -36,7 +36,7 @@ function mentions(processes: readonly EtcdProcess[], text: string): Promise<true
   return Promise.any(processes.map((one) => one.until(text, () => one.stderr.includes(text) || undefined)));
 }
 
-test("with the same --join flags, three members bootstrap, a wiped member rejoins, and a removed member rejoins after recover-quorum", async (t) => {
+test("with the same --join flags, three members bootstrap, a wiped member rejoins, and a removed member rejoins after a recovery", async (t) => {
   const directory = freshDirectory(t);
   const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
   const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];
@@ -54,11 +54,11 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   // Start m1 before the recovery of m0, so that m1 learns of its removal while it is looking for a leader.
   const returning = nodes[1].start(...flags);
   await returning.logged("starting local member");
-  const recover = ["recover-quorum", "--data-dir", nodes[0].dataDir, "--once", "1"];
-  const report = await runProgram(bin("etcdutl"), [...recover, "--dry-run"]);
-  assert.match(report.stdout, /Loses: any write .* after revision \d+.*Nothing was changed/s);
-  await runProgram(bin("etcdutl"), recover.slice(0, 3));
-  assert.match((await runProgram(bin("etcdutl"), [...recover, "--cancel"])).stdout, /Canceled/);
+  const recover = ["recover", "--data-dir", nodes[0].dataDir, "--keep=this", "--once", "1"];
+  const report = await runProgram(bin("etcdutl"), recover.slice(0, 3));
+  assert.match(report.stdout, /any write .* after revision \d+/s);
+  await runProgram(bin("etcdutl"), recover.slice(0, 4));
+  assert.match((await runProgram(bin("etcdutl"), [...recover.slice(0, 3), "--cancel"])).stdout, /Canceled/);
   assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /only member/);
   assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /Nothing to do/);
   const audit = join(directory, "audit.log");
@@ -70,7 +70,7 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
 });
 
-test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and rejoin --keep-data stops that cluster instead", async (t) => {
+test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and --keep this stops that cluster instead", async (t) => {
   const directory = freshDirectory(t);
   const [first, second, drill, copy, joiner] = (await nodesIn(directory, 5)) as [Node, Node, Node, Node, Node];
 
@@ -84,7 +84,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   await kill(pair);
 
   for (const { dataDir } of [drill, copy]) cpSync(first.dataDir, dataDir, { recursive: true });
-  await etcdutl.output("recover-quorum --data-dir", drill.dataDir, "--drill");
+  await etcdutl.output("recover --as-copy --data-dir", drill.dataDir);
   const practice = drill.start();
   await practice.serving();
   await practice.stop();
@@ -95,7 +95,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
     await ctl.at(first.clientUrl).output(command);
   await kill(pair);
 
-  await etcdutl.output("recover-quorum --data-dir", copy.dataDir);
+  await etcdutl.output("recover --keep this --data-dir", copy.dataDir);
   const survivor = copy.start();
   await survivor.serving();
   await ctl
@@ -113,11 +113,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
 
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
-  for (const node of [first, second])
-    assert.match(
-      await etcdutl.output("rejoin --data-dir", node.dataDir, "--keep-data"),
-      /needs a majority.* the same timeline/,
-    );
+  assert.match(await etcdutl.output("recover --keep this --data-dir", first.dataDir), /goes on with this data/);
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
   assert.equal(await ctl.at(first.clientUrl).output("--user=root:secret", "get", "key"), "key\nkept\n");

@@ -63,10 +63,13 @@ export async function runMistakes(dir: string): Promise<void> {
     await ctl(first, "get only", [0, /first/]);
 
     await first.process?.kill();
-    assert.equal((await attempt("etcdutl", ["recover-quorum", "--data-dir", cluster.dataDirOf(second)])).code, 0);
+    assert.equal(
+      (await attempt("etcdutl", ["recover", "--keep=this", "--data-dir", cluster.dataDirOf(second)])).code,
+      0,
+    );
     await cluster.run(second);
     await ctl(second, "get only", [0, /^$/]);
-    await expectStatus(second, /state: none/);
+    await expectStatus(second, /^url: /m);
   });
 }
 

@@ -63,7 +63,7 @@ test("the files that a command creates in a data directory or an archive belong 
     ["defrag", "--data-dir", dataDir],
     ["export", "--data-dir", dataDir, "--snapshot", join(outside, "exported.db")],
     ["backup", "--data-dir", dataDir, "--backup-dir", join(home, "v2")],
-    ["recover-quorum", "--data-dir", dataDir, "--once", "token"],
+    ["recover", "--keep=this", "--data-dir", dataDir, "--once", "token"],
     ["rebuild", "--data-dir", dataDir],
     ["snapshot", "restore", snapshot, "--data-dir", join(home, "new/data"), "--wal-dir", join(home, "wal")],
     ["snapshot", "restore", `file://${archive}`, "--data-dir", join(home, "restored")],

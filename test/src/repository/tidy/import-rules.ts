@@ -95,6 +95,8 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
 };
 
 const corePackages = new Set(["raft", "wire", "proto", "bbolt"]);
+/** The imports from Node that involve no time, randomness or I/O. */
+const pureImports = new Set(['import { createHash } from "node:crypto";']);
 const testingModules = new Set(["test", "assert", "assert/strict", "fs", "path", "url", "zlib"]);
 
 /** The location of a file: its workspace, and its folders below `src`. */
@@ -300,10 +302,16 @@ function judgeOutside(source: Source, place: Place, specifier: string): string |
 }
 
 function judgeNode(source: Source, module: string): string | undefined {
-  if (isBelow(source.path, "adapters")) return undefined;
+  if (isBelow(source.path, "adapters") || isOnlyPure(source, module)) return undefined;
   if (isTestMaterial(source.path) && testingModules.has(module)) return undefined;
   if (source.path === "packages/server/src/main.ts") return undefined;
   return `node:${module} outside adapters/`;
+}
+
+/** Returns whether a file of the server imports nothing from a module of Node but one pure function. */
+function isOnlyPure({ path, text }: Source, module: string): boolean {
+  const imports = text.split("\n").filter((line) => line.includes(`"node:${module}"`));
+  return path.startsWith("packages/server/") && imports.every((line) => pureImports.has(line));
 }
 
 function resolve(path: string, specifier: string): string {

@@ -36,7 +36,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /** Returns the HTTPS URL of a host and port. */
-export function urlOf(host: string, port: number): string {
+function urlOf(host: string, port: number): string {
   return `https://${kindOfHost(host) === "ipv6" ? `[${host}]` : host}:${port}`;
 }
 

@@ -9,7 +9,7 @@ import { catchUpMsMax, type EndpointResult, examinationMsMax, quarantineOf, wait
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "../contacts.ts";
 import type { Session } from "../session.ts";
 import { describeFailedLogins, isCallersFault } from "./login-failure.ts";
-import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
+import { probeMember, timedPage } from "./probe-member.ts";
 
 /** Thrown when the cluster cannot be examined at all. */
 export class NoExaminationError extends Error {
@@ -170,9 +170,6 @@ class Examiner {
     member: doctorpb.ExaminedMember,
     { contact, timed }: { readonly contact: Reached; readonly timed: Timed },
   ): Promise<doctorpb.ExaminedMember> {
-    // A member that runs etcd-ts 1.1 omits the versions from its report, so fetch them separately.
-    if (member.report?.version === "" && member.id === contact.status.header?.memberId)
-      return { ...member, report: { ...member.report, ...(await versionsAt(this.#session, contact)) } };
     if (member.report !== undefined) return member;
 
     const find = (list: readonly Contact[]) =>

@@ -73,12 +73,6 @@ export async function probeMember(
   return { report, clock: version?.clock };
 }
 
-/** Resolves with a member's etcd version and, if its metrics have it, its etcd-ts version. */
-export async function versionsAt(session: Session, { endpoint, status }: Reached) {
-  const metrics = await timedPage(session, { endpoint, path: "/metrics" });
-  return { version: status.version, ownVersion: ownVersionOf(metrics?.status === 200 ? samplesOf(metrics.text) : []) };
-}
-
 /** Waits for the member to catch up. A learner rejects linearizable reads, so its applied index is polled. */
 async function catchUp(session: Session, { contact, commitIndex }: ProbeTarget) {
   const first = contact.status;

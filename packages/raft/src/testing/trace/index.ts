@@ -1,3 +1,2 @@
 // The interpreter of trace files.
-export { diffOf, type ReplayedCase, replayTrace } from "./replay.ts";
-export { parseTraceFile, type TraceCase } from "./trace-file.ts";
+export { diffOf, replayTrace } from "./replay.ts";

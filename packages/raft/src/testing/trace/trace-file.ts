@@ -80,7 +80,7 @@ function readExpected(reader: LineReader): string {
 const argumentPattern = /\s*([^\s=]+)(?:=(\([^()]*\)|\S*))?/y;
 
 /** Splits a command line into the command and its arguments. */
-export function parseDirective(directive: string): { command: string; args: TraceArgument[] } {
+function parseDirective(directive: string): { command: string; args: TraceArgument[] } {
   const words: TraceArgument[] = [];
   argumentPattern.lastIndex = 0;
   const text = directive.trim();

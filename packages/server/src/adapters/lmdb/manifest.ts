@@ -5,6 +5,7 @@
  *
  *   | CRC-32C of the rest, 4 bytes little endian | JSON: { "format": 2, "sums": { BUCKET: sum modulo 2^32, … }, "uncommittedFrom": HEX } |
  */
+import { decodeText } from "@etcd-ts/proto";
 import type { Bucket } from "../../ports/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";
 import { allBuckets, bodyDatabases, storedChecksum } from "./record-format.ts";
@@ -49,7 +50,7 @@ export function encodeManifest({ sums, uncommittedFrom }: Manifest): Uint8Array 
 export function decodeManifest(bytes: Uint8Array | undefined): Manifest | undefined {
   if (bytes === undefined || bytes.length <= checksumBytes) return undefined;
   if (storedChecksum(bytes) !== updateCrc32c(0, bytes, checksumBytes, bytes.length)) return undefined;
-  const text = new TextDecoder().decode(bytes.subarray(checksumBytes));
+  const text = decodeText(bytes.subarray(checksumBytes));
   const { sums, uncommittedFrom: hex } = JSON.parse(text) as { sums: ChecksumSums; uncommittedFrom?: string };
   return { sums, uncommittedFrom: hex === undefined ? undefined : Uint8Array.from(Buffer.from(hex, "hex")) };
 }

@@ -137,9 +137,6 @@ export function releaseMemoryByLoad({
   });
 }
 
-/** @deprecated The earlier name of `releaseMemoryByLoad`. */
-export const releaseMemoryWhenIdle: (parts: MemoryReleaseParts) => void = releaseMemoryByLoad;
-
 /** Calls `listener` after every interval, with the load of that interval. */
 function watchLoad(
   parts: Required<Pick<MemoryReleaseParts, "clock" | "activeMs" | "cpuMs">>,

@@ -2,7 +2,7 @@
  * Describes requests of the v2 and 0.x APIs for the audit log. Query strings, bodies and the causes of errors are left
  * out, because they may contain the values of keys.
  */
-import { grpcCodes } from "@etcd-ts/proto";
+import { decodeText, grpcCodes } from "@etcd-ts/proto";
 import type { ClientRequest, RequestResult } from "../../member/index.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { AuditEvent, AuditKey } from "./audit-event.ts";
@@ -15,7 +15,6 @@ import { keyText } from "./key-text.ts";
 const bodyStartMax = 8_192;
 const insufficientCredentials = "110";
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** Returns whether a request failed because its client is not authenticated or lacks a permission. */
 export function isDeniedHttp({ http }: RequestResult): boolean {
@@ -75,5 +74,5 @@ function createdNameOf(response: HttpResponse | undefined): string | undefined {
 
 function startOf({ body }: HttpResponse): string {
   if (typeof body === "string") return body.slice(0, bodyStartMax);
-  return body instanceof Uint8Array ? decoder.decode(body.subarray(0, bodyStartMax)) : "";
+  return body instanceof Uint8Array ? decodeText(body.subarray(0, bodyStartMax)) : "";
 }

@@ -1,10 +1,10 @@
 /** Turns keys, which may hold any bytes, into text for the audit log. */
+import { decodeStrictText } from "@etcd-ts/proto";
 import { keyString } from "../../lib/key-string.ts";
 
 /** Maximum number of bytes of a key that are logged, so that one request cannot write megabytes to the log. */
 const keyBytesMax = 4_096;
 const backslash = 0x5c;
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * Returns a key as text. Valid UTF-8 stays as it is, except that a backslash is doubled. Control characters, line
@@ -47,7 +47,7 @@ function characterAt(key: Uint8Array, at: number): string | undefined {
   for (let next = at + 1; next < end; next++) if ((key[next]! & 0xc0) !== 0x80) return undefined;
 
   try {
-    const character = strict.decode(key.subarray(at, end));
+    const character = decodeStrictText(key.subarray(at, end));
     return /[\u0080-\u009f\u2028\u2029]/.test(character) ? undefined : character;
   } catch {
     return undefined;

@@ -4,10 +4,10 @@
  */
 
 import { WatchResponse } from "@etcd-ts/proto";
+import { encodeBase64 } from "@etcd-ts/wire";
 import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpRequest } from "../../ports/index.ts";
 import type { Auth, Login } from "../../state/auth/index.ts";
-import { bytesToBase64 } from "./base64.ts";
 import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
@@ -183,10 +183,10 @@ class Follower {
       const value = (type === deletion ? prevKv : kv)?.value;
       this.#changes.push({
         kind: type === deletion ? "delete" : "put",
-        key: bytesToBase64(key),
+        key: encodeBase64(key),
         revision: modRevision,
         isNew: type !== deletion && createRevision === modRevision,
-        value: value === undefined ? null : bytesToBase64(value.subarray(0, valueBytesMax)),
+        value: value === undefined ? null : encodeBase64(value.subarray(0, valueBytesMax)),
       });
     }
     if (compactRevision !== 0) {

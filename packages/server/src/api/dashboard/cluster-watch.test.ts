@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
+import { AlarmAction, AlarmRequest, AlarmType, reportpb } from "@etcd-ts/proto";
 import { type ClusterHost, FakeCluster } from "../../features/testing/index.ts";
-import { requestSection } from "../../member/index.ts";
+import { PeerReport, requestSection } from "../../member/index.ts";
 import { clusterReport } from "./cluster-report.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { dashboardSection, reportOf } from "./member-report.ts";
@@ -19,8 +19,10 @@ function watchOn(cluster: FakeCluster, host: ClusterHost) {
       const asked = cluster.hosts.find((one) => one.url === url)!;
       if (frozen.has(asked)) return new Promise<never>(() => {});
       if (asked.member === undefined) throw new Error("connection refused");
-      if (path !== dashboardSection.olderPath) return { status: 404, headers: {}, body: new Uint8Array(0) };
-      return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(reportOf(asked.member))) };
+      const { member: author } = asked;
+      const report = new PeerReport(author);
+      report.provide(dashboardSection, () => reportOf(author));
+      return report.servePeer({ method: "GET", path, body: new Uint8Array(0) })!;
     },
   };
   const { clock } = cluster;
@@ -111,12 +113,9 @@ test("alarms are reported when they are raised and cleared", async () => {
 
 test("requestSection() returns no value if a member's dashboard report is malformed", async () => {
   for (const text of ["", "null", "{}", '{"version":"3.7.1"}', "404 page not found"]) {
-    const body = new TextEncoder().encode(text);
-    const send = async ({ path }: { path: string }) => ({
-      status: path === dashboardSection.olderPath ? 200 : 404,
-      headers: {},
-      body,
-    });
+    const sections = [{ name: dashboardSection.name, body: new TextEncoder().encode(text) }];
+    const body = reportpb.PeerReport.encode({ clusterId: 1n, memberId: 1n, sections });
+    const send = async () => ({ status: 200, headers: {}, body });
     assert.equal((await requestSection(dashboardSection, { clusterId: 1n, memberId: 1n, send })).value, undefined);
   }
 });

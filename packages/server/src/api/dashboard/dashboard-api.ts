@@ -2,13 +2,15 @@
  * Serves the routes below `api/` that the dashboard page requests, except for the v3 and v2 APIs. Some routes accept
  * `member=ID`, which forwards the request to that member.
  */
-import { grpcCodes, KeyValue } from "@etcd-ts/proto";
+
+import { decodeDocument, grpcCodes, KeyValue } from "@etcd-ts/proto";
+import { encodeBase64 } from "@etcd-ts/wire";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
 import { keysBelow } from "../../lib/prefix.ts";
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
-import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
+import { bytesFromBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
 import { childrenOf } from "./children.ts";
 import { clusterReport } from "./cluster-report.ts";
@@ -116,7 +118,7 @@ export class DashboardApi {
       ] as const) {
         const isFuller = limit > 0 && used / limit > (fullest === undefined ? 0 : fullest.used / fullest.limit);
         if (isFuller && guard.mayRead(request, keysBelow(prefix)))
-          fullest = { prefix: bytesToBase64(prefix), unit, used, limit };
+          fullest = { prefix: encodeBase64(prefix), unit, used, limit };
       }
     return fullest;
   }
@@ -162,7 +164,7 @@ export class DashboardApi {
     const report: unknown =
       response === undefined
         ? activityReports[topic](this.#parts)
-        : JSON.parse(new TextDecoder().decode(response.body as Uint8Array));
+        : JSON.parse(decodeDocument(response.body as Uint8Array));
     return jsonResponse(filter(report as Activity<Topic>));
   }
 
@@ -192,7 +194,7 @@ export class DashboardApi {
     if (refusal !== undefined) return refusal;
     const search = { prefix, text, after: query.has("after") ? after : undefined };
     const { keys, next } = searchKeys(this.#parts.member.store, search);
-    return jsonResponse({ keys: keys.map(bytesToBase64), next: next === undefined ? null : bytesToBase64(next) });
+    return jsonResponse({ keys: keys.map(encodeBase64), next: next === undefined ? null : encodeBase64(next) });
   }
 
   async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -208,7 +210,7 @@ export class DashboardApi {
     const separator = new TextEncoder().encode(query.get("separator") ?? "/");
     const wanted = { prefix, separator, after: query.has("after") ? after : undefined, offset, limit };
     const children = childrenOf(this.#parts.member.store, wanted);
-    return jsonResponse(children.map(({ name, ...rest }): ChildReport => ({ name: bytesToBase64(name), ...rest })));
+    return jsonResponse(children.map(({ name, ...rest }): ChildReport => ({ name: encodeBase64(name), ...rest })));
   }
 
   async #deletion(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -271,7 +273,7 @@ export class DashboardApi {
 
   #valueExcerpt(key: Uint8Array): string | null {
     const record = this.#parts.member.store.get(key);
-    return record === undefined ? null : bytesToBase64(KeyValue.decode(record).value.subarray(0, lockValueBytesMax));
+    return record === undefined ? null : encodeBase64(KeyValue.decode(record).value.subarray(0, lockValueBytesMax));
   }
 }
 
@@ -285,12 +287,12 @@ function invalid(message: string): HttpResponse {
 
 function lockReport({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockReport {
   const shown = ({ key, lease, createRevision, isForeign }: QueuedKey) => ({
-    key: bytesToBase64(key),
+    key: encodeBase64(key),
     lease: formatId(BigInt.asUintN(64, lease)),
     createRevision,
     value: excerptOf(key),
     ...(isForeign && { isForeign }),
   });
   const [holder, ...waiting] = queue.map(shown);
-  return { name: bytesToBase64(name), holder: holder!, waiting };
+  return { name: encodeBase64(name), holder: holder!, waiting };
 }

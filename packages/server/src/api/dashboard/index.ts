@@ -23,6 +23,5 @@ export type {
   SlowRequest,
   WatchedReport,
 } from "./reports.ts";
-export { figureNames } from "./reports.ts";
 export { RequestGuard, type RequestGuardParts } from "./request-guard.ts";
 export { SlowRequests } from "./slow-requests.ts";

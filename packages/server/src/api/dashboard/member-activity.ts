@@ -3,10 +3,10 @@
  * backup status. They are unfiltered; the member that serves the dashboard page applies the caller's permissions.
  */
 
+import { encodeBase64 } from "@etcd-ts/wire";
 import type { FullMember } from "../../features/index.ts";
 import { keyBytes } from "../../lib/key-string.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { bytesToBase64 } from "./base64.ts";
 import type { LeaseOwner, LeaseOwners } from "./lease-owners.ts";
 import { locksMax, locksOf } from "./locks.ts";
 import type { SlowRequest, WatchedReport } from "./reports.ts";
@@ -43,7 +43,7 @@ export type Activity<Topic extends ActivityTopic> = ReturnType<(typeof activityR
 
 function slowestRequests({ slow }: ActivitySources): SlowRequest[] {
   return slow.entries.slice(0, slowMax).map(({ keys, endedMs, ...others }) => {
-    const [key, rangeEnd] = keys === undefined ? [] : [keys.key, keys.rangeEnd].map(bytesToBase64);
+    const [key, rangeEnd] = keys === undefined ? [] : [keys.key, keys.rangeEnd].map(encodeBase64);
     return { ...others, key: key ?? null, rangeEnd: rangeEnd || null, at: endedMs };
   });
 }
@@ -65,8 +65,8 @@ function watchedRanges({ member }: ActivitySources): WatchedReport[] {
   }
   ranges.sort((left, right) => right.count - left.count);
   return ranges.slice(0, watchedMax).map(({ start, end, count }) => ({
-    key: bytesToBase64(keyBytes(start)),
-    rangeEnd: end === start ? null : bytesToBase64(keyBytes(end ?? "\0")),
+    key: encodeBase64(keyBytes(start)),
+    rangeEnd: end === start ? null : encodeBase64(keyBytes(end ?? "\0")),
     count,
   }));
 }

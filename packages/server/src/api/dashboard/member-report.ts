@@ -76,7 +76,6 @@ function resourcesOf({ space, overload }: FullMember): MemberResources {
 /** The section of the peer report in which members send each other their `MemberReport`. */
 export const dashboardSection: ReportSection<MemberReport> = {
   name: "dashboard",
-  olderPath: "/dashboard/member",
   codec: jsonSection((fields) => (isReport(fields) ? fields : undefined)),
 };
 

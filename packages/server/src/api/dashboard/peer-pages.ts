@@ -6,7 +6,6 @@ import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { jsonResponse } from "./json-responses.ts";
 import { type ActivitySources, activityReports } from "./member-activity.ts";
-import { dashboardSection, reportOf } from "./member-report.ts";
 
 const historyPrefix = "/dashboard/history/";
 
@@ -29,7 +28,6 @@ export function servePeer(
   { path, method }: Pick<HttpRequest, "path" | "method">,
 ): HttpResponse | undefined {
   if (method !== "GET") return undefined;
-  if (path === dashboardSection.olderPath) return jsonResponse(reportOf(sources.member, sources.auditFailure?.()));
   for (const [topic, report] of Object.entries(activityReports))
     if (path === activityPath(topic)) return jsonResponse(report(sources));
   const since = path.startsWith(historyPrefix) ? path.slice(historyPrefix.length) : undefined;

@@ -3,10 +3,11 @@
  * that its user may read. The `refusal…` methods check a request with a v3 call that needs the same permission, so rate
  * limits and the audit log apply to it too.
  */
+
 import { grpcCodes } from "@etcd-ts/proto";
+import { encodeBase64 } from "@etcd-ts/wire";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import type { Auth, Login } from "../../state/auth/index.ts";
-import { bytesToBase64 } from "./base64.ts";
 import { errorResponse } from "./json-responses.ts";
 
 /** A key or key range, in the form that v3 requests use. */
@@ -72,7 +73,7 @@ export class RequestGuard {
    * Returns an error response if the caller may not read these keys or has exceeded a rate limit; otherwise undefined.
    */
   async refusalToRead(request: HttpRequest, { key, rangeEnd }: KeyRange): Promise<HttpResponse | undefined> {
-    const [from, to] = [key, rangeEnd].map(bytesToBase64);
+    const [from, to] = [key, rangeEnd].map(encodeBase64);
     const range = { key: from, range_end: to, count_only: true, serializable: true };
     const response = await this.#ask(request, "/v3/kv/range", range);
     if (response.status !== 200) return response;

@@ -4,7 +4,15 @@
  * `{"result": …}`. Errors have the form of etcd 3.4 (`error`, `message`, `code`), which covers the fields of later
  * releases too. A client may use a WebSocket instead of a POST.
  */
-import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
+import {
+  allMethods,
+  decodeText,
+  EtcdError,
+  grpcCodes,
+  type MethodInfo,
+  methodRulesOf,
+  requestMetadata,
+} from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
@@ -34,8 +42,6 @@ const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Ty
 /** Maximum number of requests in the body of a streaming call. */
 const requestsMax = 10_000;
 const encoder = new TextEncoder();
-// Keep a byte order mark instead of stripping it, so that the body is rejected as invalid JSON.
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const lineStart = encoder.encode('{"result":');
 const lineEnd = encoder.encode("}\n");
 
@@ -105,7 +111,7 @@ interface Asked {
 async function answer(method: Method, asked: Asked): Promise<HttpResponse> {
   const { calls, dialect, query, input, caller, wholeLines } = asked;
   const form: BytesForm = new URLSearchParams(query).get("encoding") === "utf8" ? "utf8" : "base64";
-  const parse = (body: Uint8Array) => requestsOf(method, dialect.readRequests(method, decoder.decode(body), form));
+  const parse = (body: Uint8Array) => requestsOf(method, dialect.readRequests(method, decodeText(body), form));
   const requests = parse(input.body);
 
   const { laterBodies } = input;

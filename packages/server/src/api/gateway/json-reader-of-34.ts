@@ -4,8 +4,10 @@
  * `jsonpb`), which names Go's types and not the field. Fields are checked in message order, with those of a oneof last,
  * so that a request with several errors gets the same error as in etcd 3.4.
  */
+
 import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
-import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";
+import { decodeBase64 } from "@etcd-ts/wire";
+import { fieldInteger, JsonFieldError, jsonNameOf } from "./json-reader.ts";
 import { loneRawValue, type RawValue } from "./json-values-of-34.ts";
 
 /** Maximum nesting depth. Only transactions nest, and deeper ones would exceed the limit on operations. */
@@ -91,7 +93,7 @@ function readBytes(value: RawValue): Uint8Array {
   const text = JSON.parse(value.text) as string;
   const at = badByteOf(text);
   if (at !== undefined) throw new JsonFieldError(`illegal base64 data at input byte ${at}`);
-  return fromBase64(text);
+  return decodeBase64(text)!;
 }
 
 /**

@@ -3,7 +3,9 @@
  * as numbers or strings, enums by name or number, and bytes in standard or URL-safe base64 with or without padding.
  * `null` counts as an omitted field. Unknown fields and unknown enum names are ignored.
  */
+
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
+import { decodeBase64 } from "@etcd-ts/wire";
 import type { BytesForm } from "./json-writer.ts";
 
 /** Thrown for a JSON value that has the wrong type or range for its field. */
@@ -151,22 +153,9 @@ function readBytes(value: unknown, place: Place): Uint8Array {
   if (typeof text !== "string") throw misfit(place, isPlain ? 'a string or {"base64": "…"}' : "a base64 string", value);
 
   const standard = /[-_]/.test(text) ? text.replaceAll("-", "+").replaceAll("_", "/") : text;
-  try {
-    // Reject what Go rejects but `atob` accepts. `atob` ignores all whitespace, whereas Go allows only line breaks, and
-    // detects padding from the text's length including those line breaks.
-    if (/[^A-Za-z0-9+/=\r\n]/.test(standard)) throw new TypeError("not base64");
-    if (text.length % 4 !== 0 && text.includes("=")) throw new TypeError("not in groups of four");
-    return fromBase64(standard);
-  } catch {
-    throw misfit(place, "a base64 string (or add ?encoding=utf8 to the URL)", text);
-  }
-}
-
-/** Decodes base64, with or without padding. Throws if it is invalid. */
-export function fromBase64(text: string): Uint8Array {
-  const binary = atob(text);
-  const bytes = new Uint8Array(binary.length);
-  for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at);
+  // Go detects padding from the text's length, including its line breaks.
+  const bytes = text.length % 4 !== 0 && text.includes("=") ? undefined : decodeBase64(standard);
+  if (bytes === undefined) throw misfit(place, "a base64 string (or add ?encoding=utf8 to the URL)", text);
   return bytes;
 }
 

@@ -3,7 +3,9 @@
  * by name, bytes in padded base64, and defaults omitted. The output is bytes in pieces, so that a long response is
  * never in memory as one string.
  */
+
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
+import { decodeStrictText } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 
 /**
@@ -14,7 +16,6 @@ export type BytesForm = "base64" | "utf8";
 
 const pieceBytes = 64 * 1024;
 const encoder = new TextEncoder();
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const alphabet = encoder.encode("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
 const padding = 0x3d;
 
@@ -134,7 +135,7 @@ export class JsonBytes {
 
   #textOrBase64(bytes: Uint8Array): void {
     try {
-      this.text(quote(strictUtf8.decode(bytes)));
+      this.text(quote(decodeStrictText(bytes)));
     } catch {
       this.text('{"base64":');
       this.#base64(bytes);

@@ -1,5 +1,5 @@
 /** Distinguishes read-only gateway requests from those that may change something. */
-import { AlarmAction, AlarmRequest, methodRulesOf, services, TxnRequest } from "@etcd-ts/proto";
+import { AlarmAction, AlarmRequest, decodeDocument, methodRulesOf, services, TxnRequest } from "@etcd-ts/proto";
 import type { HttpRequest } from "../../ports/index.ts";
 import { isReadOnly } from "../../state/mvcc/index.ts";
 import { messageFromJson } from "./json-reader.ts";
@@ -24,7 +24,7 @@ export function readsOnly({ path, query, body }: Pick<HttpRequest, "path" | "que
 
   const form = new URLSearchParams(query).get("encoding") === "utf8" ? "utf8" : "base64";
   try {
-    const [value = {}] = jsonValues(new TextDecoder().decode(body), 1);
+    const [value = {}] = jsonValues(decodeDocument(body), 1);
     if (alarms.includes(method)) return messageFromJson(AlarmRequest, value, form).action === AlarmAction.GET;
     return isReadOnly(messageFromJson(TxnRequest, value, form));
   } catch {

@@ -2,6 +2,7 @@
  * Request parameters as Go's `Request.ParseForm` reads them: from body and query, with the body taking precedence and
  * the first of duplicate names winning. A malformed pair is skipped and recorded, because only some releases reject it.
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import type { HttpRequest } from "../../ports/index.ts";
 import { decodeBytes } from "./go-url.ts";
 
@@ -12,7 +13,6 @@ export interface Form {
   readonly error: string | undefined;
 }
 
-const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 const emptyForm: Form = { values: new Map(), error: undefined };
 const formType = "application/x-www-form-urlencoded";
@@ -29,9 +29,9 @@ export function parseForm(request: HttpRequest): Form {
 
 function parseBody(request: HttpRequest, values: Map<string, string>): string | undefined {
   const declared = request.headers["content-type"];
-  if (declared === formType) return parsePairs(decoder.decode(request.body), values);
+  if (declared === formType) return parsePairs(decodeDocument(request.body), values);
   const { type, error } = parseMediaType(declared ?? "application/octet-stream");
-  const pairsError = type === formType ? parsePairs(decoder.decode(request.body), values) : undefined;
+  const pairsError = type === formType ? parsePairs(decodeDocument(request.body), values) : undefined;
   return error ?? pairsError;
 }
 
@@ -62,7 +62,7 @@ function addPair(pair: string, values: Map<string, string>): string | undefined 
  * a short value stored in the v2 tree would otherwise retain a long body.
  */
 function onItsOwn(value: string, text: string): string {
-  return 2 * value.length >= text.length ? value : decoder.decode(encoder.encode(value));
+  return 2 * value.length >= text.length ? value : decodeDocument(encoder.encode(value));
 }
 
 function brokenEscape(text: string): string | undefined {

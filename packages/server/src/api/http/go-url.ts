@@ -2,7 +2,7 @@
  * Handles URL paths as Go's HTTP server does: a path is decoded once and normalized, and a request for a path that was
  * not normalized is redirected.
  */
-import { cleanUrlPath } from "@etcd-ts/proto";
+import { cleanUrlPath, decodeText } from "@etcd-ts/proto";
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();
@@ -37,7 +37,7 @@ export function decodeBytes(text: string): string {
     if (/^%[0-9a-fA-F]{2}$/.test(part)) bytes.push(Number.parseInt(part.slice(1), 16));
     else for (const byte of encoder.encode(part)) bytes.push(byte);
   }
-  return new TextDecoder().decode(Uint8Array.from(bytes));
+  return decodeText(Uint8Array.from(bytes));
 }
 
 /** Percent-encodes a path as Go does when it writes a URL. */

@@ -1,11 +1,10 @@
-export type { AccessControlOptions, HostWhitelistOptions } from "./access-control.ts";
 export { withAccessControl, withHostWhitelist } from "./access-control.ts";
 export { type BasicCredentials, parseBasicCredentials } from "./basic-credentials.ts";
 export { certificateName, certificateNameOf, spiffeIdIn } from "./certificate-name.ts";
 export type { CorsForm } from "./cors.ts";
 export { corsForms, withCors } from "./cors.ts";
 export { firstRoute } from "./first-route.ts";
-export { type ForeignSitesOptions, isForeign, withoutForeignSites } from "./foreign-sites.ts";
+export { isForeign, withoutForeignSites } from "./foreign-sites.ts";
 export type { Form } from "./form.ts";
 export { parseForm, parseMediaType } from "./form.ts";
 export type { RedirectForm } from "./go-url.ts";

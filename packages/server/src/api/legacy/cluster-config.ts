@@ -2,7 +2,7 @@
  * The cluster configuration of etcd 0.4 (`activeSize`, `removeDelay` and `syncInterval`), stored as JSON in a key under
  * `_etcd`. Each setting has a minimum, to which lower values are raised.
  */
-import { Request } from "@etcd-ts/proto";
+import { decodeDocument, Request } from "@etcd-ts/proto";
 import { clusterConfigPath } from "../../state/v2/index.ts";
 import type { V2Member } from "../v2/index.ts";
 
@@ -51,7 +51,7 @@ export function recordFirstClusterConfig(config: Partial<ClusterConfig> = {}): R
 /** Returns the fields of a JSON object; undefined if the bytes are not one. */
 export function parseFields(bytes: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
+    const value: unknown = JSON.parse(decodeDocument(bytes));
     return typeof value === "object" && value !== null && !Array.isArray(value) ? { ...value } : undefined;
   } catch {
     return undefined;

@@ -1,13 +1,9 @@
-export type { ClusterConfig } from "./cluster-config.ts";
-export { readClusterConfig, recordFirstClusterConfig } from "./cluster-config.ts";
+export { recordFirstClusterConfig } from "./cluster-config.ts";
 export type { LegacyDialect } from "./legacy-dialect.ts";
 export { legacyTraits } from "./legacy-dialect.ts";
-export type { LegacyPeerOptions } from "./legacy-peer-routes.ts";
 export { createLegacyPeerHandler } from "./legacy-peer-routes.ts";
-export type { LegacyOptions, LegacyRoute } from "./legacy-routes.ts";
+export type { LegacyRoute } from "./legacy-routes.ts";
 export { createLegacyHandler } from "./legacy-routes.ts";
-export type { MachineMonitorParts } from "./machine-monitor.ts";
 export { MachineMonitor } from "./machine-monitor.ts";
-export type { ModulesOptions } from "./modules.ts";
 export { createModules } from "./modules.ts";
 export { createStandbyHandler } from "./standby-handler.ts";

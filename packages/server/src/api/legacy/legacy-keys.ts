@@ -41,7 +41,7 @@ const handlers: Handlers<KeysCall> = new Map([
 ]);
 
 /** Returns a request's query and form parameters. Malformed ones are silently skipped. */
-export function legacyValues(request: HttpRequest, { traits }: LegacyParts): ReadonlyMap<string, string> {
+function legacyValues(request: HttpRequest, { traits }: LegacyParts): ReadonlyMap<string, string> {
   const values = traits.firstTexts && request.method === "POST" ? anyFormValues(request) : parseForm(request).values;
   if (!traits.foldsBooleans) return values;
 

@@ -23,7 +23,7 @@ export function showMachines(parts: LegacyParts): HttpResponse {
 }
 
 /** Returns the first client URL of each member, starting with the leader's. */
-export function machineUrls(parts: LegacyParts): string[] {
+function machineUrls(parts: LegacyParts): string[] {
   const leader = leaderOf(parts);
   const others = parts.member
     .members()

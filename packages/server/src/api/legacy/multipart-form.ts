@@ -2,6 +2,7 @@
  * Reads request parameters as Go's `Request.FormValue` does on a form that is not yet parsed, which includes a
  * multipart body. Only a few handlers before 2.0 read their parameters this way.
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "../http/index.ts";
 
@@ -28,7 +29,7 @@ export function anyFormValues(request: HttpRequest): ReadonlyMap<string, string>
 /** Returns the fields of a multipart body, except files. */
 function partsOf(body: Uint8Array, boundary: string): { name: string; value: string }[] {
   const found: { name: string; value: string }[] = [];
-  const pieces = `\r\n${new TextDecoder().decode(body)}`.split(`\r\n--${boundary}`, partsMax);
+  const pieces = `\r\n${decodeDocument(body)}`.split(`\r\n--${boundary}`, partsMax);
   for (const piece of pieces.slice(1)) {
     const at = piece.slice(0, headCharsMax).indexOf("\r\n\r\n");
     const name = at < 0 ? undefined : fieldName(piece.slice(0, at));

@@ -1,4 +1,5 @@
 /** Serves `/version`, `/metrics`, `/debug/vars`, and 3.4's `/config/local/log`. */
+import { decodeDocument } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute, LogLevel, Metrics } from "../../ports/index.ts";
 import { refuseMethod } from "../http/index.ts";
 import type { OpsMember } from "./ops-member.ts";
@@ -132,7 +133,7 @@ function changeLogLevel(request: HttpRequest, member: OpsMember): HttpResponse {
  */
 function levelName(body: Uint8Array): string | undefined {
   try {
-    const fields = Object.entries(JSON.parse(new TextDecoder().decode(body)) as object);
+    const fields = Object.entries(JSON.parse(decodeDocument(body)) as object);
     const value: unknown = fields.find(([name]) => name.toLowerCase() === "level")?.[1] ?? "";
     return typeof value === "string" ? value : undefined;
   } catch {

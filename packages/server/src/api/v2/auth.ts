@@ -1,4 +1,5 @@
 /** `/v2/auth`: users, roles, and enabling authentication. Once it is enabled, nearly everything here requires root. */
+import { decodeDocument } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { failureResponse, jsonResponse, messageResponse, refuseMethod } from "../http/index.ts";
 import { isAuthProblem } from "./auth-changes.ts";
@@ -125,7 +126,7 @@ function showUser({ store, headers }: Call, name: string): HttpResponse {
 
 async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const { request, store, headers } = call;
-  const user = parseUser(new TextDecoder().decode(request.body));
+  const user = parseUser(decodeDocument(request.body));
   if (user === undefined) return messageResponse(400, "Invalid JSON in request body.", headers);
   if (user.user !== name) return messageResponse(400, "User JSON name does not match the name in the URL", headers);
 
@@ -156,7 +157,7 @@ function serveRole(call: Call, name: string): Promise<HttpResponse> {
 
 async function putRole(call: Call, name: string): Promise<HttpResponse> {
   const { request, store, headers } = call;
-  const role = parseRole(new TextDecoder().decode(request.body));
+  const role = parseRole(decodeDocument(request.body));
   if (role === undefined) return messageResponse(400, "Invalid JSON in request body.", headers);
   if (role.role !== name) return messageResponse(400, "Role JSON name does not match the name in the URL", headers);
 

@@ -60,9 +60,6 @@ export function createV2Member(member: FullMember, { clock, stats, isExact }: V2
   };
 }
 
-/** @deprecated The old name of `createV2Member`, which does the same. */
-export const v2MemberOf = createV2Member;
-
 /**
  * Proposes a request, or rejects with `noSpace` if the store is full. A delete frees space, so it is always proposed.
  */

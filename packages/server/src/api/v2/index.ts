@@ -1,13 +1,11 @@
 export { AccessGate, type GatedRoutes } from "./access-gate.ts";
 export { AuthBarrier } from "./auth-barrier.ts";
-export type { KeyAccess } from "./auth-guard.ts";
 export { V2AuthGuard } from "./auth-guard.ts";
 export { V2AuthStore } from "./auth-store.ts";
 export { type Answer, whenAllowed } from "./authorized-answer.ts";
 export { withBusyResponse } from "./busy-response.ts";
 export { withoutConditionSlips } from "./condition-slips.ts";
-export type { V2MemberParts } from "./create-v2-member.ts";
-export { createV2Member, v2MemberOf } from "./create-v2-member.ts";
+export { createV2Member } from "./create-v2-member.ts";
 export { withAdmission } from "./http-admission.ts";
 export { asPagesOf23 } from "./pages-of-v2-3.ts";
 export { createPeerMembers } from "./peer-pages.ts";
@@ -22,5 +20,5 @@ export type {
   SelfStats,
   V2Member,
 } from "./v2-member.ts";
-export type { V2Dialect, V2RoutesOptions } from "./v2-routes.ts";
+export type { V2Dialect } from "./v2-routes.ts";
 export { clientUrls, createV2Routes } from "./v2-routes.ts";

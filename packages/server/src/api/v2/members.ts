@@ -1,5 +1,5 @@
 /** `/v2/members`: lists, adds and removes members, and updates their peer URLs. */
-import { EtcdError } from "@etcd-ts/proto";
+import { decodeDocument, EtcdError } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { canConnectTo, parseUrl } from "../../state/membership/index.ts";
@@ -119,7 +119,7 @@ function readPeerUrls(request: HttpRequest, { headers, dialect }: Call): { peerU
 
   let fields: unknown;
   try {
-    fields = JSON.parse(new TextDecoder().decode(request.body));
+    fields = JSON.parse(decodeDocument(request.body));
   } catch {
     const isEmpty = request.body.length === 0;
     const why = isEmpty ? "unexpected end of JSON input" : "invalid character looking for beginning of value";
@@ -143,7 +143,7 @@ function readPeerUrls(request: HttpRequest, { headers, dialect }: Call): { peerU
 }
 
 /** Returns a member as JSON, its id in hexadecimal. */
-export function formatMember({ id, name, peerUrls, clientUrls }: ClusterMember): string {
+function formatMember({ id, name, peerUrls, clientUrls }: ClusterMember): string {
   const list = (urls: readonly string[]): string => `[${urls.map(quote).join(",")}]`;
   const urls = `"peerURLs":${list(peerUrls)},"clientURLs":${list(clientUrls)}`;
   return `{"id":"${id.toString(16)}","name":${quote(name)},${urls}}`;

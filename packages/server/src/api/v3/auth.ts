@@ -3,7 +3,13 @@
  * caller's identity and authorized when they are applied. Passwords are hashed first, so the log never contains one in
  * plain text.
  */
-import { AuthUserAddRequest, AuthUserChangePasswordRequest, etcdError, type ResponseHeader } from "@etcd-ts/proto";
+import {
+  AuthUserAddRequest,
+  AuthUserChangePasswordRequest,
+  decodeText,
+  etcdError,
+  type ResponseHeader,
+} from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { diagnosticLogin } from "../../features/doctor/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
@@ -149,7 +155,7 @@ class AuthService {
   /** Resolves to whether the user already has this password, by the state that this member has applied. */
   async isCurrentPassword({ name, password }: Credentials): Promise<boolean> {
     const hash = this.#member.auth.store.user(name)?.password;
-    return hash !== undefined && hash.length > 0 && this.#passwords.matches(password, new TextDecoder().decode(hash));
+    return hash !== undefined && hash.length > 0 && this.#passwords.matches(password, decodeText(hash));
   }
 
   /** Returns the base64 hash of a password. */

@@ -294,7 +294,7 @@ const putTag = 0x12;
 const deleteTag = 0x1a;
 
 /** Returns `read` for an encoded transaction that changes nothing, and otherwise `write`. */
-export function kindOfTxn(message: Uint8Array): RequestKind {
+function kindOfTxn(message: Uint8Array): RequestKind {
   if (startsWithWrite(message)) return "write";
   try {
     return isReadOnly(TxnRequest.decode(message)) ? "read" : "write";

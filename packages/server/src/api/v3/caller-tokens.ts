@@ -65,8 +65,7 @@ export class SimpleCallerTokens implements CallerTokens {
   }
 
   digestOf(prefix: string): string | undefined {
-    const digests = this.#member.cluster.tokenDigests;
-    return digests?.isInUse() === true ? digests.of(prefix) : undefined;
+    return this.#member.cluster.tokenDigests?.of(prefix);
   }
 
   issue(_username: string, kept: string): Promise<string> {

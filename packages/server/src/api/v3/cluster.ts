@@ -48,7 +48,7 @@ function list(member: V3Member, request: MemberListRequest, reply: Reply<MemberL
 }
 
 /** Returns the members as protobuf messages, sorted by id. */
-export function memberList(member: V3Member): MemberMessage[] {
+function memberList(member: V3Member): MemberMessage[] {
   return member.membership.members.map(memberMessage);
 }
 

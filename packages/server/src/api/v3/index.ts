@@ -4,5 +4,5 @@ export { retryDelayOf } from "./fail-call.ts";
 export { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 export { LocalCallError, LocalCalls } from "./local-calls.ts";
 export { type LocalStream, ResponsePiece } from "./local-stream.ts";
-export { createCallers, type LoginParts, registerV3, type V3Parts } from "./register-v3.ts";
+export { createCallers, type LoginParts, registerV3 } from "./register-v3.ts";
 export { RootLogin, type RootLoginParts } from "./root-login.ts";

@@ -60,19 +60,6 @@ test("a token works on every server, and the journal's tables hold only its hash
   assert.equal(userOf(second, `${digest}.${index}`), undefined);
 });
 
-test("while a server of etcd-ts 0.3.0 is running, tokens are stored unhashed so that it can read them", async () => {
-  const { cluster, second, pass, logIn, userOf, tables } = await fixture();
-  const info = JSON.stringify({ name: "old", version: "3.7.1", extensions: [], appliedIndex: 0 });
-  cluster.journal.tables.servers.push({ id: 5n, session: 5n, info, expiresMs: cluster.clock.nowMs() + 2_000 });
-  await pass(500);
-  const plain = await logIn();
-  await pass(2_000);
-  const hashed = await logIn();
-  await pass(200);
-  assert.deepEqual([tables().includes(plain.slice(0, 16)), tables().includes(hashed.slice(0, 16))], [true, false]);
-  assert.deepEqual([userOf(second, plain), userOf(second, hashed)], ["root", "root"]);
-});
-
 test("a newly added server accepts only tokens that were issued after it started", async () => {
   const { start, pass, logIn, userOf } = await fixture();
   const before = await logIn();

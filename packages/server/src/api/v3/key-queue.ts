@@ -8,6 +8,7 @@ import {
   CompareResult,
   CompareTarget,
   DeleteRangeRequest,
+  decodeText,
   errorCodeOfText,
   etcdError,
   FilterType,
@@ -171,7 +172,7 @@ export class KeyQueue {
     });
     const [kv] = range.kvs;
     if (kv?.lease === 0n && !this.#isExact)
-      throw etcdError("queueBlocked", { detail: JSON.stringify(new TextDecoder().decode(kv.key)) });
+      throw etcdError("queueBlocked", { detail: JSON.stringify(decodeText(kv.key)) });
     return { header: headerOf(range), kv };
   }
 

@@ -4,7 +4,7 @@
  * recordings in `test/src/compatibility/conformance`.
  */
 import {
-  EMPTY_BYTES,
+  emptyBytes,
   type LeaseGrantRequest,
   LeaseGrantRequest as LeaseGrantRequestCodec,
   type LeaseGrantResponse,
@@ -36,7 +36,7 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
     }),
     LeaseTimeToLive: unary((request, reply, call) => {
       const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {
-        for (const key of keys) callers.mustRead(call, { key, rangeEnd: EMPTY_BYTES });
+        for (const key of keys) callers.mustRead(call, { key, rangeEnd: emptyBytes });
       });
       timeToLive(member, request, judged);
     }),

@@ -6,6 +6,7 @@
 import {
   type AuthenticateRequest,
   type AuthenticateResponse,
+  decodeText,
   EtcdError,
   etcdError,
   grpcCodes,
@@ -113,7 +114,7 @@ async function checkPassword(
   const user = store.user(name);
   if (user === undefined) throw etcdError("authFailed");
   if (user.options?.noPassword === true) throw etcdError("noPasswordUser");
-  const isRight = await passwords.matches(password, new TextDecoder().decode(user.password), isWanted);
+  const isRight = await passwords.matches(password, decodeText(user.password), isWanted);
   if (!isRight) throw etcdError("authFailed");
 }
 

@@ -4,6 +4,7 @@
  * certificate.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
 import { type Auth, isLoginValid, type Login } from "../../state/auth/index.ts";
 import { type BasicCredentials, certificateNameOf, parseBasicCredentials } from "../http/index.ts";
@@ -23,8 +24,6 @@ export interface RootLoginParts {
   /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
   readonly usesSpiffe?: boolean | undefined;
 }
-
-const decoder = new TextDecoder();
 
 /** Authenticates HTTP requests as root. Reads only this member's local state and proposes nothing. */
 export class RootLogin {
@@ -115,7 +114,7 @@ export class RootLogin {
   #rootHashOf(name: string): string | undefined {
     const user = this.#parts.auth.store.user(name);
     if (user === undefined || user.options?.noPassword === true || !this.#hasRootRole(name)) return undefined;
-    return decoder.decode(user.password);
+    return decodeText(user.password);
   }
 
   #hasRootRole(name: string): boolean {

@@ -2,6 +2,7 @@
 import {
   CompactionRequest,
   DeleteRangeRequest,
+  decodeText,
   emptyBytes,
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -22,8 +23,7 @@ export interface InnerSpan {
   readonly attributes: Attributes;
 }
 
-const decoder = new TextDecoder();
-const text = (bytes: Uint8Array | undefined) => decoder.decode(bytes ?? emptyBytes);
+const text = (bytes: Uint8Array | undefined) => decodeText(bytes ?? emptyBytes);
 
 const describers: Readonly<Record<string, (message: Uint8Array) => InnerSpan | undefined>> = {
   [services.KV.Range.path]: (message) => describeRange(message, "range"),

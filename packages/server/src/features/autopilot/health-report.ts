@@ -7,7 +7,6 @@ import { isAmount, settingsOf } from "./settings.ts";
 /** The section of a member's report to its peers that holds a `HealthReport`. */
 export const healthSection: ReportSection<HealthReport> = {
   name: "health",
-  olderPath: "/raft/health",
   codec: jsonSection(validated),
 };
 

@@ -5,8 +5,8 @@
  */
 
 import { type EndableView, encodeContent, endable, type Member } from "../../member/index.ts";
-import { type BackendView, buckets, type Timer } from "../../ports/index.ts";
-import { encodeRevisionKey, readAppliedIndex, readCompactRevision } from "../../state/mvcc/index.ts";
+import type { Timer } from "../../ports/index.ts";
+import { readAppliedIndex, readRevision } from "../../state/mvcc/index.ts";
 import {
   type ApplySettings,
   checkpointName,
@@ -54,7 +54,7 @@ export class CheckpointUpload {
     const newest = progress.checkpoints.at(-1);
     // A checkpoint that replaces a damaged one must sort after it, even if the clock went back.
     const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
-    const point = { index, revision: revisionOf(this.#view), timeMs };
+    const point = { index, revision: readRevision(this.#view), timeMs };
     this.name = checkpointName(timeline.path, point);
     const growthBytesMax = Math.min(freeBytes / 2, Math.max(growthBytesMin, backend.sizeBytes));
     this.#watchGrowth({ unusedBytes: backend.sizeBytes - backend.sizeInUseBytes, growthBytesMax });
@@ -98,21 +98,4 @@ export class CheckpointUpload {
 /** Returns the settings that a checkpoint records, because they change the result of applying an entry. */
 export function applySettingsOf({ options: { heartbeatMs, electionMs, maxLearners } }: Member): ApplySettings {
   return { heartbeatMs, electionMs, maxLearners };
-}
-
-/**
- * Returns the revision of the store in a view. A view cannot be read backwards, so the last record is found by
- * bisection.
- */
-function revisionOf(view: BackendView): number {
-  let low = 1;
-  let high = Number.MAX_SAFE_INTEGER;
-  while (low < high) {
-    const main = low + Math.ceil((high - low) / 2);
-    const start = encodeRevisionKey({ main, sub: 0, tombstone: false });
-    if (view.slice(buckets.key, { start, limit: 1 }).length > 0) low = main;
-    else high = main - 1;
-  }
-
-  return Math.max(low, readCompactRevision(view));
 }

@@ -2,7 +2,7 @@
  * A gRPC client for the v3 key space of a cluster. It uses one connection at a time, and tries the next endpoint after
  * a failure. If a user is configured, every connection starts with a login, whose token is sent with each call.
  */
-import { etcdserverpb, services } from "@etcd-ts/proto";
+import { decodeText, etcdserverpb, services } from "@etcd-ts/proto";
 import { type ByteStream, GrpcClient, GrpcCode, Metadata } from "@etcd-ts/wire";
 import type { Clock } from "../../ports/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";
@@ -168,7 +168,7 @@ function encode(text: string): Uint8Array {
 }
 
 function decode(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
+  return decodeText(bytes);
 }
 
 /** Decodes a response, or returns the error, because throwing from a callback would crash the process. */

@@ -1,4 +1,5 @@
 /** Requests text from a machine's peer address, as releases before 2.0 did: a follower may redirect to the leader. */
+import { decodeText } from "@etcd-ts/proto";
 import type { PeerClient } from "../../ports/index.ts";
 
 /** One HTTP request to another member. */
@@ -26,7 +27,7 @@ export async function requestPeer(client: PeerClient, url: string, request: Peer
       const response = await client.ask(at, { method: request.method, path, body });
       const { location } = response.headers;
       if (response.status !== 307 || location === undefined) {
-        return { status: response.status, text: new TextDecoder().decode(response.body) };
+        return { status: response.status, text: decodeText(response.body) };
       }
       const target = new URL(location, at);
       [at, path] = [target.origin, target.pathname];

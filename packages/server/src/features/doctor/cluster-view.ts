@@ -83,9 +83,7 @@ function withOwnWord(member: Member, results: readonly EndpointResult[]): Member
   const seen = results.find(({ memberId }) => memberId === member.id)?.examination?.members ?? [];
   const own = seen.find(({ id }) => id === member.id)?.report;
 
-  // A member of release 1.1 drops the newer fields of a report that it forwards, so prefer the member's own report in
-  // that case.
-  const report = member.report?.version ? member.report : (own ?? member.report);
+  const report = member.report ?? own;
   if (report === undefined) return member;
 
   // Report a peer that did not respond as disconnected, because a connection that silently drops packets counts as

@@ -355,11 +355,6 @@ test("if all endpoints wait with their own history, the only commands export eac
   assert.match(commands[1]!, /--snapshot history-b-2379\$/);
 });
 
-test("a member's own report is preferred to a copy that was relayed by a member of an earlier release", () => {
-  const own = [member(1), member(2), member(3, { version: "3.7.1", ownVersion: "1.2.0" })];
-  assert.equal(diagnoseEndpoints([resultAt(1, healthy), resultAt(3, own)]).members[2]!.ownVersion, "1.2.0");
-});
-
 test("the finding for an endpoint that no member advertises suggests --join with the members' peer URLs", () => {
   const { findings } = diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "new:2379", error: "refused" }]);
   assert.match(findings[0]!.message, /no member advertises it.*--join http:\/\/m1:2380\.$/);

@@ -13,7 +13,7 @@ import { surveyPeers } from "../joining/index.ts";
 import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
 import { quarantineOf, strandedProblem, waitingProblem } from "./waiting-problem.ts";
 
-const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
+const doctorSection = { name: "doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
 /**
  * The timeout of a check. It is one second less than the timeout of the report, to leave time for sending the report.

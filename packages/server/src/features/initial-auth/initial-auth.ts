@@ -1,6 +1,6 @@
 /** Enables authentication in a new cluster before any member serves clients. The README has the protocol. */
 
-import { EMPTY_BYTES, etcdserverpb } from "@etcd-ts/proto";
+import { emptyBytes, etcdserverpb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, jsonSection, type Member, MemberCluster, type ReportSection } from "../../member/index.ts";
 import { rootName } from "../../state/auth/index.ts";
@@ -196,6 +196,6 @@ function requestOf(step: SetupStep, hash: string | undefined): Uint8Array {
     case "authUserGrantRole":
       return etcdserverpb.AuthUserGrantRoleRequest.encode({ user: rootName, role: rootName });
     case "authEnable":
-      return EMPTY_BYTES;
+      return emptyBytes;
   }
 }

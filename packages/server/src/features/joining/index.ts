@@ -11,7 +11,7 @@ export { causeOf, type WaitRecord, waitCauses } from "./decide/wait-causes.ts";
 export { readFormerPeers, recordFormerPeers } from "./files/former-peers.ts";
 export type { JoinConfig } from "./files/join-intent.ts";
 export { moveAside } from "./files/old-data.ts";
-export { requestRejoin } from "./files/wait-record.ts";
+export { writeDecision } from "./files/wait-record.ts";
 export { type Ending, Joining, type JoiningOptions } from "./joining.ts";
 export { clusterNameOf } from "./peers/cluster-name.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peers/peer-auth.ts";
@@ -19,7 +19,7 @@ export { json, jsonResponse } from "./peers/protocol.ts";
 export { surveyPeers } from "./peers/survey.ts";
 export type { InitialData } from "./phases/initial-restore.ts";
 export { decodeWaitingReport, type Waiting, type WaitingReport, waitingPage } from "./phases/waiting.ts";
-export { type ChoiceOptions, type ChoicePorts, type RestorePlan, requestReplacement } from "./recover/choice-table.ts";
+export { type ChoiceOptions, type RestorePlan, requestReplacement } from "./recover/choice-table.ts";
 export {
   chooseHistory,
   withdrawDecision,

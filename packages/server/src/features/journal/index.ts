@@ -1,7 +1,6 @@
 export {
   type AppendRequest,
   type AppendResult,
-  type Checkpoint,
   type CheckpointDraft,
   type CheckpointPublication,
   type Heartbeat,
@@ -9,9 +8,7 @@ export {
   JournalError,
   type JournalHead,
   type JournalOrigin,
-  type JournalPosition,
   type JournalReading,
-  type JournalTerm,
   JournalUnavailableError,
   journalFormat,
   type LiveRecord,

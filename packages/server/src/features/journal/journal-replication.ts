@@ -126,7 +126,7 @@ function createPeers(parts: JournalParts): Peers {
     parts.embedded && new EmbeddedDuties({ ...parts, ...parts.embedded, servers, checkpointer });
 
   const timeoutMs = requestTimeoutMs(options);
-  const tokenDigests = createTokenDigests(parts.openDigest, servers);
+  const tokenDigests = createTokenDigests(parts.openDigest);
   const cluster = new JournalCluster({ core, ports, journal, servers, mailbox, tokenDigests, duties, timeoutMs });
   return { mailbox, servers, cluster, checkpointer, duties };
 }
@@ -263,12 +263,11 @@ const cachedDigestsMax = 10_000;
 
 /**
  * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of
- * the token's random part. Digests are used only while every live server supports them.
+ * the token's random part.
  */
-function createTokenDigests(openDigest: OpenDigest, servers: LiveServers): TokenDigests {
+function createTokenDigests(openDigest: OpenDigest): TokenDigests {
   const cache = new Map<string, string>();
   return {
-    isInUse: () => [...servers.others.values()].every(({ knowsTokenDigests }) => knowsTokenDigests === true),
     of(secret) {
       let digest = cache.get(secret);
       if (digest !== undefined) return digest;

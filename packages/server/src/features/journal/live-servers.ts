@@ -10,6 +10,7 @@
  * current.
  */
 
+import { decodeDocument } from "@etcd-ts/proto";
 import type { MemberCore } from "../../member/index.ts";
 import type { Timer } from "../../ports/index.ts";
 import { kindsOf } from "../../state/apply/index.ts";
@@ -47,9 +48,8 @@ export interface ServerInfo {
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
-  /** Whether the server's release accepts an auth token whose login was recorded with only a digest of the token. */
+  /** Always true. A server of 1.6 would fall back to older protocols without these two. */
   readonly knowsTokenDigests?: boolean;
-  /** Whether the server's release sends change hints unless the journal is busy, and polls for its responses. */
   readonly hintsUnlessBusy?: boolean;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -159,7 +159,7 @@ export class LiveServers {
     if (from === this.#parts.core.local.memberId) return;
     this.#announcementCount++;
     if (body.length === 0) this.#others.delete(from);
-    else this.#others.set(from, JSON.parse(new TextDecoder().decode(body)) as ServerInfo);
+    else this.#others.set(from, JSON.parse(decodeDocument(body)) as ServerInfo);
     this.#updateMembership();
 
     if (this.#others.get(from)?.hasClockStepped) this.#parts.onClockStep();

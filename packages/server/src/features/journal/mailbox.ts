@@ -7,6 +7,7 @@
  *
  * Bounds: at most `pendingMax` requests wait, each for at most `timeoutMs`.
  */
+import { decodeText } from "@etcd-ts/proto";
 import type { Clock, PeerRequest, PeerResponse, Random, Timer } from "../../ports/index.ts";
 
 const pendingMax = 100_000;
@@ -99,7 +100,7 @@ export class Mailbox {
     if (to === everybody) return onAnnouncement(from, body);
     if (status !== 0) return this.#settle(id, { status, headers: {}, body });
 
-    const [method, path = ""] = new TextDecoder().decode(data.subarray(headerBytes, bodyAt)).split(" ");
+    const [method, path = ""] = decodeText(data.subarray(headerBytes, bodyAt)).split(" ");
     void onRequest({ method: method as PeerRequest["method"], path, body })
       .catch((error: Error) => ({ status: 500, body: new TextEncoder().encode(error.message) }))
       .then((response) => this.#send({ to: from, id, line: "", status: response.status, body: response.body }));

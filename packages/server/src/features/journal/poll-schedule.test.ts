@@ -7,9 +7,9 @@ const entry = { batchCount: 1, hasEntries: true };
 const message = { batchCount: 1, hasEntries: false };
 const burst = { batchCount: 100, hasEntries: true };
 
-function scheduleOf(serverCount: number, { hasHints = true, hintsUnlessBusy = true, awaitsResponse = false } = {}) {
+function scheduleOf(serverCount: number, { hasHints = true, awaitsResponse = false } = {}) {
   const clock = new FakeClock();
-  const others = new Map(Array.from({ length: serverCount - 1 }, (_, id) => [BigInt(id), { hintsUnlessBusy }]));
+  const others = new Map(Array.from({ length: serverCount - 1 }, (_, id) => [BigInt(id), {}]));
   const polledMs: number[] = [];
   const schedule: PollSchedule = new PollSchedule({
     clock,
@@ -87,32 +87,23 @@ test("ten servers that each renew a lease every three seconds send hints, and ad
 });
 
 test("a server that can miss hints polls after an entry, less and less often, and at once after the next", () => {
-  for (const settings of [{ hasHints: false }, { hintsUnlessBusy: false }]) {
-    const { schedule, pollsDuring } = scheduleOf(5, settings);
-    assert.equal(schedule.canMissHints, true);
+  const { schedule, pollsDuring } = scheduleOf(5, { hasHints: false });
+  assert.equal(schedule.canMissHints, true);
 
-    schedule.onChanged(entry);
-    assert.deepEqual([pollsDuring(10), pollsDuring(140)], [2, 6]);
-    schedule.onChanged(entry);
-    assert.deepEqual([pollsDuring(5), pollsDuring(495), pollsDuring(1000)], [1, 9, 0]);
-  }
+  schedule.onChanged(entry);
+  assert.deepEqual([pollsDuring(10), pollsDuring(140)], [2, 6]);
+  schedule.onChanged(entry);
+  assert.deepEqual([pollsDuring(5), pollsDuring(495), pollsDuring(1000)], [1, 9, 0]);
 });
 
-test("beside earlier releases, hints are reliable only among up to four servers", () => {
-  const misses = (count: number) => scheduleOf(count, { hintsUnlessBusy: false }).schedule.canMissHints;
-  assert.deepEqual([misses(4), misses(5), scheduleOf(5).schedule.canMissHints], [false, true, false]);
-});
-
-test("a response sends a hint only among few servers, or if one of them would not poll for it", () => {
+test("a response sends a hint only among few servers", () => {
   assert.equal(scheduleOf(4).schedule.hintFor("responses"), "change");
   assert.equal(scheduleOf(5).schedule.hintFor("responses"), undefined);
-  assert.equal(scheduleOf(5, { hintsUnlessBusy: false }).schedule.hintFor("responses"), "change");
 });
 
-test("the hint of a request says so only among many servers that all understand it", () => {
+test("the hint of a request says so only among many servers", () => {
   assert.equal(scheduleOf(4).schedule.hintFor("requests"), "change");
   assert.equal(scheduleOf(5).schedule.hintFor("requests"), "request");
-  assert.equal(scheduleOf(5, { hintsUnlessBusy: false }).schedule.hintFor("requests"), "change");
 });
 
 test("the leader reads a request at once, and other servers read all requests of a tick at its end", () => {

@@ -36,8 +36,8 @@ export interface PollScheduleParts {
   hasHints(): boolean;
   /** Returns whether this server waits for the response to a message. */
   awaitsResponse(): boolean;
-  /** Returns the other live servers. Releases without `hintsUnlessBusy` send no hint for 0.5 s after any batch. */
-  others(): ReadonlyMap<bigint, { readonly hintsUnlessBusy?: boolean }>;
+  /** Returns the other live servers. */
+  others(): ReadonlyMap<bigint, unknown>;
   poll(): void;
 }
 
@@ -64,7 +64,7 @@ export class PollSchedule {
     if (count <= hintedServersMax) return count > 1 ? "change" : undefined;
 
     if (this.#rate >= rates.unhinted) return undefined;
-    if (content === "changes" || this.#hasOlderRelease) return "change";
+    if (content === "changes") return "change";
     return content === "requests" ? "request" : undefined;
   }
 
@@ -76,11 +76,7 @@ export class PollSchedule {
 
   /** Whether a batch can arrive without a hint although the journal is not busy. */
   get canMissHints(): boolean {
-    return !this.#parts.hasHints() || (this.#serverCount > hintedServersMax && this.#hasOlderRelease);
-  }
-
-  get #hasOlderRelease(): boolean {
-    return [...this.#parts.others().values()].some((one) => one.hintsUnlessBusy !== true);
+    return !this.#parts.hasHints();
   }
 
   get #serverCount(): number {

@@ -4,6 +4,7 @@
  * that follow.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { equalBytes, joined } from "../../lib/bytes.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
@@ -15,7 +16,7 @@ const anchorsKey = new TextEncoder().encode("journalAnchors");
 const positionBytes = 40;
 
 /** Encodes a journal position as a backend key-value pair, in new buffers. */
-export function positionPair({ index, hash }: JournalPosition): BackendPair {
+function positionPair({ index, hash }: JournalPosition): BackendPair {
   assert(Number.isSafeInteger(index) && index >= 0 && hash.length === 32, "a position is an index and a SHA-256");
   const value = new Uint8Array(8 + hash.length);
   new DataView(value.buffer).setBigUint64(0, BigInt(index));
@@ -49,7 +50,7 @@ export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin: Journ
 
 /** Returns the database instance that the last applied batch came from, or undefined if it is unknown. */
 export function readOrigin(backend: Pick<Backend, "get">): JournalOrigin | undefined {
-  const text = new TextDecoder().decode(backend.get(buckets.meta, originKey));
+  const text = decodeText(backend.get(buckets.meta, originKey));
   return text.startsWith("{") ? (JSON.parse(text) as JournalOrigin) : undefined;
 }
 

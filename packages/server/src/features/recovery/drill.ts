@@ -1,6 +1,6 @@
 /**
  * Keeps a recovery drill on a copy away from the original cluster's witness, which a real recovery must fence.
- * `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's `--force-new-cluster` is used for both.
+ * `etcdutl recover` has `--as-copy` to say which it is, but etcd's `--force-new-cluster` is used for both.
  */
 import type { Disk } from "../../ports/index.ts";
 import { tokenPathIn } from "../witness/index.ts";

@@ -23,23 +23,21 @@ export {
 } from "./consult-witness.ts";
 export { detachFromWitness, looksLikeDrill } from "./drill.ts";
 export type { ForcedRecovery, ForcedStartPorts } from "./forced-start.ts";
-export { OldWitnessRepair } from "./old-witness-repair.ts";
 export { OldWitnesses } from "./old-witnesses.ts";
 export {
-  isTokenUsed,
   type Locations,
   lossLevels,
   markDrill,
+  onlyOnce,
   type RecoveryRequest,
   readDrillMark,
   readLocations,
   readRequest,
   recordLocations,
   removeRequest,
-  spendToken,
   writeRequest,
 } from "./recovery-files.ts";
-export { recordRecovery, replacedIdsOf, revisionAbove, revisionBump } from "./recovery-record.ts";
+export { replacedIdsOf, revisionBump } from "./recovery-record.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { Replacement } from "./replacement.ts";
 export {

@@ -92,17 +92,20 @@ export async function removeRequest(disk: Disk, dataDir: string): Promise<boolea
   return true;
 }
 
-/** Returns whether a `--once` token was used on this volume. */
-export async function isTokenUsed(disk: Disk, { dataDir, once }: { dataDir: string; once: string }): Promise<boolean> {
-  const used = (await readTextFile(disk, memberPaths({ dataDir }).recoveryTokens)) ?? "";
-  return used.split("\n").includes(JSON.stringify(once));
-}
-
-/** Records durably that a `--once` token was used. */
-export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: string; once: string }): Promise<void> {
+/** Runs `act`, unless the `--once` token has been used on this volume. Returns whether it has run. */
+export async function onlyOnce(
+  disk: Disk,
+  { dataDir, once }: { dataDir: string; once: string },
+  act: () => Promise<unknown>,
+): Promise<boolean> {
   const path = memberPaths({ dataDir }).recoveryTokens;
   const used = (await readTextFile(disk, path)) ?? "";
-  await replaceTextFile(disk, { path, text: `${used}${JSON.stringify(once)}\n` });
+  if (used.split("\n").includes(JSON.stringify(once))) return false;
+
+  // The token is spent last, so that the command can be repeated after a crash. A refused choice spends it too, or it
+  // would take effect at some later start.
+  await act().finally(() => replaceTextFile(disk, { path, text: `${used}${JSON.stringify(once)}\n` }));
+  return true;
 }
 
 /**

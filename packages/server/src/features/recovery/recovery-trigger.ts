@@ -1,5 +1,5 @@
 /**
- * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum`
+ * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover`
  * while the container's first process locks the data directory, and creates this file instead. If the file contains
  * `accept-data-loss`, it acts like that flag. If it contains `this`, `cluster` or `backup`, it stands for that choice
  * of `etcdutl recover --keep`. Any other text is refused, because it may be a misspelled choice.
@@ -21,7 +21,7 @@ const quorumCheckMs = 2_000;
  * WAL.
  */
 const shutdownMs = 15_000;
-/** The valid contents of the trigger file. An empty file requests a quorum recovery. */
+/** The valid contents of the trigger file. An empty file means `this`. */
 const choices = ["", "this", "cluster", "backup", "accept-data-loss"];
 const shownLengthMax = 64;
 
@@ -62,7 +62,7 @@ export class RecoveryTrigger {
     await this.#remove();
     if (choice === "cluster" || choice === "backup") return choice;
 
-    const request = { acceptsLoss: choice === "accept-data-loss", renewsWitness: choice === "this" };
+    const request = { acceptsLoss: choice === "accept-data-loss", renewsWitness: true };
     await writeRequest(disk, this.#directories.dataDir, request);
     return undefined;
   }

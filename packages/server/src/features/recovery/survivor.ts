@@ -13,9 +13,9 @@ import {
   readLog,
   type StoredHistory,
 } from "../../member/index.ts";
-import { type Backend, buckets, unreadMetrics } from "../../ports/index.ts";
+import { type Backend, unreadMetrics } from "../../ports/index.ts";
 import { formatId, Membership } from "../../state/membership/index.ts";
-import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, readCompactRevision } from "../../state/mvcc/index.ts";
+import { readAppliedIndex, readAppliedTerm, readRevision } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
@@ -102,16 +102,6 @@ export function survivorIn(
 export function currentTimelineIn(backend: Backend, { membership }: Survivor): string | undefined {
   const { timeline, generationIndex = 0 } = readTimelineRecord(V2Store.open({ backend }));
   return generationIndex < (membership.generations.at(-1)?.index ?? 0) ? undefined : timeline;
-}
-
-/** Returns the last revision in a store. It bisects, because a backend cannot be read backwards. */
-function readRevision(backend: Backend): number {
-  const reaches = (main: number) =>
-    backend.slice(buckets.key, { start: encodeRevisionKey({ main, sub: 0, tombstone: false }), limit: 1 }).length > 0;
-
-  let revision = 0;
-  for (let step = 2 ** 52; step >= 1; step /= 2) if (reaches(revision + step)) revision += step;
-  return Math.max(1, revision, readCompactRevision(backend));
 }
 
 /** Returns the text that identifies a survivor's state, in a request and in messages. */

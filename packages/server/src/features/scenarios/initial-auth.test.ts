@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES } from "@etcd-ts/proto";
+import { emptyBytes } from "@etcd-ts/proto";
 import type { FullMember } from "../index.ts";
 import type { InitialRoot } from "../initial-auth/index.ts";
 import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/index.ts";
@@ -84,7 +84,7 @@ for (const [log, Cluster] of Object.entries({ Raft: FakeCluster, "a journal": Fa
     const first = await run(cluster, host, withHash("first"));
     await untilSecured(cluster);
     const asRoot = { username: "root", authRevision: first.auth.store.revision };
-    first.propose("authDisable", EMPTY_BYTES, assert.ifError, { by: asRoot });
+    first.propose("authDisable", emptyBytes, assert.ifError, { by: asRoot });
     await cluster.until(() => !first.auth.store.isEnabled);
 
     await restartAll(cluster, withHash("second"));

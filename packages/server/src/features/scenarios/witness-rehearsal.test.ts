@@ -208,17 +208,3 @@ test("writes do not pause when two of four members shut down gracefully, and the
   assert.ok((await site.putMs(leader)) < electionMs / 5);
   for (const host of [leader, followers[2]!]) assert.equal(await site.whyNotReady(host), undefined);
 });
-
-test("a follower is ready and shuts down promptly even if the leader lacks the peer routes for witness store comparison and handover", async () => {
-  const { site, leader, follower } = await readySite();
-  const { witness, report } = leader.member!;
-  const servePeer = report.servePeer.bind(report);
-  witness.servePeer = () => undefined;
-  report.servePeer = (request) => (request.path === "/raft/witness" ? servePeer(request) : undefined);
-  assert.equal(await site.statusAt(follower), "ready");
-  assert.equal(await site.whyNotReady(follower), undefined);
-
-  const startedMs = site.clock.nowMs();
-  await site.shutDown(follower);
-  assert.ok(site.clock.nowMs() - startedMs < electionMs);
-});

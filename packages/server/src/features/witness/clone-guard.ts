@@ -5,6 +5,7 @@
  * outdated copy of the store. Of two copies, at most one can keep renewing the token.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import { pathsInMember } from "../../member/index.ts";
 import { type Clock, type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -31,7 +32,7 @@ export function tokenPathIn(memberDir: string): string {
 /** Returns the stored token of the member of `place`, or "" if it has written none. */
 export async function readToken(place: WitnessPlace): Promise<string> {
   const stored = await place.store.read(objectName(place, "token"));
-  return new TextDecoder().decode(stored?.bytes);
+  return decodeText(stored?.bytes);
 }
 
 /** Finds out from a member's token whether another process runs that member. Begin a new watch after a failure. */
@@ -106,7 +107,7 @@ export class CloneGuard {
     this.#tokens ??= await this.#load();
     const before = this.#tokens;
     const stored = await store.read(this.#name);
-    const token = new TextDecoder().decode(stored?.bytes);
+    const token = decodeText(stored?.bytes);
     // Use the latest `#tokens`, because a renewal may have changed them during the read.
     const tokens = this.#tokens;
     if ([before.held, tokens.held, tokens.next].includes(token)) return { token, version: stored?.version, tokens };

@@ -13,7 +13,6 @@ import {
   mayLackCommits,
   type WitnessRecord as State,
 } from "@etcd-ts/raft";
-import { assert } from "../../lib/assert.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Member } from "../../member/index.ts";
 import { DiskError } from "../../ports/index.ts";
@@ -127,7 +126,10 @@ export function decodeRecord(payload: Uint8Array): State {
   return record;
 }
 
-/** Returns the payload with which an owner fences `record`. For `mayLack`, see `fenceWitness`. */
+/**
+ * Returns the payload with which an owner fences `record`. For `mayLack`, see `fenceWitness`. Throws a `WitnessError`
+ * if the record's numbers leave no room for a fence.
+ */
 export function nextFence(
   record: State,
   { survivorId, nonce, mayLack }: FenceOwner & { readonly mayLack: boolean },
@@ -135,7 +137,7 @@ export function nextFence(
   const payload = fenceWitness(record, { from: survivorId, mayLack, nonce: fenceCount(record) * nonceLimit + nonce });
 
   const fence = decodeWitnessRecord(payload);
-  assert(fence !== undefined && isFenced(fence), "a fence makes the witness refuse every request");
+  if (fence === undefined || !isFenced(fence)) throw new WitnessError("damaged", "its record cannot be fenced again");
   return payload;
 }
 

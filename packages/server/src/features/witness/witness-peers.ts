@@ -14,11 +14,11 @@ import { formatId, parseId } from "../../state/membership/index.ts";
  * result of the last check.
  */
 export const witnessSections = {
-  checked: { name: "witness", olderPath: "/raft/witness", codec: witnesspb.WitnessReport },
+  checked: { name: "witness", codec: witnesspb.WitnessReport },
   last: { name: "witness-last", codec: witnesspb.WitnessReport },
 } as const;
 
-/** The witness's routes on the peer port. Release 1.1 serves none of them. */
+/** The witness's routes on the peer port. */
 export const witnessRoutes = {
   /** Returns the checksum of the sender's token, as the receiver reads it from the store. */
   read: { method: "POST", path: "/raft/witness/read" },

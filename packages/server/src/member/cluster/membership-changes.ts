@@ -3,7 +3,7 @@
  * member list. The checks protect the quorum (`--strict-reconfig-check`) and can only reject a request. Every member
  * validates the change again, deterministically, when it applies it.
  */
-import { type EtcdError, type EtcdErrorCode, errorCodeOfText, etcdError } from "@etcd-ts/proto";
+import { decodeText, type EtcdError, type EtcdErrorCode, errorCodeOfText, etcdError } from "@etcd-ts/proto";
 import { type ConfChange, ConfChangeType, noBytes, type Status } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
@@ -277,7 +277,7 @@ const promotionErrors: Readonly<Record<string, EtcdErrorCode>> = {
 
 /** Decodes the leader's response to a forwarded promotion. Returns undefined if the request should be retried. */
 function promotionOutcome({ status, body }: PeerResponse): ChangeOutcome | undefined {
-  const text = new TextDecoder().decode(body).trim();
+  const text = decodeText(body).trim();
   if (status === 200) {
     const members = decodeMembers(text);
     return members.ok ? members.value : undefined;

@@ -5,7 +5,7 @@ import { jsonSection, PeerReport, requestSection } from "./peer-report.ts";
 
 const author = { clusterId: 1n, memberId: 2n };
 const codec = jsonSection(({ count }) => (typeof count === "number" ? { count } : undefined));
-const section = { name: "counter", olderPath: "/raft/counter", codec };
+const section = { name: "counter", codec };
 const response = (status: number, text = ""): PeerResponse => ({
   status,
   headers: {},
@@ -17,14 +17,8 @@ report.provide(section, () => ({ count: 7 }));
 report.provide({ name: "costly", codec }, () => assert.fail("a section is read only on request"));
 const send = async (request: PeerRequest) => report.servePeer(request) ?? response(404);
 
-test("requestSection() reads a section from the peer's report, and falls back to the section's older route if the peer has no report", async () => {
-  const older = async (request: PeerRequest) => (request.path === section.olderPath ? send(request) : response(404));
-
-  for (const way of [send, older])
-    assert.deepEqual(await requestSection(section, { ...author, send: way }), {
-      state: "reported",
-      value: { count: 7 },
-    });
+test("requestSection() reads a section from the peer's report", async () => {
+  assert.deepEqual(await requestSection(section, { ...author, send }), { state: "reported", value: { count: 7 } });
 });
 
 test("requestSection() returns the state unsupported if the peer lacks the section", async () => {
@@ -37,7 +31,6 @@ test("requestSection() returns the state failed for a wrong member or cluster ID
     { ...author, memberId: 3n, send },
     { ...author, clusterId: 3n, send },
     { ...author, send: async () => response(200, "<html>") },
-    { ...author, send: async ({ path }: PeerRequest) => response(path === section.olderPath ? 200 : 404, "{}") },
     { ...author, send: async () => response(503) },
     { ...author, send: () => Promise.reject(new Error("refused")) },
   ];

@@ -2,11 +2,8 @@
  * The report that each member serves to its peers about itself. Each feature declares a typed section of it, and a
  * request names the sections that it needs, because some take I/O to produce. Serving a report changes no data, and a
  * report contains no secrets and no keys.
- *
- * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that
- * does not serve the report.
  */
-import { reportpb } from "@etcd-ts/proto";
+import { decodeDocument, reportpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -17,15 +14,11 @@ const protobufType = "application/protobuf";
 /** Describes one section of the report. */
 export interface ReportSection<Value> {
   readonly name: string;
-  /** The route at which release 1.1 serves the section, in the same encoding. */
-  readonly olderPath?: string;
   readonly codec: SectionCodec<Value>;
 }
 
 /** Converts a section to and from bytes. Every protobuf message type implements this interface. */
 export interface SectionCodec<Value> {
-  /** The Content-Type of responses at `olderPath`, if it is not protobuf. */
-  readonly contentType?: string;
   encode(value: Value): Uint8Array;
   /** Decodes a section. Throws or returns undefined if the bytes are malformed. */
   decode(bytes: Uint8Array): Value | undefined;
@@ -48,52 +41,41 @@ export interface ReportTarget extends Author {
   send(request: PeerRequest): Promise<PeerResponse>;
 }
 
-interface Provider {
-  readonly olderPath: string | undefined;
-  readonly contentType: string;
-  read(): Promise<Uint8Array>;
-}
-
 /** Returns the codec of a JSON section. `validate` returns undefined if the fields are malformed. */
 export function jsonSection<Value>(
   validate: (fields: Record<string, unknown>) => Value | undefined,
 ): SectionCodec<Value> {
   return {
-    contentType: "application/json",
     encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
-    decode: (bytes) => validate(JSON.parse(new TextDecoder().decode(bytes)) as Record<string, unknown>),
+    decode: (bytes) => validate(JSON.parse(decodeDocument(bytes)) as Record<string, unknown>),
   };
 }
 
 /** Serves this member's report from the sections that its features provide. */
 export class PeerReport {
   readonly #author: Author;
-  readonly #providers = new Map<string, Provider>();
+  readonly #providers = new Map<string, () => Promise<Uint8Array>>();
 
   constructor(author: Author) {
     this.#author = author;
   }
 
   /** Registers a section of the peer report. `read` is called for each request that asks for the section. */
-  provide<Value>({ name, olderPath, codec }: ReportSection<Value>, read: () => Value | Promise<Value>): void {
+  provide<Value>({ name, codec }: ReportSection<Value>, read: () => Value | Promise<Value>): void {
     assert(!this.#providers.has(name), "a section has one provider");
 
-    const contentType = codec.contentType ?? protobufType;
-    this.#providers.set(name, { olderPath, contentType, read: async () => codec.encode(await read()) });
+    this.#providers.set(name, async () => codec.encode(await read()));
   }
 
-  /** Handles a request for the report or for a section's `olderPath`. Returns undefined for any other request. */
+  /** Handles a request for the report. Returns undefined for any other request. */
   servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
-    if (method !== "GET") return undefined;
-    if (path.startsWith(reportPrefix)) return this.#serve(path.slice(reportPrefix.length).split(","));
-
-    const older = [...this.#providers.values()].find(({ olderPath }) => olderPath === path);
-    return older?.read().then((body) => ({ status: 200, headers: { "Content-Type": older.contentType }, body }));
+    if (method !== "GET" || !path.startsWith(reportPrefix)) return undefined;
+    return this.#serve(path.slice(reportPrefix.length).split(","));
   }
 
   async #serve(names: readonly string[]): Promise<PeerResponse> {
     const wanted = [...this.#providers].filter(([name]) => names.includes(name));
-    const sections = await Promise.all(wanted.map(async ([name, provider]) => ({ name, body: await provider.read() })));
+    const sections = await Promise.all(wanted.map(async ([name, read]) => ({ name, body: await read() })));
 
     const { clusterId, memberId } = this.#author;
     const body = reportpb.PeerReport.encode({ clusterId, memberId, sections });
@@ -107,7 +89,7 @@ export async function requestSection<Value>(
   target: ReportTarget,
 ): Promise<SectionResult<Value>> {
   try {
-    const body = await requestBody(section, target);
+    const body = await requestBody(section.name, target);
     if (body === undefined) return { state: "unsupported" };
 
     const value = section.codec.decode(body);
@@ -123,22 +105,12 @@ export function checkAuthor({ clusterId, memberId }: Author, expected: Author): 
   throw new Error(`its peer URL leads to member ${formatId(memberId)} of cluster ${formatId(clusterId)}`);
 }
 
-async function requestBody(
-  { name, olderPath }: Omit<ReportSection<unknown>, "codec">,
-  target: ReportTarget,
-): Promise<Uint8Array | undefined> {
-  const body = await get(target, reportPrefix + name);
-  if (body === undefined) return olderPath === undefined ? undefined : get(target, olderPath);
+async function requestBody(name: string, target: ReportTarget): Promise<Uint8Array | undefined> {
+  const { status, body } = await target.send({ method: "GET", path: reportPrefix + name, body: new Uint8Array(0) });
+  if (status === 404) return undefined;
+  if (status !== 200) throw new Error(`its peer port responds with HTTP ${status}`);
 
   const report = reportpb.PeerReport.decode(body);
   checkAuthor(report, target);
   return report.sections.find((section) => section.name === name)?.body;
-}
-
-/** Sends a GET request, and resolves with the response body, or with undefined if the status is 404. */
-async function get(target: ReportTarget, path: string): Promise<Uint8Array | undefined> {
-  const { status, body } = await target.send({ method: "GET", path, body: new Uint8Array(0) });
-  if (status === 404) return undefined;
-  if (status !== 200) throw new Error(`its peer port responds with HTTP ${status}`);
-  return body;
 }

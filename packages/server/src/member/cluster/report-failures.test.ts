@@ -1,6 +1,8 @@
 // Tests how each kind of response to a report request is classified, and the routes that serve a report.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { reportpb } from "@etcd-ts/proto";
 import { noBytes } from "@etcd-ts/raft";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { requestSpaceReport, spaceSection } from "../space/space-report.ts";
@@ -23,11 +25,10 @@ const from = (send: (request: PeerRequest) => Promise<PeerResponse> | undefined)
   send: async (request: PeerRequest) => (await send(request)) ?? responseOf(404, ""),
 });
 
-test("a report is served only for GET, as protobuf or at a section's older path, and a section has one provider", async () => {
+test("a report is served only for GET, as protobuf, and a section has one provider", async () => {
   const serve = (path: string, method: "GET" | "POST" = "GET") => reportOf().servePeer({ method, path, body: noBytes });
 
   assert.deepEqual([serve("/raft/report/space", "POST"), serve("/other")], [undefined, undefined]);
-  assert.equal(describeResponse((await serve("/raft/space"))!), `200 application/json: ${JSON.stringify(space)}`);
   assert.match(describeResponse((await serve("/raft/report/odd,space"))!), /^200 application\/protobuf: .*odd.*space/s);
   assert.doesNotMatch(describeResponse((await serve("/raft/report/odd"))!), /space/);
   assert.throws(() => reportOf().provide(odd, () => ({})), /a section has one provider/);
@@ -55,21 +56,24 @@ test("a request fails with a reason if the response is malformed, an error, miss
 });
 
 test("a space report has two strict flags, and tells a peer that lacks it from one that is down", async () => {
-  const older = (body: string) => from(async ({ path }) => responseOf(path === "/raft/space" ? 200 : 404, body));
+  const sending = (text: string) => {
+    const sections = [{ name: spaceSection.name, body: new TextEncoder().encode(text) }];
+    return from(async () => ({ status: 200, headers: {}, body: reportpb.PeerReport.encode({ ...author, sections }) }));
+  };
 
   assert.deepEqual(await requestSpaceReport(from((request) => reportOf().servePeer(request))), {
     id: "2",
     report: space,
   });
-  assert.deepEqual((await requestSpaceReport(older('{"isDefragmenting":1,"hasRoom":true}'))).report, {
+  assert.deepEqual((await requestSpaceReport(sending('{"isDefragmenting":1,"hasRoom":true}'))).report, {
     isDefragmenting: false,
     hasRoom: true,
   });
   assert.equal((await requestSpaceReport(from(() => undefined))).report, "unsupported");
-  assert.equal((await requestSpaceReport(older("{"))).report, "unreachable");
+  assert.equal((await requestSpaceReport(sending("{"))).report, "unreachable");
 });
 
-test("a section is taken from the report by its name, and one without an older path is requested only once", async () => {
+test("a section is taken from the report by its name, and is requested only once", async () => {
   const whole = (request: PeerRequest) => reportOf().servePeer({ ...request, path: "/raft/report/odd,space" });
   assert.deepEqual((await requestSection(spaceSection, from(whole))).value, space);
 

@@ -3,6 +3,7 @@
  * implementation and Go etcd can check each other. A missing or failed response is not evidence of corruption.
  */
 
+import { decodeDocument, decodeText } from "@etcd-ts/proto";
 import type { Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
 import { type Failure, type HashKv, isFailure, type MvccStore } from "../../state/mvcc/index.ts";
@@ -66,7 +67,7 @@ export class PeerHashes {
       const response = await network.request(peer.id, { method: "GET", path: hashKvPath, body });
       if (response.status === 200) return { ...peer, found: parseHash(response.body), failure: undefined };
 
-      const error = new TextDecoder().decode(response.body).trim();
+      const error = decodeText(response.body).trim();
       log.warn("failed hash kv request", { ...fields, error });
       return { ...peer, found: undefined, failure: failureOf(response.status, error) };
     } catch (error) {
@@ -126,7 +127,7 @@ function parseHash(body: Uint8Array): MemberHash {
 
 function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
   try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(body));
+    const value: unknown = JSON.parse(decodeDocument(body));
     return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : undefined;
   } catch {
     return undefined;

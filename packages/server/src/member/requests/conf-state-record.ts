@@ -3,6 +3,7 @@
  * changed it, so every snapshot of the store contains the matching membership.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import { type ConfState, emptyConfState } from "@etcd-ts/raft";
 import { type Backend, buckets } from "../../ports/index.ts";
 import type { Membership } from "../../state/membership/index.ts";
@@ -35,7 +36,7 @@ export function readConfState(backend: Pick<Backend, "get">): ConfState | undefi
   if (stored === undefined) return undefined;
 
   // IDs go up to 2^64-1, beyond the precision of a number, so parse them as strings.
-  const text = new TextDecoder().decode(stored).replace(/\d+/g, '"$&"');
+  const text = decodeText(stored).replace(/\d+/g, '"$&"');
   const fields = JSON.parse(text) as Record<string, unknown>;
   const ids = (name: string): bigint[] => ((fields[name] ?? []) as string[]).map(BigInt);
   return {

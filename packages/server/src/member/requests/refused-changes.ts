@@ -7,6 +7,7 @@
  * Bound: only the newest `keptMax` are kept, which is more than a log contains in practice. Only an invalid change,
  * such as an update of an unknown member or one that raced with another change, is rejected at apply time.
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import { type Backend, buckets } from "../../ports/index.ts";
 
 const keptMax = 1_000;
@@ -30,5 +31,5 @@ export function forgetRefused(backend: Backend): void {
 
 function readRefused(backend: Backend): number[] {
   const stored = backend.get(buckets.meta, key());
-  return stored === undefined ? [] : (JSON.parse(new TextDecoder().decode(stored)) as number[]);
+  return stored === undefined ? [] : (JSON.parse(decodeDocument(stored)) as number[]);
 }

@@ -5,7 +5,7 @@ import type { PeerRelease } from "../../ports/index.ts";
 import { RecordedLog } from "../../ports/testing/index.ts";
 import type { Membership } from "../../state/membership/index.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
-import { refusalForFirstRelease, refusalOfExtension } from "./release-refusals.ts";
+import { refusalOfExtension } from "./release-refusals.ts";
 
 const ours = { version: "3.7.1", isOurs: true };
 
@@ -37,16 +37,4 @@ test("an extension is refused with the member that may lack it, and with what to
     refusal({ version: "3.6.5", isOurs: false }),
     notCapable(`member m3 (3) runs Go etcd 3.6.5, ${lack}; replace it with an etcd-ts member`),
   );
-});
-
-test("a request that the first release would skip is refused and logged while a member runs that release", () => {
-  const cluster = clusterWith({ ...ours, isFirstRelease: true });
-  assert.equal(refusalForFirstRelease("put", cluster), undefined);
-  assert.equal(refusalForFirstRelease("authEnable", clusterWith(ours)), undefined);
-
-  assert.deepEqual(refusalForFirstRelease("authEnable", cluster), etcdError("notCapable"));
-  const fields = { request: "authEnable", "remote-peer-name": "m3", advice: "finish the rolling upgrade, then retry" };
-  assert.deepEqual(cluster.log.take(), [
-    ["warn: rejected a request that the release of another member cannot apply", fields],
-  ]);
 });

@@ -2,7 +2,6 @@
 
 import { type EtcdError, etcdError } from "@etcd-ts/proto";
 import type { Logger, PeerNetwork, PeerRelease } from "../../ports/index.ts";
-import { isSkippedByFirstRelease, type RequestField } from "../../state/apply/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
 
 /** The members and their releases, as this member sees them. */
@@ -34,25 +33,4 @@ function reasonOf(release: PeerRelease | undefined, kind: string): string {
   return release.isOurs
     ? `runs an earlier release of etcd-ts, ${lack}; finish the rolling upgrade`
     : `runs Go etcd ${release.version}, ${lack}; replace it with an etcd-ts member`;
-}
-
-/**
- * Returns the error for an auth or downgrade request during a rolling upgrade from this server's first release (commit
- * 0d187ec), and logs the cause. A member of that release would skip the request, and keep different users and
- * permissions after its own upgrade.
- */
-export function refusalForFirstRelease(field: RequestField, around: ClusterReleases): EtcdError | undefined {
-  if (!isSkippedByFirstRelease(field)) return undefined;
-
-  const { membership, network, log } = around;
-  const old = membership.members.find(({ id }) => network.releaseOf(id)?.isFirstRelease === true);
-  if (old === undefined) return undefined;
-
-  log.warn("rejected a request that the release of another member cannot apply", {
-    request: field,
-    "remote-peer-name": old.name,
-    advice: "finish the rolling upgrade, then retry",
-  });
-
-  return etcdError("notCapable");
 }

@@ -115,13 +115,11 @@ test("of the v2 requests, only a leader's SYNC is bound to its term", async (t) 
 
 test("a request that another member cannot apply is refused without being proposed", async (t) => {
   const { member, requests, outcomes, done, proposed, addPeer } = await fixture(t);
-  addPeer({ ...ours, isFirstRelease: true });
-  requests.propose("authEnable", noBytes, done);
   addPeer({ version: "3.7.0", isOurs: false });
   requests.proposeV2(Request.create({ method: "PUT", path: "/1/a" }), done);
 
   const cause = "v2 keys are read-only: m2 runs etcd 3.7.0, which has no v2 store";
-  assert.deepEqual(outcomes, [etcdError("notCapable"), { failure: { code: 107, cause, index: member.v2.index } }]);
+  assert.deepEqual(outcomes, [{ failure: { code: 107, cause, index: member.v2.index } }]);
   assert.equal(proposed(), undefined);
 });
 

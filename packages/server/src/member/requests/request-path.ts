@@ -23,7 +23,7 @@ import type { ProposalDone, RequestIds } from "./pending-requests.ts";
 import { type IsAwaited, Proposer, type RequestDone } from "./proposer.ts";
 import type { ReadDone } from "./read-queue.ts";
 import { ReadRounds } from "./read-rounds.ts";
-import { type ClusterReleases, refusalForFirstRelease, refusalOfExtension } from "./release-refusals.ts";
+import { type ClusterReleases, refusalOfExtension } from "./release-refusals.ts";
 import { declareApplyTimes, declareResponseTimes } from "./request-times.ts";
 import { SpaceAlarm } from "./space-alarm.ts";
 import { refusalOfV2 } from "./v2-refusal.ts";
@@ -129,9 +129,6 @@ export class RequestPath {
     done: RequestDone<Field>,
     options?: ProposeOptions,
   ): void {
-    const refusal = refusalForFirstRelease(field, this.#releases);
-    if (refusal !== undefined) return done(refusal);
-
     const name = options?.name;
     if (name !== undefined && this.#log.checksRequestIds === undefined) return done(etcdError("requestIdUnsupported"));
 

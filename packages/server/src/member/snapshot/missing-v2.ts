@@ -3,6 +3,7 @@
  * snapshot would lose its v2 keys, or lack those that a peer has, and would diverge once v2 writes are allowed again.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import type { PeerNetwork } from "../../ports/index.ts";
 import type { Membership } from "../../state/membership/index.ts";
 import type { V2Store } from "../../state/v2/index.ts";
@@ -42,7 +43,7 @@ export async function checkNoV2Missing(
   for (const { id, name } of membership.members) {
     if (id === memberId || network.releaseOf(id)?.isOurs !== true) continue;
     const { body } = await network.request(id, { method: "GET", path: holdsV2Path, body: new Uint8Array(0) });
-    const word = new TextDecoder().decode(body).trim();
+    const word = decodeText(body).trim();
     // A response other than "true" or "false", such as the 404 of an earlier release, means that the peer may have v2
     // keys.
     if (word !== "false") refuse(word === "true" ? `${name} holds some` : `${name} may hold some`);

@@ -44,12 +44,8 @@ function fixture(
   const exchange = new SnapshotExchange({
     state: { backend: options.backend ?? { view }, auth: { store: auth }, extensions },
     network: {
-      releaseOf: (id: bigint) => ({
-        version: "3.7.1",
-        isOurs: true,
-        isFirstRelease: id === 3n || undefined,
-        extensions: options.peerKinds,
-      }),
+      releaseOf: (id: bigint) =>
+        id === 3n ? undefined : { version: "3.7.1", isOurs: true, extensions: options.peerKinds },
       takesPairs: async () => true,
       sendSnapshot: (_message: Message, content: AsyncIterable<Uint8Array>) => void contents.push(content),
     },
@@ -68,7 +64,7 @@ function fixture(
   return { state, contents, notSent, exchange, send, auth, fence };
 }
 
-test("with authentication enabled, no snapshot is sent to a peer on the first etcd-ts release, which would apply denied writes", async () => {
+test("with authentication enabled, no snapshot is sent to an unidentified peer, which might apply denied writes", async () => {
   const { state, contents, notSent, send, auth } = fixture();
   auth.isEnabled = true;
   await send(3n);

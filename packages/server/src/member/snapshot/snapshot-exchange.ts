@@ -211,7 +211,7 @@ export class SnapshotExchange {
 
     assert(metadata.index >= (message.snapshot?.metadata.index ?? 0), "the store is behind the log's snapshot");
     const peer = network.releaseOf(message.to);
-    if (state.auth.store.isEnabled && (peer === undefined || peer.isFirstRelease === true))
+    if (state.auth.store.isEnabled && peer === undefined)
       throw new Error("authentication is enabled, and the member is not known to support it: upgrade that member");
 
     checkExtensions(state.extensions, { view, peerKinds: peer?.extensions });

@@ -2,6 +2,7 @@
  * Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays
  * there.
  */
+import { decodeText } from "@etcd-ts/proto";
 import type { LocalState } from "../local-state.ts";
 
 /** The fraction of the quota from which a store is near it. */
@@ -84,7 +85,7 @@ export class QuotaWarning {
     });
     return (rows.length > 0 ? rows : [total]).map((row) => ({
       ...row,
-      prefix: new TextDecoder().decode(row.prefix.subarray(0, prefixBytesMax)),
+      prefix: decodeText(row.prefix.subarray(0, prefixBytesMax)),
     }));
   }
 }

@@ -20,7 +20,6 @@ export interface PeerSpace {
 /** The section that holds a `SpaceReport`. */
 export const spaceSection: ReportSection<SpaceReport> = {
   name: "space",
-  olderPath: "/raft/space",
   codec: jsonSection(({ isDefragmenting, hasRoom }) => ({
     isDefragmenting: isDefragmenting === true,
     hasRoom: hasRoom === true,

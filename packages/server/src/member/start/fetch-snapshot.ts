@@ -3,6 +3,7 @@
  * so the first peer to send this member a message is queried for the member list. Any etcd-ts member can send the
  * snapshot, with or without a leader.
  */
+import { decodeText } from "@etcd-ts/proto";
 import type { Message, Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger, PeerNetwork, PeerReceiver } from "../../ports/index.ts";
@@ -87,7 +88,7 @@ class SnapshotFetcher implements PeerReceiver {
   async #addMembersOf(peer: bigint): Promise<void> {
     const { network, memberId } = this.#parts;
     const { body } = await network.request(peer, { method: "GET", path: "/members", body: new Uint8Array(0) });
-    const members = decodeMembers(new TextDecoder().decode(body));
+    const members = decodeMembers(decodeText(body));
     for (const { id, peerUrls } of members.ok ? members.value : []) {
       if (id === memberId || this.#peers.has(id) || this.#peers.size >= peersMax) continue;
       network.addPeer(id, peerUrls);

@@ -12,6 +12,7 @@
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
+import { decodeText } from "@etcd-ts/proto";
 import type { Entry, MemoryStorage } from "@etcd-ts/raft";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -220,7 +221,7 @@ async function appliedIndexOf(database: BoltFile): Promise<number> {
  */
 async function checkVersion({ path, database }: FoundDatabase, version: string): Promise<void> {
   const value = await (await database.bucket(buckets.meta))?.get(encodeText("storageVersion"));
-  const stored = value && new TextDecoder().decode(value);
+  const stored = value && decodeText(value);
   if (stored !== undefined && compareMinor(stored, version) > 0) {
     throw new Error(`${path} has storage version ${stored}, but this server supports only up to ${version}`);
   }

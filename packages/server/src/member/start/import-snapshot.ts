@@ -8,6 +8,7 @@
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
+import { decodeText } from "@etcd-ts/proto";
 import { type Backend, type DiskFile, StoreCorruptionError } from "../../ports/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex, writeApplied } from "../../state/mvcc/index.ts";
@@ -84,7 +85,7 @@ async function holdsV3State(file: DiskFile): Promise<boolean> {
     const { root } = await BoltFile.open(file);
     for await (const buckets of root.slices()) {
       for (const bucket of buckets) {
-        if (harmless.has(new TextDecoder().decode(bucket.key))) continue;
+        if (harmless.has(decodeText(bucket.key))) continue;
         for await (const entries of root.open(bucket).slices()) if (entries.length > 0) return true;
       }
     }

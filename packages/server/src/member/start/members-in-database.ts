@@ -1,6 +1,8 @@
 /** Reads the members and the cluster version from etcd's database file, the only place where etcd 3.8 stores them. */
+
 import type { BoltFile } from "@etcd-ts/bbolt";
 import type { Request } from "@etcd-ts/proto";
+import { decodeText } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
 import { decodeMember, parseId, type ReadonlyMember } from "../../state/membership/index.ts";
 import {
@@ -51,7 +53,7 @@ export async function memberIdsIn(database: BoltFile): Promise<Set<bigint>> {
 /** Returns the cluster version, or undefined if none was decided. */
 export async function clusterVersionIn(database: BoltFile): Promise<string | undefined> {
   const version = await (await database.bucket(buckets.cluster))?.get(new TextEncoder().encode("clusterVersion"));
-  return version && new TextDecoder().decode(version);
+  return version && decodeText(version);
 }
 
 async function* entriesById(database: BoltFile, name: string): AsyncGenerator<{ id: bigint; value: Uint8Array }> {
@@ -59,7 +61,7 @@ async function* entriesById(database: BoltFile, name: string): AsyncGenerator<{ 
   if (bucket === undefined) return;
   for await (const entries of bucket.slices()) {
     for (const { key, value } of entries) {
-      const text = new TextDecoder().decode(key);
+      const text = decodeText(key);
       const id = parseId(text);
       if (id === undefined) throw new Error(`bucket ${name} of the database has the invalid member ID "${text}"`);
       yield { id, value };

@@ -5,6 +5,7 @@
  * next build discards what an interrupted one left.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
@@ -155,7 +156,7 @@ async function refuseForeignWal(disk: Disk, { target: { walDir }, marker }: Buil
   if (walDir === undefined || (await contentsOf(disk, walDir)).length === 0) return;
   const note = new Uint8Array(Math.min(await marker.sizeBytes(), noteBytesMax));
   await marker.read(note, 0);
-  if (new TextDecoder().decode(note) !== noteOn(walDir)) throw walInUse(walDir);
+  if (decodeText(note) !== noteOn(walDir)) throw walInUse(walDir);
 }
 
 /** Records the WAL directory in the marker file, durably, before anything is written to that directory. */

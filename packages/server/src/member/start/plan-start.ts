@@ -3,6 +3,7 @@
  * `--initial-cluster` or discovery, or joins a running cluster to which it has been added. All checks run before
  * anything is written.
  */
+import { decodeDocument, decodeText } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import type { Clock, ClusterDiscovery, PeerClient, PeerResponse } from "../../ports/index.ts";
@@ -206,7 +207,7 @@ async function queryMembers(client: PeerClient, urls: readonly string[]): Promis
   for (const response of responses) {
     const clusterId = response && clusterIdOf(response.headers);
     if (response?.status !== 200 || clusterId === undefined) continue;
-    const members = decodeMembers(new TextDecoder().decode(response.body));
+    const members = decodeMembers(decodeText(response.body));
     if (members.ok && members.value.length > 0) running.push({ clusterId, members: members.value });
   }
 
@@ -245,10 +246,7 @@ export function clusterVersionIn(body: Uint8Array): string | undefined {
  */
 export function versionsIn(body: Uint8Array): { server: string; cluster: string | undefined } | undefined {
   try {
-    const { etcdserver: server, etcdcluster: cluster } = JSON.parse(new TextDecoder().decode(body)) as Record<
-      string,
-      unknown
-    >;
+    const { etcdserver: server, etcdcluster: cluster } = JSON.parse(decodeDocument(body)) as Record<string, unknown>;
     if (typeof server !== "string" || !isVersion(server)) return undefined;
     return { server, cluster: typeof cluster === "string" && isVersion(cluster) ? cluster : undefined };
   } catch {

@@ -49,7 +49,7 @@ test("a single member acknowledges a put only after the WAL fsync (etcd-io/etcd#
   const { clock, random } = host;
   const delayMs = ({ kind }: { kind: string }) => (kind === "datasync" ? syncMs : 0);
   host.disk = new FakeDisk({ random, clock, delayMs });
-  const member = await host.start({ walTuning: { syncMode: "pool" } });
+  const member = await host.start();
   syncMs = 5000;
   let answers = 0;
   for (const key of ["a", "b"]) {

@@ -11,7 +11,7 @@ import {
   type AuthUserGetResponse,
   type AuthUserListResponse,
   authpb,
-  EMPTY_BYTES,
+  emptyBytes,
   etcdError,
   etcdserverpb,
   type MessageType,
@@ -64,7 +64,7 @@ interface Reporting {
 /** The permission reported for the `root` role, regardless of its grants. */
 const everything: authpb.Permission = {
   permType: authpb.PermissionType.READWRITE,
-  key: EMPTY_BYTES,
+  key: emptyBytes,
   rangeEnd: Uint8Array.of(0),
 };
 
@@ -125,7 +125,7 @@ function changesOfUsers({ store, authorizer, tokens, clearPasswords }: Auth, rep
     authUserAdd: change(parts, etcdserverpb.AuthUserAddRequest, {
       make: ({ options, ...request }) => {
         const noPassword = options?.noPassword === true;
-        return store.addUser(request.name, { password: noPassword ? EMPTY_BYTES : hashOf(request), noPassword });
+        return store.addUser(request.name, { password: noPassword ? emptyBytes : hashOf(request), noPassword });
       },
       says: ({ name }) => ["added a user", { "user-name": name }],
     }),

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import {
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
-  EMPTY_BYTES,
+  emptyBytes,
   peekInternalRequest,
   Request,
   wrapInternalRequest,
@@ -94,7 +94,7 @@ test("a bare v2 request is sent unchanged to releases before 3.6, and is convert
 });
 
 test("an authStatus request is wrapped in a Range request for 3.4, which does not support it, and decodes to the original", () => {
-  const asked = toHex(wrapInternalRequest({ headerId: 7n, username: "root", field: "authStatus", raw: EMPTY_BYTES }));
+  const asked = toHex(wrapInternalRequest({ headerId: 7n, username: "root", field: "authStatus", raw: emptyBytes }));
   const carried = inForm(asked, "3.4.23");
   assert.equal(peekInternalRequest(fromHex(carried)).field, "range");
   assert.deepEqual(readLogRequest(fromHex(carried)), { ...readLogRequest(fromHex(asked)), isCarried: true });

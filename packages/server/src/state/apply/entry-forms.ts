@@ -12,9 +12,6 @@
  * "Carried" means wrapped in a `range` request, which is a no-op. This implementation applies all forms identically, so
  * it does not matter which member replicated an entry: one that etcd 3.7 passes on still contains the v2 request.
  *
- * The exception is this server's first release (commit 0d187ec). It skips carried, auth and downgrade requests, and
- * would diverge. So it receives carried requests unwrapped, and never receives auth or downgrade requests.
- *
  * An extension request (`extension.ts`) has no form for a member that does not advertise its kind, so replication to it
  * pauses there.
  */
@@ -30,7 +27,7 @@ import { type Entry, EntryType } from "@etcd-ts/raft";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { recordAttributes, recordClusterVersion } from "../v2/index.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
-import { carriedData, carry, type LogRequest, tryReadLogRequest } from "./log-request.ts";
+import { carry, type LogRequest, tryReadLogRequest } from "./log-request.ts";
 
 /**
  * The first and the last protobuf tag of the fields from `put` to `lease_checkpoint`. Nearly every entry starts with a
@@ -46,21 +43,6 @@ const withSeveralForms: ReadonlySet<string | undefined> = new Set<LogRequest["fi
   "authUserAdd",
   "authUserChangePassword",
 ]);
-/** The request types that change state, but that the first etcd-ts release skips. */
-const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogRequest["field"]>([
-  "authEnable",
-  "authDisable",
-  "authUserAdd",
-  "authUserDelete",
-  "authUserChangePassword",
-  "authUserGrantRole",
-  "authUserRevokeRole",
-  "authRoleAdd",
-  "authRoleDelete",
-  "authRoleGrantPermission",
-  "authRoleRevokePermission",
-  "downgradeInfoSet",
-]);
 /**
  * Maximum number of characters of a password hash that `withPassword` uses as the password. Every release accepts this
  * length.
@@ -68,34 +50,17 @@ const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogReques
 const passwordCharsMax = 60;
 
 /**
- * Converts entries to the form that the given etcd release reads. Returns `undefined` if the form depends on the
- * release and the release is unknown. Returns the same array if nothing changes. Otherwise every entry is copied,
+ * Converts entries to the form that the given etcd release reads. Returns `undefined` if the release is unknown,
+ * unless all are key or lease requests. Returns the same array if nothing changes. Otherwise every entry is copied,
  * because encoders identify a run of entries by its first object.
  */
 export function entriesForRelease(entries: Entry[], release: string | undefined): Entry[] | undefined {
   return rewriteEntries(entries, (request, data) => {
-    if (release === undefined && isSkippedByFirstRelease(request.field)) return undefined;
-    if (!withSeveralForms.has(request.field)) return data;
     if (release === undefined) return undefined;
+    if (!withSeveralForms.has(request.field)) return data;
     const isOld = compareMinor(release, "3.6.0") < 0;
     return (isOld ? inOldForm(request, { data, release }) : inNewForm(request, data)) ?? data;
   });
-}
-
-/**
- * Like `entriesForRelease`, but converts for the first etcd-ts release. Returns undefined if that release would skip an
- * entry.
- */
-export function entriesForFirstRelease(entries: Entry[]): Entry[] | undefined {
-  return rewriteEntries(entries, ({ field, isCarried }, data) => {
-    if (isSkippedByFirstRelease(field)) return undefined;
-    return isCarried === true ? carriedData(data) : data;
-  });
-}
-
-/** Returns whether a request changes state and this server's first release would skip it. */
-export function isSkippedByFirstRelease(field: LogRequest["field"]): boolean {
-  return skippedByFirstRelease.has(field);
 }
 
 /**

@@ -1,12 +1,10 @@
-export type { AppliedRequest, AppliedResponses, CompactionApplied, Outcome, RequestField } from "./applied-request.ts";
+export type { AppliedRequest, AppliedResponses, Outcome, RequestField } from "./applied-request.ts";
 export type { AuthResponses } from "./auth-machine.ts";
 export { ClusterMachine } from "./cluster-machine.ts";
 export { publisherOf } from "./cluster-record.ts";
 export { describeEntry, describeRequest } from "./describe-request.ts";
 export {
-  entriesForFirstRelease,
   entriesForRelease,
-  isSkippedByFirstRelease,
   unsupportedExtensionIn,
 } from "./entry-forms.ts";
 export {
@@ -22,7 +20,7 @@ export {
 } from "./extension.ts";
 export { learnerWithoutLimit, withLearnerLimit, withLearnerVerdict } from "./learner-limit.ts";
 export { readLogRequest, tryReadLogRequest } from "./log-request.ts";
-export { type CommittedChange, decodeCommittedChange, membershipAfter } from "./membership-change.ts";
+export { decodeCommittedChange, membershipAfter } from "./membership-change.ts";
 export { replicatedSetting, type Setting } from "./replicated-setting.ts";
 export { StateMachine } from "./state-machine.ts";
 export { UnknownRequestError } from "./unknown-request.ts";

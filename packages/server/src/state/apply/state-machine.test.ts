@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES, wrapInternalRequest } from "@etcd-ts/proto";
+import { emptyBytes, wrapInternalRequest } from "@etcd-ts/proto";
 import { EntryType } from "@etcd-ts/raft";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import type { Auth } from "../auth/index.ts";
@@ -40,7 +40,7 @@ test("range and downgradeVersionTest entries, which etcd may propose, change not
     const { id, outcome } = machine.apply({
       type: EntryType.normal,
       term: 1,
-      data: wrapInternalRequest({ headerId: 7n, field, raw: EMPTY_BYTES }),
+      data: wrapInternalRequest({ headerId: 7n, field, raw: emptyBytes }),
       index: 1,
     });
     assert.deepEqual([id, outcome], [7n, { error: undefined, response: undefined }]);

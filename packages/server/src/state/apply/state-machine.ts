@@ -10,10 +10,10 @@ import {
   AlarmRequest,
   CompactionRequest,
   DeleteRangeRequest,
-  EMPTY_BYTES,
   type EtcdError,
   type EtcdErrorCode,
   ExtensionRequest,
+  emptyBytes,
   etcdError,
   type InternalRequestField,
   type InternalRequestView,
@@ -214,7 +214,7 @@ export class StateMachine {
       // Sort the lease's keys in slices. Sorting a key costs much less than deleting it, so these slices can be larger
       // than those of the deletion.
       const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : 1), { keysMax: 8 * store.sliceKeys });
-      for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), EMPTY_BYTES));
+      for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), emptyBytes));
     });
     return this.#written({ response: { header: this.#header() }, changes });
   }

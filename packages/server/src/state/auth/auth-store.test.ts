@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { authpb, EMPTY_BYTES } from "@etcd-ts/proto";
+import { authpb, emptyBytes } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { buckets } from "../../ports/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
@@ -33,7 +33,7 @@ test("a user is stored as etcd stores it, and a fresh store is at auth revision 
   const { backend, store } = create();
   assert.equal(store.revision, 1);
   store.addUser("u", { password: hash, noPassword: false });
-  const all = { start: EMPTY_BYTES, limit: 10 };
+  const all = { start: emptyBytes, limit: 10 };
   const [user] = backend.slice(buckets.authUsers, all);
   assert.deepEqual([...user!.key], [117]);
   // The name, the password, and an options field that is present but empty.

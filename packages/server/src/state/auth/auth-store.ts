@@ -11,7 +11,7 @@
  * revision.
  */
 
-import { authpb, EMPTY_BYTES, type EtcdErrorCode } from "@etcd-ts/proto";
+import { authpb, type EtcdErrorCode, emptyBytes } from "@etcd-ts/proto";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
 import { sha1Prefix64 } from "../../lib/sha1.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -100,7 +100,7 @@ export class AuthStore {
    * to guess the password.
    */
   passwordStampOf(name: string): string {
-    return sha1Prefix64(this.#users.get(name)?.password ?? EMPTY_BYTES).toString(16);
+    return sha1Prefix64(this.#users.get(name)?.password ?? emptyBytes).toString(16);
   }
 
   role(name: string): Readonly<authpb.Role> | undefined {
@@ -166,7 +166,7 @@ export class AuthStore {
   changePassword(name: string, password: StoredPassword): AuthRefusal {
     const user = this.#users.get(name);
     if (user === undefined) return "userNotFound";
-    const hash = user.options?.noPassword === true ? EMPTY_BYTES : password;
+    const hash = user.options?.noPassword === true ? emptyBytes : password;
     if (hash === undefined) return "noPasswordUser";
     this.#users.put({ ...user, password: hash });
     return this.#changed();

@@ -7,7 +7,7 @@
  * undefined; while authentication is disabled, nothing is denied. Source: etcd's apply/auth.go and auth/store.go.
  */
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { EMPTY_BYTES } from "@etcd-ts/proto";
+import { emptyBytes } from "@etcd-ts/proto";
 import { successor } from "../../lib/bytes.ts";
 import { keyBytes } from "../../lib/key-string.ts";
 import type { AuthRefusal, AuthStore } from "./auth-store.ts";
@@ -67,7 +67,7 @@ export class Authorizer {
 
   refusalOfPut(by: Requester, { key, lease, prevKv }: PutRequest): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
-    const keys = { key, rangeEnd: EMPTY_BYTES };
+    const keys = { key, rangeEnd: emptyBytes };
     // Attaching a key to a lease requires the same permission as revoking that lease.
     const refusal = this.#access("write", by, keys) ?? (lease === 0n ? undefined : this.refusalOfLeaseUse(by, lease));
     return refusal ?? (prevKv ? this.#access("read", by, keys) : undefined);
@@ -140,7 +140,7 @@ export class Authorizer {
     const span = { key: keyBytes(held.first), rangeEnd: successor(keyBytes(held.last)) };
     if (this.#access(access, by, span) === undefined) return undefined;
     for (const key of held.keys) {
-      const refusal = this.#access(access, by, { key: keyBytes(key), rangeEnd: EMPTY_BYTES });
+      const refusal = this.#access(access, by, { key: keyBytes(key), rangeEnd: emptyBytes });
       if (refusal !== undefined) return refusal;
     }
     return undefined;

@@ -6,7 +6,9 @@
  * name is stored under a prefix of the name plus a number. Readers of the bucket must therefore use the name inside the
  * record.
  */
+
 import type { MessageType } from "@etcd-ts/proto";
+import { decodeText } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";
 import { shortenedKey } from "../../lib/shortened-key.ts";
 import { type Backend, type Bucket, backendKeyBytesMax } from "../../ports/index.ts";
@@ -14,9 +16,7 @@ import { type Backend, type Bucket, backendKeyBytesMax } from "../../ports/index
 /** The maximum length of a name, which is the maximum key length in Go etcd's store. */
 export const nameBytesMax = 32_768;
 
-/** A UTF-8 decoder that keeps a leading byte order mark, because the mark is part of the name. */
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-const nameOf = ({ name }: { readonly name: Uint8Array }): string => decoder.decode(name);
+const nameOf = ({ name }: { readonly name: Uint8Array }): string => decodeText(name);
 
 interface Stored<T> {
   readonly key: Uint8Array;

@@ -25,8 +25,6 @@ export const digestPrefix = "sha256:";
  * the tokens.
  */
 export interface TokenDigests {
-  /** Returns whether new logins are recorded with a digest of their token, instead of the token itself. */
-  isInUse(): boolean;
   /** Returns the digest of a token's random part, beginning with `digestPrefix`. */
   of(secret: string): string;
 }

@@ -2,17 +2,15 @@ export {
   addressHash,
   compareLineage,
   decodeGenerationChange,
-  formatGeneration,
   formatLineage,
   type Generation,
   generationConfChange,
   generationName,
   generationsBeyond,
-  parseGeneration,
   parseLineage,
 } from "./generation.ts";
 export { compareIds, computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
-export type { BootstrappedCluster, InitialCluster, LocalMember } from "./initial-cluster.ts";
+export type { InitialCluster, LocalMember } from "./initial-cluster.ts";
 export {
   bootstrapCluster,
   checkBootstrap,
@@ -22,7 +20,7 @@ export {
   parseInitialCluster,
   parseOwnCluster,
 } from "./initial-cluster.ts";
-export type { ConfigChangeContext, ReadonlyMember } from "./member-json.ts";
+export type { ReadonlyMember } from "./member-json.ts";
 export {
   decodeConfigChangeContext,
   decodeMember,
@@ -31,8 +29,8 @@ export {
   encodeLearnerAddition,
   encodeMember,
 } from "./member-json.ts";
-export type { DowngradeInfo, MemberAttributes, MembershipChange, MembershipRefusal } from "./membership.ts";
-export { Membership, MembershipCorruptionError, refusalForClients, UnknownMemberError } from "./membership.ts";
+export type { MemberAttributes, MembershipChange, MembershipRefusal } from "./membership.ts";
+export { Membership, refusalForClients, UnknownMemberError } from "./membership.ts";
 export {
   decodeOldWitnessChange,
   type FenceOwner,
@@ -45,14 +43,8 @@ export {
 export { canAddVoter, canPromote, canRemoveVoter } from "./quorum-safety.ts";
 export { clusterIdOf, decodeMembers, encodeMembers, findSelf, type OwnView } from "./remote-members.ts";
 export { decodeRemovalCause, encodeRemovalCause, type RemovalCause, removalCauses } from "./removal-cause.ts";
-export {
-  compareResolved,
-  joinHostPort,
-  type ResolvedUrls,
-  type ResolvingPorts,
-  resolveUrls,
-} from "./resolved-urls.ts";
-export type { MemberUrl, Parsed, UrlScheme } from "./urls.ts";
+export { compareResolved, joinHostPort, type ResolvedUrls, resolveUrls } from "./resolved-urls.ts";
+export type { MemberUrl, Parsed } from "./urls.ts";
 export {
   canConnectTo,
   checkBindUrls,

@@ -1,4 +1,5 @@
 /** Encodes and decodes the JSON objects that etcd-ts adds to the membership, in log entries and in the store. */
+import { decodeDocument } from "@etcd-ts/proto";
 
 /** Returns an object as JSON in UTF-8. */
 export function encodeJson(value: object): Uint8Array {
@@ -8,7 +9,7 @@ export function encodeJson(value: object): Uint8Array {
 /** Returns the fields of a JSON object. Any other input has no fields. */
 export function decodeJson(bytes: Uint8Array): Record<string, unknown> {
   try {
-    return fieldsOf(JSON.parse(new TextDecoder().decode(bytes)));
+    return fieldsOf(JSON.parse(decodeDocument(bytes)));
   } catch {
     return {};
   }

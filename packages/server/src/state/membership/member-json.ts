@@ -4,7 +4,9 @@
  * members read it and hashes cover it. IDs are numbers up to 2^64-1, which `JSON.parse` would round, so they are
  * taken from the text itself.
  */
+
 import type { Member } from "@etcd-ts/proto";
+import { decodeText } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { Parsed } from "./urls.ts";
 
@@ -61,7 +63,7 @@ export function decodeMember(bytes: Uint8Array, id: bigint): Parsed<ReadonlyMemb
  * Decodes the context of a change. `id` is the change's node ID. A different, nonzero ID in the context is an error.
  */
 export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed<ConfigChangeContext> {
-  const text = new TextDecoder().decode(bytes);
+  const text = decodeText(bytes);
   const fields = parseObject(text);
   if (fields === undefined) return { ok: false, error: "not a JSON object" };
 

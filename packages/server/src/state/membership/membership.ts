@@ -5,7 +5,9 @@
  * (`witness-setting.ts`). Before a change is applied, `validate` checks that it is still valid; if not, every member
  * skips it.
  */
+
 import type { EtcdErrorCode } from "@etcd-ts/proto";
+import { decodeText } from "@etcd-ts/proto";
 import { assert, required } from "../../lib/assert.ts";
 import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
 import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
@@ -442,8 +444,4 @@ function oldWitnessKey(witness: WitnessSetting): Uint8Array {
 
 function encodeText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
-}
-
-function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
 }

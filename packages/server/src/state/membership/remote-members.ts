@@ -2,6 +2,7 @@
  * Encodes and decodes the member list that members send to each other (`/members` on the peer port), and finds a
  * joining member in that list. The member is found by its peer URLs, because it does not know its ID yet.
  */
+import { decodeText } from "@etcd-ts/proto";
 import { formatId, parseId } from "./ids.ts";
 import type { InitialCluster } from "./initial-cluster.ts";
 import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
@@ -10,8 +11,7 @@ import { compareText, type Parsed } from "./urls.ts";
 
 /** Encodes a member list as the same JSON that Go etcd writes. */
 export function encodeMembers(members: readonly ReadonlyMember[]): string {
-  const decoder = new TextDecoder();
-  return `[${members.map((member) => decoder.decode(encodeMember(member))).join(",")}]`;
+  return `[${members.map((member) => decodeText(encodeMember(member))).join(",")}]`;
 }
 
 /** Reads a list of members from JSON. */

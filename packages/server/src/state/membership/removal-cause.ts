@@ -2,6 +2,7 @@
  * Records who removed a member. The cause is a short text (the mark), stored both as the log entry's context and as the
  * value in the `members_removed` bucket. Go etcd and earlier releases read neither.
  */
+import { decodeText } from "@etcd-ts/proto";
 
 const marks = {
   /** A client called the membership API. */
@@ -25,6 +26,6 @@ export function encodeRemovalCause(cause: RemovalCause | undefined): Uint8Array 
 
 /** Decodes the output of `encodeRemovalCause`. Returns undefined if the bytes name no known cause. */
 export function decodeRemovalCause(mark: Uint8Array | undefined): RemovalCause | undefined {
-  const text = new TextDecoder().decode(mark);
+  const text = decodeText(mark);
   return removalCauses.find((cause) => marks[cause] === text);
 }

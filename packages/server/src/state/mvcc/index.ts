@@ -4,9 +4,9 @@ export { intervalOf, type KeyInterval } from "./key-interval.ts";
 export { BoundedIndexBuilder, type HistoryDropper } from "./maintenance/drop-history.ts";
 export type { HashKv } from "./maintenance/hash-kv.ts";
 export type { RangeCursor, SliceBudget } from "./range/range-cursor.ts";
-export { wholeRange } from "./range/range-cursor.ts";
 export type { RangeResult } from "./range/range-plan.ts";
 export { sortInSlices } from "./range/sort-in-slices.ts";
+export { readRevision } from "./read-revision.ts";
 export {
   appliedPairs,
   readAppliedIndex,
@@ -15,9 +15,9 @@ export {
   writeApplied,
   writeScheduledCompaction,
 } from "./records/meta-bucket.ts";
-export { decodeRevisionKey, encodeRevisionKey, type RevisionKey } from "./records/revision-key.ts";
+export { decodeRevisionKey, encodeRevisionKey } from "./records/revision-key.ts";
 export { markRevision } from "./records/revision-marker.ts";
-export { type Applied, type ApplyContext, revisionHeader } from "./request/applied.ts";
+export { type Applied, revisionHeader } from "./request/applied.ts";
 export { applyDeleteRange, applyDeleteRangeInSlices } from "./request/apply-delete-range.ts";
 export { applyPut } from "./request/apply-put.ts";
 export { applyTxn, applyTxnInSlices, isReadOnly } from "./request/apply-txn.ts";
@@ -28,14 +28,7 @@ export { rangeResponse } from "./request/range-response.ts";
 export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "./request/txn-parts.ts";
 export { TxnReading } from "./request/txn-reading.ts";
 export { MvccStore } from "./store.ts";
-export { bumpedRevisionMax, type StoreOptions, type StoreParts } from "./store-options.ts";
+export { bumpedRevisionMax, type StoreOptions } from "./store-options.ts";
 export type { BoltSizes } from "./store-sizes.ts";
-export {
-  type AppliedEvents,
-  type EventType,
-  eventTypes,
-  type RevisionEvents,
-  type StoredEvent,
-} from "./stored-event.ts";
+export { type AppliedEvents, eventTypes } from "./stored-event.ts";
 export type { LeaseAttachments } from "./write-txn.ts";
-export { WriteTxn } from "./write-txn.ts";

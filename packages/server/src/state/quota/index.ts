@@ -8,4 +8,4 @@ export {
   quotaKeyPrefix,
   readQuotaRules,
 } from "./quota-store.ts";
-export { type UsageQuery, type UsageReport, UsageScanner } from "./usage-scanner.ts";
+export { UsageScanner } from "./usage-scanner.ts";

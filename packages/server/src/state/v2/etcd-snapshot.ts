@@ -6,6 +6,7 @@
  *   WatcherHub  EventHistory: Queue (a ring: Events, Size, Front, Back, Capacity), StartIndex, LastIndex
  *   CurrentIndex, Stats, CurrentVersion
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import type { V2Event } from "./event.ts";
 import { historyEventsMax } from "./event-history.ts";
 import { parseTime, zeroTimeNs } from "./go-time.ts";
@@ -91,7 +92,7 @@ function readStats(json: unknown): V2Stats {
 
 function parse(data: Uint8Array): unknown {
   try {
-    return JSON.parse(new TextDecoder().decode(data)) as unknown;
+    return JSON.parse(decodeDocument(data)) as unknown;
   } catch (cause) {
     throw new V2SnapshotError("v2 snapshot: not JSON", { cause });
   }

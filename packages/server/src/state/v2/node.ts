@@ -73,7 +73,7 @@ const nanosPerSecond = 1_000_000_000n;
  * Returns the seconds until `expiration`, rounded up; 0 if there is none, and negative once it is at least a second
  * past.
  */
-export function secondsLeft(expiration: bigint, nowNs: bigint): number {
+function secondsLeft(expiration: bigint, nowNs: bigint): number {
   if (expiration === 0n) return 0;
   const left = expiration - nowNs;
   const seconds = Number(left / nanosPerSecond);

@@ -9,6 +9,7 @@
  * A directory has a smaller id than its children, so the tree can be rebuilt in key order. The root's directory id
  * is 0. The tree's index is that of the newest event, or the restored index if there is no event yet.
  */
+import { decodeDocument } from "@etcd-ts/proto";
 import { equalBytes } from "../../lib/bytes.ts";
 import { quoteKnown } from "../../lib/go-json.ts";
 import type { V2Event } from "./event.ts";
@@ -29,7 +30,6 @@ export const recordTags = { node: 0x6e, event: 0x65 } as const;
 const nodeKeyBytes = 9;
 /** The backend key of the record that holds the v2 index of a restored snapshot. */
 export const indexKey = Uint8Array.of(0x69);
-const decoder = new TextDecoder();
 
 /** Returns the key of a node's record. */
 export function nodeKey(id: number): Uint8Array {
@@ -72,7 +72,7 @@ export function nodeIdOf(key: Uint8Array): number {
 /** Returns the parent directory's ID from the start of a node's record, without parsing the rest. */
 export function parentIdOf(key: Uint8Array, bytes: Uint8Array): number {
   const end = bytes.indexOf(0x2c);
-  const text = decoder.decode(bytes.subarray(1, Math.max(end, 1)));
+  const text = decodeDocument(bytes.subarray(1, Math.max(end, 1)));
   if (!/^\d{1,16}$/.test(text)) throw corrupt(key, "no directory");
   return Number(text);
 }
@@ -119,7 +119,7 @@ export interface NodeTexts {
 
 /** Returns the fields of a node's record, with name and value still JSON-encoded. */
 export function nodeTexts(key: Uint8Array, bytes: Uint8Array): NodeTexts & { readonly dir: boolean } {
-  const parts = nodeForm.exec(decoder.decode(bytes));
+  const parts = nodeForm.exec(decodeDocument(bytes));
   if (parts === null) throw corrupt(key, "no node");
   const [, nameJson, created, modified, expires, dir, valueJson] = parts;
   const indexes = { createdIndex: Number(created), modifiedIndex: Number(modified) };
@@ -156,7 +156,7 @@ const indexDigitsMax = 16;
  * validated.
  */
 export function eventText(key: Uint8Array, bytes: Uint8Array): { readonly text: string; readonly index: number } {
-  const text = decoder.decode(bytes);
+  const text = decodeDocument(bytes);
   // The first match is the field of the event's own node. It cannot be inside a key or value, because quotes there are
   // escaped.
   const at = text.indexOf(indexField) + indexField.length;
@@ -168,7 +168,7 @@ export function eventText(key: Uint8Array, bytes: Uint8Array): { readonly text: 
 
 function parse(key: Uint8Array, bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(decoder.decode(bytes)) as unknown;
+    return JSON.parse(decodeDocument(bytes)) as unknown;
   } catch (cause) {
     throw corrupt(key, "no JSON", cause);
   }

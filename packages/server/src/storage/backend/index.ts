@@ -1,4 +1,4 @@
 export { BackendOverlay, type Layer } from "./backend-overlay.ts";
 export { CommitQueue, stageLast } from "./commit-queue.ts";
 export { RamContent } from "./ram-content.ts";
-export type { Staged, StagedWrites } from "./staged-writes.ts";
+export type { Staged } from "./staged-writes.ts";

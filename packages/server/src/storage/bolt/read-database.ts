@@ -3,7 +3,9 @@
  * version. The member list and the applied log position are left out, because they belong to the cluster that the file
  * came from. Data in an unknown bucket is an error.
  */
+
 import { BoltCorruptionError, type BoltEntry, type BoltFile } from "@etcd-ts/bbolt";
+import { decodeText } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";
 import { shortenedKey } from "../../lib/shortened-key.ts";
 import {
@@ -79,12 +81,11 @@ function copyOf(entry: BackendEntry): BackendEntry {
  * holds the full name.
  */
 function underStoreKeys(bucket: Bucket, entries: readonly BackendEntry[]): BackendEntry[] {
-  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   const names = new Set<string>();
   const taken = new Set<string>();
   const limits = { bytesMax: backendKeyBytesMax, isTaken: (stored: Uint8Array) => taken.has(stored.join()) };
   const keyed = entries.map(({ key: name, value }) => {
-    const text = decoder.decode(name);
+    const text = decodeText(name);
     if (names.has(text)) {
       const kind = bucket === authRoles ? "role" : "user";
       const reason = `two ${kind} names are not valid UTF-8 and both read as ${JSON.stringify(text.slice(0, 100))}`;
@@ -102,7 +103,7 @@ function underStoreKeys(bucket: Bucket, entries: readonly BackendEntry[]): Backe
 async function checkBuckets({ root }: BoltFile): Promise<void> {
   for await (const found of root.slices()) {
     for (const bucket of found) {
-      const name = new TextDecoder().decode(bucket.key);
+      const name = decodeText(bucket.key);
       if (!bucket.isBucket) throw new BoltCorruptionError({ ...bucket, expected: "a bucket", found: "a value" });
       if (knownBuckets.includes(name)) continue;
       for await (const entries of root.open(bucket).slices()) {

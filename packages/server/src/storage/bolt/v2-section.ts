@@ -7,7 +7,9 @@
  * Go etcd keeps these records in its database, and so in its own snapshots, without updating them. They are therefore
  * valid only in a file that has not been modified.
  */
+
 import type { BoltFile } from "@etcd-ts/bbolt";
+import { decodeDocument } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
 import { hasPrefix } from "../../lib/prefix.ts";
 import { type BackendView, buckets, type PairSlice, type VisitEntry } from "../../ports/index.ts";
@@ -49,7 +51,7 @@ export async function readV2Summary(file: BoltFile): Promise<V2Summary | undefin
   const record = await meta?.get(summaryKey);
   if (record === undefined) return undefined;
 
-  const stored = JSON.parse(new TextDecoder().decode(record)) as V2Summary & { readonly appliedIndex: number };
+  const stored = JSON.parse(decodeDocument(record)) as V2Summary & { readonly appliedIndex: number };
   const { appliedIndex, ...summary } = stored;
   // Neither check is enough alone: a restored cluster reuses indexes, and `etcdutl defrag` writes a new file.
   const isCurrent = !file.isModified && appliedIndex === indexOf(await meta?.get(appliedIndexKey));

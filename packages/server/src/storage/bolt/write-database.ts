@@ -5,7 +5,7 @@
  * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 ignore the storage version.
  */
 import { BulkWriter, type FileLayout, type WriteBytes } from "@etcd-ts/bbolt";
-import { authpb, leasepb } from "@etcd-ts/proto";
+import { authpb, decodeText, leasepb } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import {
@@ -79,9 +79,8 @@ export function* writeDatabase(
  * would parse the keys of these records as member IDs.
  */
 function withoutWitness(visit: VisitEntry): VisitEntry {
-  const decoder = new TextDecoder();
   return (name, value) => {
-    if (/^[0-9a-f]+$/.test(decoder.decode(name))) visit(name, value);
+    if (/^[0-9a-f]+$/.test(decodeText(name))) visit(name, value);
   };
 }
 

@@ -45,8 +45,6 @@ export interface WalDeps {
 export interface WalTuning {
   /** Segment size. Default: 64,000,000 bytes, as in etcd. */
   readonly segmentSizeBytes?: number;
-  /** @deprecated Has no effect: every fsync runs in the thread pool. */
-  readonly syncMode?: "adaptive" | "direct" | "pool";
   /** Minimum number of segments that `release` keeps (`--max-wals`, default 5). */
   readonly segmentsKept?: number;
   /**

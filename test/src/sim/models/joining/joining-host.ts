@@ -4,6 +4,7 @@ import type { Logger, Member, MemberPorts, PeerIdentity } from "@etcd-ts/server"
 import {
   type FakeDisk,
   type LogFields,
+  onlyOnce,
   type RecoveryOptions,
   type RecoveryResult,
   requestRecovery,
@@ -109,10 +110,13 @@ export class JoiningHost {
     this.volume.detach({ isPowerCut });
   }
 
-  /** Runs `etcdutl recover-quorum` on the disk. */
-  async recover(options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult["outcome"]> {
+  /** Runs `etcdutl recover` on the disk. */
+  async recover({ once, ...options }: Omit<RecoveryOptions, "dataDir"> & { once?: string } = {}) {
     const ports = { ...toolPortsOf(this.#world, this), log: this.#logger() };
-    return (await requestRecovery(ports, { ...options, dataDir })).outcome;
+    let outcome: RecoveryResult["outcome"] | "tokenUsed" = "tokenUsed";
+    const request = async () => ({ outcome } = await requestRecovery(ports, { ...options, dataDir }));
+    await (once === undefined ? request() : onlyOnce(ports.disk, { dataDir, once }, request));
+    return outcome as RecoveryResult["outcome"] | "tokenUsed";
   }
 
   /** Kills the process and replaces the disk with an empty one. */

@@ -3,7 +3,7 @@
  * data loss that its command reports.
  */
 
-import { type RecoveryResult, requestRecovery, requestRejoin } from "@etcd-ts/server/testing";
+import { type RecoveryResult, requestRecovery, writeDecision } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "./machine.ts";
 import { historyOf, keyOf, type OperationsWorld } from "./operations-world.ts";
@@ -16,7 +16,7 @@ interface RecoveryCommand {
   readonly isDrill?: boolean;
 }
 
-/** Stops a machine and runs `etcdutl recover-quorum` on it. The machine stays down. */
+/** Stops a machine and runs `etcdutl recover` on it. The machine stays down. */
 export async function recoverQuorum(
   world: OperationsWorld,
   { machine, acceptsLoss = false, isDrill = false }: RecoveryCommand,
@@ -24,7 +24,7 @@ export async function recoverQuorum(
   machine.stop();
   machine.volume.resume();
 
-  world.note(`$ etcdutl recover-quorum on ${machine.name}`, { acceptsLoss, isDrill });
+  world.note(`$ etcdutl recover on ${machine.name}`, { acceptsLoss, isDrill });
   const result = await world.finish(requestRecovery(toolPortsOf(world, machine), { dataDir, acceptsLoss, isDrill }));
   const report = result.lines.join(" ");
   world.note(`> ${result.outcome}: ${report}`);
@@ -107,14 +107,14 @@ export async function keepCluster(world: OperationsWorld, machine: Machine): Pro
 }
 
 /**
- * Runs `etcdutl rejoin --keep-data` on a machine, if its server waits because of a fence. It skips the checks of
+ * Runs `etcdutl recover --keep this` on a machine, if its server waits because of a fence. It skips the checks of
  * `--keep this`.
  */
 export async function keepData(world: OperationsWorld, { name, volume, process }: Machine): Promise<void> {
   if (!["fenced", "abandoned"].includes(process?.waiting?.code ?? "")) return;
 
-  world.note(`$ etcdutl rejoin --keep-data on ${name}`);
-  await requestRejoin(volume.disk, { dataDir, keepsData: true });
+  world.note(`$ etcdutl recover --keep this on ${name}`);
+  await writeDecision(volume.disk, dataDir, "keepData");
   world.count("overruled fences");
 }
 

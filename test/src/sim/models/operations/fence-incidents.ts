@@ -70,7 +70,7 @@ export async function abandonRecovery(world: OperationsWorld, survivor: Machine)
 }
 
 /**
- * Keeps the history of one side: with `rejoin --keep-data` on all its machines, or with another recovery on one of
+ * Keeps the history of one side: with `recover --keep this` on all its machines, or with another recovery on one of
  * them.
  */
 async function choose(world: OperationsWorld, side: readonly Machine[]): Promise<void> {

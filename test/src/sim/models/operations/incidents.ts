@@ -304,7 +304,7 @@ async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<vo
 }
 
 /**
- * Runs `recover-quorum` by mistake, and starts the machine again after further writes. In half of the runs, all
+ * Runs a recovery by mistake, and starts the machine again after further writes. In half of the runs, all
  * machines crash before that start.
  */
 async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<void> {
@@ -333,7 +333,7 @@ async function forgetRequestFile(world: OperationsWorld, machine: Machine): Prom
   heal(world);
 }
 
-/** Runs `recover-quorum`, and cuts the survivor's power at a random disk operation of its next start. */
+/** Runs a recovery, and cuts the survivor's power at a random disk operation of its next start. */
 async function interruptRecovery(world: OperationsWorld, survivor: Machine): Promise<void> {
   for (const machine of world.machines) machine.stop();
   await recoverQuorum(world, { machine: survivor });

@@ -37,7 +37,7 @@ export interface Announcement {
   readonly kept: readonly number[];
   /** Whether the operator has also agreed that other members discard their writes. */
   readonly discardsOthers: boolean;
-  /** The volume on which `etcdutl recover-quorum` ran, and the acknowledged writes in that volume's WAL. */
+  /** The volume on which `etcdutl recover` ran, and the acknowledged writes in that volume's WAL. */
   readonly survivor?: { readonly volume: object; readonly writes: readonly number[] };
 }
 

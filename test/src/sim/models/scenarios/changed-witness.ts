@@ -147,21 +147,6 @@ test("doctor warns of an unreadable witness whose change a voter has missed, and
   assert.match(await doctor(), command);
 });
 
-for (const role of ["leader", "follower"] as const) {
-  test(`a ${role} that has skipped the entry of an old witness, as release 1.1 does, gets it from the others`, async (seed) => {
-    const cluster = await RecoverySite.start(seed, { hasWitness: true });
-    const { site, second } = cluster;
-    const { membership } = cluster[role].member!;
-    const { applyOldWitness } = membership;
-    membership.applyOldWitness = () => {};
-    await site.finish(second.member!.witness.set(witnessUrl));
-    membership.applyOldWitness = applyOldWitness;
-    assert.equal(countOld(cluster[role]), 0);
-
-    await site.until(() => countOld(cluster[role]) === 1);
-  });
-}
-
 test("a member that is slow to apply witness forget does not bring the old witness back", async (seed) => {
   const { site, leader, follower } = await RecoverySite.start(seed, { hasWitness: true });
   const { witness } = leader.member!;

@@ -10,7 +10,7 @@ import { test } from "./scenario.ts";
 import { copyOn, degradedPair, forcedCopy, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
 
 for (const state of ["running", "stopped", "unreachable"]) {
-  test(`recover-quorum --drill leaves the witness to a cluster that is ${state}`, async (seed) => {
+  test(`recover --as-copy leaves the witness to a cluster that is ${state}`, async (seed) => {
     const { site, leader, follower } = await RecoverySite.start(seed, pair);
     const drill = copyOn(site, await outdatedImage(site, follower));
     follower.stop();

@@ -281,7 +281,7 @@ test("a quorum recovery requested while the member waits to start is canceled by
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
-test("a recover-quorum --once token that was used on an empty volume cannot be used again", async (seed) => {
+test("a recover --once token that was used on an empty volume cannot be used again", async (seed) => {
   const { hosts, converge } = hostsOf(seed, 1);
   await hosts[0].disk.mkdir(dataDir);
   assert.equal(await hosts[0].recover({ once: "t" }), "noData");

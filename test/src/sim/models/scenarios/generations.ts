@@ -1,7 +1,7 @@
 /** Tests quorum recovery requests, and what happens to the other members after one member is recovered. */
 
 import assert from "node:assert/strict";
-import { requestRejoin, WalFailedError } from "@etcd-ts/server/testing";
+import { WalFailedError, writeDecision } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 import { test } from "./scenario.ts";
@@ -23,13 +23,13 @@ async function splitCluster(seed: number, { joins = true, acceptsLoss = false, u
 }
 
 for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag: true }]) {
-  test(`after a minority is recovered, the majority waits, and rejoin --keep-data resumes it with its writes (${JSON.stringify(setup)})`, async (seed) => {
+  test(`after a minority is recovered, the majority waits, and recover --keep this resumes it with its writes (${JSON.stringify(setup)})`, async (seed) => {
     const { site, leader, follower, second } = await splitCluster(seed, setup);
     site.isolate();
     for (const machine of [leader, second]) await site.waits(machine, "generation");
 
     follower.stop();
-    for (const { volume } of [leader, second]) await requestRejoin(volume.disk, { dataDir, keepsData: true });
+    for (const { volume } of [leader, second]) await writeDecision(volume.disk, dataDir, "keepData");
     await site.put(leader, "later");
     assert.ok(site.has(leader, "new"));
   });
@@ -40,7 +40,7 @@ test("a majority that has kept its data waits again if the abandoned survivor re
   const keepData = async () => {
     for (const machine of [leader, second]) await site.until(() => machine.process?.waiting?.code === "generation");
     follower.stop();
-    for (const { volume } of [leader, second]) await requestRejoin(volume.disk, { dataDir, keepsData: true });
+    for (const { volume } of [leader, second]) await writeDecision(volume.disk, dataDir, "keepData");
   };
   site.isolate();
   await keepData();
@@ -52,7 +52,7 @@ test("a majority that has kept its data waits again if the abandoned survivor re
   assert.ok(site.has(leader, "new") && site.has(leader, "later"));
 });
 
-test("after a recovery, members with a newer write wait for etcdutl rejoin, even if they do not know that it was committed", async (seed) => {
+test("after a recovery, members with a newer write wait for recover --keep cluster, even if they do not know that it was committed", async (seed) => {
   const { site, leader, follower, second } = await RecoverySite.start(seed);
   follower.stop();
   await site.put(leader, "new");
@@ -63,7 +63,7 @@ test("after a recovery, members with a newer write wait for etcdutl rejoin, even
   for (const machine of [leader, second]) {
     machine.start();
     await site.waits(machine, "generation");
-    await requestRejoin(machine.volume.disk, { dataDir, keepsData: false });
+    await writeDecision(machine.volume.disk, dataDir, "rejoin");
   }
   await site.startAll();
   assert.equal(site.has(leader, "new"), false);

@@ -1,7 +1,7 @@
 /** Tests that a recovered cluster which has gained voters still stops when an operator chooses another history. */
 
 import assert from "node:assert/strict";
-import { formatId, requestRejoin } from "@etcd-ts/server/testing";
+import { formatId, writeDecision } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
@@ -30,7 +30,7 @@ test("all running members of an abandoned recovery wait, and stay empty until th
   const { site, leader, survivor, recovered } = await abandonedRecovery(seed);
   await site.put(leader, "kept");
 
-  for (const { volume } of recovered) await requestRejoin(volume.disk, { dataDir, keepsData: false });
+  for (const { volume } of recovered) await writeDecision(volume.disk, dataDir, "rejoin");
   await site.pass(30_000);
   assert.ok(recovered.every(({ member }) => member === undefined));
 
@@ -65,7 +65,7 @@ test("doctor does not wait for the next periodic check to find that its cluster 
   await allWait(site, recovered, "abandoned");
 });
 
-test("each rejoin --keep-data on a majority stops the other side, however often the operator changes sides", async (seed) => {
+test("each recover --keep this on a majority stops the other side, however often the operator changes sides", async (seed) => {
   const { site, leader, survivor, majority, recovered } = await abandonedRecovery(seed);
 
   for (let round = 0; round < 2; round++) {
@@ -80,7 +80,7 @@ test("each rejoin --keep-data on a majority stops the other side, however often 
   }
 });
 
-test("rejoin --keep-data on a minority of an abandoned recovery leaves the old cluster alone", async (seed) => {
+test("recover --keep this on a minority of an abandoned recovery leaves the old cluster alone", async (seed) => {
   const { site, leader, survivor } = await abandonedRecovery(seed);
   await keepData([survivor]);
   await site.pass(45_000);

@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { requestRejoin } from "@etcd-ts/server/testing";
+import { writeDecision } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
@@ -57,7 +57,7 @@ class Site extends OperationsWorld {
   }
 
   rejoin({ volume }: Machine, { keepsData = false } = {}): Promise<unknown> {
-    return requestRejoin(volume.disk, { dataDir, keepsData });
+    return writeDecision(volume.disk, dataDir, keepsData ? "keepData" : "rejoin");
   }
 
   /** Returns a stopped machine at a new address, with production's flags followed by `flags`. */
@@ -119,7 +119,7 @@ test("peers refuse a clone that advertises its original's URL", async (seed) => 
   assert.equal(original.member, member);
 });
 
-test("after etcdutl rejoin --keep-data, a refused clone takes over as the member, and its original is refused from then on", async (seed) => {
+test("after etcdutl recover --keep this, a refused clone takes over as the member, and its original is refused from then on", async (seed) => {
   const site = await Site.start(seed);
   const [original] = site.followers;
   const clone = site.clone(original);
@@ -276,7 +276,7 @@ test("a member that the leader removed as dead joins again when it reconnects, w
 });
 
 for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
-  test(`a member that an operator removes ${how} stays out of the cluster until etcdutl rejoin is run`, async (seed) => {
+  test(`a member that an operator removes ${how} stays out of the cluster until recover --keep cluster is run`, async (seed) => {
     const site = await Site.start(seed);
     const [removed] = site.followers;
     const { memberId } = removed.member!;

@@ -1,7 +1,7 @@
 /** Tests how an operator keeps the old members' history in spite of a fence, and what happens to the survivor then. */
 
 import assert from "node:assert/strict";
-import { requestRejoin } from "@etcd-ts/server/testing";
+import { writeDecision } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
@@ -41,7 +41,7 @@ for (const state of ["running", "restarted"]) {
     await site.put(leader, "kept");
 
     site.isolate();
-    await requestRejoin(survivor.volume.disk, { dataDir, keepsData: false });
+    await writeDecision(survivor.volume.disk, dataDir, "rejoin");
     await site.startAll();
     assert.ok(site.has(survivor, "kept"));
   });
@@ -86,7 +86,7 @@ test("a leader that remembers an overruled fence stops if the witness has a late
   await allWait(site, [leader, follower]);
 });
 
-test("rejoin --keep-data lets an abandoned survivor serve again", async (seed) => {
+test("recover --keep this lets an abandoned survivor serve again", async (seed) => {
   const { site, survivor, majority } = await partitionedSites(seed);
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
@@ -100,7 +100,7 @@ test("rejoin --keep-data lets an abandoned survivor serve again", async (seed) =
   await site.put(survivor, "later");
 });
 
-test("after rejoin --keep-data, the members serve and replace the fenced witness, so that either may fail", async (seed) => {
+test("after recover --keep this, the members serve and replace the fenced witness, so that either may fail", async (seed) => {
   const { site, leader, follower } = await fencedPair(seed);
   const terminal = new Terminal(site.world);
 
@@ -151,7 +151,7 @@ test("a member that was down while the others overruled the fence catches up, in
 });
 
 for (const witness of ["reachable", "unreachable"]) {
-  test(`rejoin --keep-data does not overrule the fence of a later recovery that found the witness ${witness}`, async (seed) => {
+  test(`recover --keep this does not overrule the fence of a later recovery that found the witness ${witness}`, async (seed) => {
     const { site, leader, follower } = await fencedPair(seed);
     const second = copyOn(site, follower.volume.copy());
     for (const machine of [leader, follower]) machine.start();

@@ -72,7 +72,7 @@ export class RecoverySite {
     this.world.network.isolated = new Set(machines.map(({ host }) => host));
   }
 
-  /** Stops a machine, and runs `etcdutl recover-quorum` on it. */
+  /** Stops a machine, and runs `etcdutl recover` on it. */
   recover(machine: Machine, options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult> {
     machine.stop();
     const log = bugReportingLogger((text) => this.world.complain(text));

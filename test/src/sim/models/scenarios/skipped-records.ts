@@ -47,10 +47,6 @@ for (const source of ["log", "snapshot"] as const) {
     await site.finish(leader.member!.witness.remove());
     await catchUpBy(site, source, cluster);
     assert.deepEqual([leader, follower].map(countOld), [0, 2]);
-
-    site.stopAll();
-    await site.startAll();
-    await site.until(() => site.world.machines.every((machine) => countOld(machine) === 2));
   });
 
   test(`a member that was down during witness forget does not bring the witness back by ${source}`, async (seed) => {

@@ -50,7 +50,7 @@ test("a quorum recovery that promised no data loss is canceled if the other memb
   assert.ok(site.has(follower, "new"));
 });
 
-test("recover-quorum and --force-new-cluster refuse a recovery while the witness holder is running", async (seed) => {
+test("recover and --force-new-cluster refuse a recovery while the witness holder is running", async (seed) => {
   const { site, leader, follower } = await degradedPair(seed);
   assert.equal((await site.recover(follower)).outcome, "refused");
 

@@ -1,6 +1,6 @@
 /** Builds the clusters, images and copies for the scenarios with a witness. */
 
-import { requestRejoin } from "@etcd-ts/server/testing";
+import { writeDecision } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import type { Volume } from "../../host/volume.ts";
 import { Machine } from "../operations/machine.ts";
@@ -146,9 +146,9 @@ export function allWait(site: RecoverySite, machines: readonly Machine[], code =
   return site.until(() => machines.every(({ process }) => process?.waiting?.code === code));
 }
 
-/** Runs `etcdutl rejoin --keep-data` on these machines. */
+/** Runs `etcdutl recover --keep this` on these machines. */
 export async function keepData(machines: readonly Machine[]): Promise<void> {
-  for (const { volume } of machines) await requestRejoin(volume.disk, { dataDir, keepsData: true });
+  for (const { volume } of machines) await writeDecision(volume.disk, dataDir, "keepData");
 }
 
 /** Returns the number of old witnesses that a machine's running member has. */

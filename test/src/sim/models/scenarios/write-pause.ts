@@ -32,7 +32,7 @@ async function assertTakesOver(site: RecoverySite, chosen: Machine, others: read
   );
 }
 
-test("after rejoin --keep-data on either side, the first write commits only when the other side has stopped", async (seed) => {
+test("after recover --keep this on either side, the first write commits only when the other side has stopped", async (seed) => {
   const { site, leader, survivor, majority, recovered } = await grownRecovery(seed);
 
   for (let round = 0; round < 2; round++) {
@@ -74,7 +74,7 @@ test("a restart repeats a pause that has not ended, but not one that has", async
   assert.doesNotMatch(site.log.join("\n"), /writes are paused/);
 });
 
-test("a member that was down during rejoin --keep-data cannot write through the leader before the other side has stopped", async (seed) => {
+test("a member that was down during recover --keep this cannot write through the leader before the other side has stopped", async (seed) => {
   const { site, survivor, majority, early, late } = await abandonedWithLateMember(seed);
 
   await keepData([survivor, early]);
@@ -157,7 +157,7 @@ test("a recovery that has found a rival commits only when that has stopped, even
   await assertTakesOver(site, leader, recovered);
 });
 
-test("a member that was down during rejoin --keep-data keeps the pause when it becomes the leader", async (seed) => {
+test("a member that was down during recover --keep this keeps the pause when it becomes the leader", async (seed) => {
   const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember(seed);
 
   // It cannot read the witness, and the others cannot write to it.
@@ -174,7 +174,7 @@ test("a member that was down during rejoin --keep-data keeps the pause when it b
   await assertTakesOver(site, late, majority);
 });
 
-test("rejoin --keep-data on a straggler does not pause the cluster again", async (seed) => {
+test("recover --keep this on a straggler does not pause the cluster again", async (seed) => {
   const { site, survivor, majority, recovered } = await grownRecovery(seed);
   const [, early, late] = recovered as [Machine, Machine, Machine];
   await keepData(majority);

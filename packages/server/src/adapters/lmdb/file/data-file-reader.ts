@@ -2,6 +2,7 @@
  * Reads and checks an LMDB data file without LMDB. LMDB has no checksums and trusts its pages, so it dies of SIGBUS or
  * SIGSEGV on a truncated or damaged file; this reader throws `StoreCorruptionError` instead.
  */
+import { decodeText } from "@etcd-ts/proto";
 import { StoreCorruptionError } from "../../../ports/index.ts";
 import { type DatabaseRecord, databaseBytes, decodeDatabase, metaPages, nodeFlags, readNumber } from "./format.ts";
 import { type MetaPage, readMetaPages } from "./meta-page.ts";
@@ -35,7 +36,7 @@ export class DataFileReader {
     this.#meta = meta;
     this.#hasUsableMeta = isUsable;
     const visit = (key: Uint8Array, value: Uint8Array) => {
-      const name = new TextDecoder().decode(key.subarray(0, -1));
+      const name = decodeText(key.subarray(0, -1));
       const record = value.length === databaseBytes ? decodeDatabase(viewOf(value), 0) : undefined;
       if (record?.flags !== 0 || key.at(-1) !== 0) throw file.corrupt("the record of a database is invalid");
       this.#databases.set(name, record);

@@ -5,7 +5,7 @@
 import {
   AlarmAction,
   authpb,
-  EMPTY_BYTES,
+  emptyBytes,
   etcdserverpb,
   type MethodInfo,
   type ServiceName,
@@ -240,7 +240,7 @@ export type Ask = <Request, Response>(
 export async function addAccessUsers(ask: Ask): Promise<void> {
   const permType = authpb.PermissionType.READWRITE;
   for (const [name, perm] of [
-    ["single", { permType, key, rangeEnd: EMPTY_BYTES }],
+    ["single", { permType, key, rangeEnd: emptyBytes }],
     ["prefix", { permType, ...below }],
   ] as const) {
     await ask(Auth.RoleAdd, { name });

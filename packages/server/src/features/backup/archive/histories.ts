@@ -32,7 +32,7 @@ export interface ArchivedHistory {
 }
 
 /** Summarizes the timelines of an archive, oldest first. The list is empty if the archive is. */
-export async function listHistories(store: ObjectStore): Promise<ArchivedHistory[]> {
+async function listHistories(store: ObjectStore): Promise<ArchivedHistory[]> {
   const all = await findTimelines(store);
   return all.map((one) => historyOf(one, all));
 }

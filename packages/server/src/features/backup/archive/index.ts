@@ -5,21 +5,9 @@ export {
   describePoint,
   isArchiveDamage,
 } from "./archive-error.ts";
-export {
-  type ArchiveLocation,
-  type FolderLocation,
-  isArchiveUrl,
-  parseArchiveUrl,
-  type S3Location,
-} from "./archive-url.ts";
+export { type FolderLocation, isArchiveUrl, parseArchiveUrl, type S3Location } from "./archive-url.ts";
 export { assessPoint, type Doubt, loadFirstUsable, type PointSource } from "./assess-point.ts";
-export {
-  type ApplySettings,
-  type CheckpointManifest,
-  checkParts,
-  type TimelineParent,
-  writeCheckpoint,
-} from "./checkpoint.ts";
+export { type ApplySettings, checkParts, type TimelineParent, writeCheckpoint } from "./checkpoint.ts";
 export {
   chooseTimeline,
   earlierStateOf,
@@ -41,7 +29,7 @@ export {
   type TimelineHeader,
   type TimelineReason,
 } from "./heartbeat.ts";
-export { type ArchivedHistory, historyOf, listHistories, makeDefault } from "./histories.ts";
+export { type ArchivedHistory, historyOf, makeDefault } from "./histories.ts";
 export { findLaterWrites, hasOwnWrites, hasTakenPlace, productionLine } from "./later-writes.ts";
 export {
   advisesDefault,
@@ -57,7 +45,6 @@ export {
   setDefaultTimeline,
   standingOf,
   type TimelineOverview,
-  type TimelineStanding,
   timelineToRestore,
   whyNotDefault,
 } from "./lineage.ts";
@@ -73,7 +60,7 @@ export {
   type SegmentInfo,
 } from "./object-names.ts";
 export { describeLaterWrites, whyNotLatest, whyUndecided } from "./open-choice.ts";
-export { divergedCopy, type TimelineChoice, warningsAbout } from "./point-warnings.ts";
+export { divergedCopy, warningsAbout } from "./point-warnings.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export {
@@ -81,7 +68,6 @@ export {
   entryHeaderBytes,
   fingerprintOf,
   readEntries,
-  type Segment,
   type SegmentLink,
   type Stamp,
   writeEntry,

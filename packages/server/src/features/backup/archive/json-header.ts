@@ -1,4 +1,5 @@
 /** The JSON header of segments and checkpoint manifests, which carries the version of the archive format. */
+import { decodeDocument } from "@etcd-ts/proto";
 import { ArchiveError } from "./archive-error.ts";
 
 /**
@@ -16,7 +17,7 @@ export function encodeHeader(header: object): Uint8Array {
 export function decodeHeader(name: string, bytes: Uint8Array): unknown {
   let header: { format?: unknown } | null;
   try {
-    header = JSON.parse(new TextDecoder().decode(bytes));
+    header = JSON.parse(decodeDocument(bytes));
   } catch {
     throw new ArchiveError(`object ${name} is damaged: its header is not valid JSON`);
   }

@@ -142,7 +142,7 @@ export function checkAddress(evidence: RestartEvidence): RestartDecision | undef
   const reason =
     "this member has a new address, and --join leads to no running member of its cluster: " +
     `if it has moved, add ${oldUrls.join(",")} to --join; if it is a clone, delete its data directory, or stop it ` +
-    "and make it a test cluster (formerly recover-quorum --drill)";
+    "and make it a test cluster";
   return { kind: "unlisted", reason };
 }
 

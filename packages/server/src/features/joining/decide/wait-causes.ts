@@ -216,8 +216,7 @@ export interface WaitRecord {
 
 /** Returns the `WaitRecord` for a data directory that is a copy: its member is running elsewhere. */
 export function copyWait(evidence: string): WaitRecord {
-  const uses =
-    "delete it, join under another --name, or make it a test cluster with --as-copy (recover-quorum --drill)";
+  const uses = "delete it, join under another --name, or make it a test cluster with --as-copy";
   const reason = `${evidence}: this data directory is a copy, so ${uses}`;
   return { code: "copy", reason, loses: "", mayKeepData: true };
 }

@@ -66,22 +66,6 @@ export async function removeWaitRecord(disk: Disk, dataDir: string): Promise<voi
   await writeDecision(disk, dataDir, undefined);
 }
 
-/**
- * Stores an operator's decision, whether the server is waiting or stopped, and returns the wait record. Rejects if the
- * directory is not waiting, or if `keepsData` is set and the wait record does not allow that.
- */
-export async function requestRejoin(
-  disk: Disk,
-  { dataDir, keepsData }: { readonly dataDir: string; readonly keepsData: boolean },
-): Promise<WaitRecord> {
-  const waitRecord = await readWaitRecord(disk, dataDir);
-  if (waitRecord === undefined) throw new Error(`${dataDir} belongs to no waiting member: check --data-dir`);
-  if (keepsData && waitRecord.mayKeepData !== true) throw new Error(`cannot use --keep-data: ${waitRecord.reason}`);
-
-  await writeDecision(disk, dataDir, keepsData ? "keepData" : "rejoin");
-  return waitRecord;
-}
-
 /** Durably replaces the operator's decision, or withdraws it. */
 export async function writeDecision(disk: Disk, dataDir: string, decision: WaitRecord["decision"]): Promise<void> {
   const paths = memberPaths({ dataDir });

@@ -3,6 +3,7 @@
  * quorum recovery (`missedRecovery`). Every check of a start, a recovery and a running member uses these two.
  */
 
+import { decodeText } from "@etcd-ts/proto";
 import type { Member } from "../../../member/index.ts";
 import type { PeerClient } from "../../../ports/index.ts";
 import {
@@ -139,6 +140,6 @@ async function requestMembers(client: PeerClient, url: string): Promise<readonly
   const response = await client
     .ask(url, { method: "GET", path: "/members", body: new Uint8Array(0) })
     .catch(() => undefined);
-  const members = response?.status === 200 ? decodeMembers(new TextDecoder().decode(response.body)) : undefined;
+  const members = response?.status === 200 ? decodeMembers(decodeText(response.body)) : undefined;
   return members?.ok ? members.value : [];
 }

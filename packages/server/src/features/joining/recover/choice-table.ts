@@ -25,6 +25,8 @@ export interface ChoicePorts extends RequestPorts {
 /** The flags of `etcdutl recover`. Without `keep`, it only lists the choices. */
 export interface ChoiceOptions extends Pick<RecoveryOptions, "dataDir" | "walDir" | "backupUrl" | "acceptsLoss"> {
   readonly keep: Keep | undefined;
+  /** A token with which the choice is made at most once on a volume, and not at all on one without data. */
+  readonly once?: string | undefined;
   /** Receives the lines for the operator, also those that precede a refusal. */
   onReport(lines: readonly string[]): void;
 }

@@ -4,7 +4,9 @@
  */
 
 import { waitMs } from "../../../lib/wait.ts";
+import { memberPaths } from "../../../member/index.ts";
 import type { Disk } from "../../../ports/index.ts";
+import { onlyOnce } from "../../recovery/index.ts";
 import { causeOf } from "../decide/wait-causes.ts";
 import { removeJoinRequest } from "../files/join-intent.ts";
 import { readWaitRecord, removeWaitRecord, type StoredWaitRecord, writeDecision } from "../files/wait-record.ts";
@@ -18,6 +20,18 @@ const pollMs = 250;
  * Lists the choices for a data directory, or carries one out. Rejects, and changes nothing, if that cannot succeed now.
  */
 export async function chooseHistory(ports: ChoicePorts, options: ChoiceOptions): Promise<void> {
+  const { disk } = ports;
+  const { dataDir, keep, once, onReport } = options;
+  if (once === undefined) return listOrChoose(ports, options);
+
+  const isNew = await onlyOnce(disk, { dataDir, once }, async () => {
+    if (keep === "backup" || (await disk.stat(memberPaths({ dataDir }).store))) await listOrChoose(ports, options);
+    else onReport([`Nothing to do: ${dataDir} holds no member's data.`]);
+  });
+  if (!isNew) onReport([`Nothing to do: token ${once} has been used.`]);
+}
+
+async function listOrChoose(ports: ChoicePorts, options: ChoiceOptions): Promise<void> {
   const { dataDir, keep, onReport } = options;
   const waiting = await readWaiting(ports, options);
   if (keep === undefined)

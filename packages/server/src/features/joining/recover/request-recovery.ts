@@ -1,7 +1,4 @@
-/**
- * Implements `etcdutl recover-quorum`: reports what a recovery would lose, and asks the member's next start to carry it
- * out.
- */
+/** Reports what a quorum recovery would lose, and asks the member's next start to carry it out. */
 
 import { memberPaths } from "../../../member/index.ts";
 import type { Disk, ObjectStore } from "../../../ports/index.ts";
@@ -13,7 +10,6 @@ import {
   consultBackup,
   consultWitness,
   findSupersessions,
-  isTokenUsed,
   type Locations,
   type RecoveryPorts,
   type RecoveryRequest,
@@ -22,24 +18,22 @@ import {
   readSurvivor,
   rivalsOfRequest,
   type Survivor,
-  spendToken,
   stateOf,
   writeRequest,
 } from "../../recovery/index.ts";
 import { planRecovery, type RecoveryPlan, raisesRevision } from "./plan-recovery.ts";
 
-/** The I/O interfaces that `etcdutl recover-quorum` uses. */
+/** The I/O interfaces that the request of a recovery uses. */
 export interface RequestPorts extends RecoveryPorts {
   /** Opens the backup archive at a URL. `requestRecovery` closes it. */
   readonly openArchive?: ((url: string) => Promise<ObjectStore>) | undefined;
 }
 
 /**
- * The arguments of `etcdutl recover-quorum`. The WAL and backup locations default to those of the member's last start.
+ * The arguments of a recovery. The WAL and backup locations default to those of the member's last start.
  */
 export interface RecoveryOptions extends Locations {
   readonly dataDir: string;
-  readonly once?: string | undefined;
   readonly acceptsLoss?: boolean;
   /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
   readonly isDrill?: boolean;
@@ -52,7 +46,7 @@ export interface RecoveryOptions extends Locations {
 
 /** The result of the command. Only `scheduled` affects the next start; `planned` is the result of a dry run. */
 export interface RecoveryResult {
-  readonly outcome: "scheduled" | "planned" | "refused" | "tokenUsed" | "noData";
+  readonly outcome: "scheduled" | "planned" | "refused" | "noData";
   readonly plan?: RecoveryPlan;
   /** The evidence behind the plan. */
   readonly survivor?: Survivor;
@@ -67,17 +61,12 @@ export interface RecoveryResult {
  */
 export async function requestRecovery(ports: RequestPorts, options: RecoveryOptions): Promise<RecoveryResult> {
   const { disk } = ports;
-  const { dataDir, once, isDryRun = false, isImmediate = false, renewsWitness = false } = options;
-  if (once !== undefined && (await isTokenUsed(disk, { dataDir, once }))) return { outcome: "tokenUsed", lines: [] };
+  const { dataDir, isDryRun = false, isImmediate = false, renewsWitness = false } = options;
 
   const { request, ...result } = await prepare(ports, options);
   if (isDryRun) return result;
 
-  // Write the request before marking the `--once` token as used, so that a repeated command still works after a crash
-  // between the two steps.
   if (request !== undefined) await writeRequest(disk, dataDir, { ...request, isImmediate, renewsWitness });
-  // A refused recovery also uses up the `--once` token. Otherwise the command would take effect at some later start.
-  if (once !== undefined) await spendToken(disk, { dataDir, once });
   return request === undefined ? result : { ...result, outcome: "scheduled" };
 }
 

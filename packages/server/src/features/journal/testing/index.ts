@@ -1,2 +1,2 @@
 export { journalDatabaseContract } from "./database-contract.ts";
-export { type JournalLink, type JournalTables, MemoryJournal } from "./memory-journal.ts";
+export { type JournalLink, MemoryJournal } from "./memory-journal.ts";

@@ -1,1 +1,1 @@
-export { type BeforeCommit, MemoryBackend, MemoryDisk } from "./memory-backend.ts";
+export { MemoryBackend, MemoryDisk } from "./memory-backend.ts";
