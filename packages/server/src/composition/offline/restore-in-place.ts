@@ -78,7 +78,7 @@ export async function planRestore(ports: OfflinePorts, choice: Restoring): Promi
   return async () => {
     const source = url === undefined ? undefined : { ...choice, ports, url, keyFile };
     const timelines = source === undefined ? [] : await timelinesAt(source, { isNeeded: !restoreFile });
-    const recovery = new Replacement({ peerUrls, survivor, timelines });
+    const recovery = new Replacement({ wallMs: ports.clock.wallMs(), peerUrls, survivor, timelines });
     const member = {
       name,
       advertisePeerUrls: peerUrls,

@@ -111,7 +111,7 @@ export class BackupWatch {
     const restored = await timelinesRestoredBy(source.digest, archive);
     if (restored.length > 0 && source.isOwnBackup) return await this.#judgeBackup(archive.all, archive.addresses);
 
-    const revisionBump = revisionAbove(highestRevisionIn(archive.all));
+    const revisionBump = revisionAbove(this.#clock.wallMs(), highestRevisionIn(archive.all));
     const spent = await whyRestoreIsSpent(restored, { revisionBump });
     if (spent !== undefined) return { kind: "undecided", detail: spent };
 

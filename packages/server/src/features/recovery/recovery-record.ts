@@ -18,6 +18,12 @@ import type { TimelineOverview } from "../backup/archive/index.ts";
 /** The number of revisions that a recovery or a restore skips. */
 export const revisionBump = 1_000_000_000;
 
+const clockEpochMs = Date.UTC(2026, 0, 1);
+/** 100,000 revisions a second are more than a cluster writes, so the clock stays ahead of it. */
+const revisionsPerMs = 100;
+/** From this number on, Lua's clients print an exponent. The clock reaches it in 2057. */
+const clockRevisionEnd = 1e14;
+
 const recordPath = `${namespaces.members}/recovery`;
 const replacedIdsMax = 64;
 
@@ -35,9 +41,15 @@ interface Recovery {
   readonly restored?: v.InferOutput<typeof recordSchema>;
 }
 
-/** Returns the revision at which a recovery goes on, given those that the disk, the peers and the backup know. */
-export function revisionAbove(...known: readonly number[]): number {
-  return Math.min(Math.max(...known) + revisionBump, bumpedRevisionMax);
+/**
+ * Returns the revision at which a recovery goes on, given the time and the revisions that the disk, the peers and the
+ * backup show. The clock covers what nobody knows, such as an earlier restore on a disk that is gone. The known
+ * revisions cover a clock that is behind. A clock that is implausibly far ahead is ignored.
+ */
+export function revisionAbove(wallMs: number, ...known: readonly number[]): number {
+  const byClock = Math.floor(wallMs - clockEpochMs) * revisionsPerMs;
+  const byKnown = Math.min(Math.max(0, ...known) + revisionBump, bumpedRevisionMax);
+  return byClock < clockRevisionEnd ? Math.max(byKnown, byClock) : byKnown;
 }
 
 /** Returns the highest revision that clients may have seen on any of these timelines, oldest first; 0 without any. */
@@ -46,7 +58,7 @@ export function highestRevisionIn(all: readonly TimelineOverview[]): number {
   for (const { end, heartbeat } of all) {
     // A restored cluster serves before it has uploaded anything that shows its raised revision.
     const isUnknown = end.index === 0 && heartbeat?.header.reason !== "bootstrap";
-    highest = isUnknown ? revisionAbove(highest) : Math.max(highest, end.revision);
+    highest = isUnknown ? highest + revisionBump : Math.max(highest, end.revision);
   }
   return highest;
 }

@@ -12,6 +12,7 @@ import { highestRevisionIn, recordRecovery, replacedIdsOf, revisionAbove } from 
 import type { Survivor } from "./survivor.ts";
 
 interface Place {
+  readonly wallMs: number;
   readonly peerUrls: readonly string[];
   /** The data on the disk, if it is readable. */
   readonly survivor: Survivor | undefined;
@@ -51,8 +52,8 @@ export class Replacement implements RestoreRecovery {
   }
 
   revisionAfter(from: number): number {
-    const { survivor, timelines } = this.#place;
-    return revisionAbove(from, survivor?.revision ?? 0, highestRevisionIn(timelines));
+    const { survivor, timelines, wallMs } = this.#place;
+    return revisionAbove(wallMs, from, survivor?.revision ?? 0, highestRevisionIn(timelines));
   }
 
   record(v2: V2Store, { clusterId, ...revisions }: Parameters<RestoreRecovery["record"]>[1]): void {

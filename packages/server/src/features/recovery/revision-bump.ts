@@ -97,7 +97,8 @@ export class RevisionBump implements Service {
 
   constructor(member: Member, { knownRevision, hasRival, hasWaitedForRival }: BumpRequest) {
     const unseenBumps = Number(hasRival) + Number(hasWaitedForRival);
-    const revision = revisionAbove(knownRevision, member.store.currentRevision + unseenBumps * revisionBump);
+    const ownRevision = member.store.currentRevision + unseenBumps * revisionBump;
+    const revision = revisionAbove(member.ports.clock.wallMs(), knownRevision, ownRevision);
 
     this.#member = member;
     this.#payload = CompactionRequest.encode({ revision, physical: false });
