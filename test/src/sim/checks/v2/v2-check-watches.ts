@@ -2,8 +2,7 @@
  * Checks that v2 watches report every matching change once and in order. A long poll reports the first change at or
  * after `waitIndex`, and a stream reports all changes. As in etcd, a stream reports the removal of the watched node
  * twice. Refreshes are never reported. Changes to hidden keys below the watched key appear only as past events. A watch
- * that matches a past event gets only that event, even if it is a stream. A watch from an index that is too old gets an
- * error.
+ * from an index that is too old gets an error.
  */
 import { isAlike } from "../v3/alike.ts";
 import { show } from "../v3/answers.ts";
@@ -60,7 +59,7 @@ class WatchCheck {
     const oldest = Math.max(1, startIndex - historyMax + 1);
     if (since !== 0 && since < oldest) return [this.#complaint(`was not told that events before ${oldest} are gone`)];
     const past = since === 0 ? [] : this.#past(startIndex);
-    return past.length > 0 ? this.#told(past, true) : this.#told(this.#coming(startIndex), false);
+    return this.#told([...past, ...this.#coming(startIndex)]);
   }
 
   #refusal(startIndex: number): string[] {
@@ -71,17 +70,19 @@ class WatchCheck {
     return isRight ? [] : [this.#complaint(`was refused at index ${startIndex} with ${show(error)}`)];
   }
 
-  /** Returns the index of the first past event that matches the watch, as an array of one element or an empty array. */
+  /** Returns the indexes of the past events that match the watch. */
   #past(startIndex: number): number[] {
     const { log } = this.#parts;
+    const found: number[] = [];
     let isFirst = true;
     for (let index = this.#watch.since; index <= startIndex; index++) {
       const event = log.events.get(index);
       if (event?.refresh === true) continue;
-      if (event !== undefined && this.#isPast(event, isFirst)) return [index];
-      isFirst = false;
+      // The search begins again after each match.
+      isFirst = event !== undefined && this.#isPast(event, isFirst);
+      if (isFirst) found.push(index);
     }
-    return [];
+    return found;
   }
 
   #isPast({ action, node, prevNode }: V2EventJson, isFirst: boolean): boolean {
@@ -122,14 +123,13 @@ class WatchCheck {
     return recursive && isBelow(changed, key) && !changed.slice(key === "/" ? 0 : key.length).includes("/_");
   }
 
-  #told(expected: readonly number[], isPast: boolean): string[] {
+  #told(expected: readonly number[]): string[] {
     const { told, stream, ended } = this.#watch;
-    const goesOn = stream && !isPast;
-    const wanted = goesOn ? expected : expected.slice(0, 1);
+    const wanted = stream ? expected : expected.slice(0, 1);
     const indexes = told.map(({ event }) => event.node?.modifiedIndex ?? 0);
     // The server may end a response early: for a watcher that fell behind, and for all watchers when it installs a
     // snapshot.
-    const mayBeShort = ended && (goesOn || indexes.length === 0);
+    const mayBeShort = ended && (stream || indexes.length === 0);
     const isRight =
       indexes.every((index, i) => index === wanted[i]) && (mayBeShort || indexes.length === wanted.length);
     const complaints = told.flatMap(({ event }) => this.#content(event));

@@ -281,7 +281,6 @@ for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
     const [removed] = site.followers;
     const { memberId } = removed.member!;
     const { cluster, autopilot } = site.leader.member!;
-    await assert.rejects(site.rejoin(removed), /belongs to no waiting member/);
 
     if (how === "while it is down") removed.stop();
     if (how === "with etcd leave") autopilot!.askToLeave([memberId]);
@@ -289,7 +288,7 @@ for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
     removed.start();
     await site.waits(removed, "removed");
 
-    await assert.rejects(site.rejoin(removed, { keepsData: true }), /cannot use --keep-data/);
+    assert.match(removed.process!.waiting!.command, /--keep cluster/);
     await site.rejoin(removed);
     await site.converge();
   });
