@@ -90,7 +90,7 @@ backup:
 
 # Bootstraps a new cluster from any backup, in place of backup.bootstrap. Ignored when any member has data.
 # Remove it after the restore: see "Restore into a new release" in docs/deploy.md.
-# The revision is bumped by 1,000,000,000 and marked compacted, unless extraArgs has --bump-revision.
+# The revision is raised and marked compacted, unless extraArgs has --bump-revision.
 restore:
   # The URL of a continuous backup, or the path of a snapshot file in one of the extraVolumeMounts.
   url: ""

@@ -116,10 +116,7 @@ spec:
         {{- if .Values.restore.url }}
         {{- $key := ternary (list) (list "--backup-key-file=/etc/etcd/backup-key/key") (empty .Values.backup.keySecret) }}
         {{- $token := print "--initial-cluster-token=$(POD_NAMESPACE)/" $name }}
-        {{- /* A restore from an archive bumps the revision by itself. */}}
-        {{- $isBumped := or (contains "://" .Values.restore.url) (contains "--bump-revision" (join " " .Values.restore.extraArgs)) }}
-        {{- $bump := ternary (list) (list "--bump-revision=1000000000" "--mark-compacted") $isBumped }}
-        - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url $token) $key $bump .Values.restore.extraArgs | toJson | quote }} }
+        - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url $token) $key .Values.restore.extraArgs | toJson | quote }} }
         {{- end }}
         {{- range .Values.extraEnv }}
         - {{ if hasKey . "valueFrom" }}{{ toJson . }}{{ else }}{{ include "etcd-ts.texts" . }}{{ end }}

@@ -1,4 +1,10 @@
-export type { ArchivePoint, ArchiveSource, ListedTimeline, RestoreOptions } from "@etcd-ts/server/node";
+export type {
+  ArchivePoint,
+  ArchiveSource,
+  ListedTimeline,
+  RestoreOptions,
+  RestoreSettings,
+} from "@etcd-ts/server/node";
 export type { ReadPage, UseArchive } from "./archive-reading.ts";
 export type { Archives } from "./archives.ts";
 export { blockBytes, checksumBytes, type DataFile, type DataFiles, type InputFile } from "./data-files.ts";

@@ -6,7 +6,7 @@
 import { defaultRevisionBump } from "@etcd-ts/server";
 import type { Command } from "../cli/index.ts";
 import { saveFile, singleFlag } from "../cli/index.ts";
-import { type ArchivePoint, type ListedTimeline, type RestoreOptions, usageError } from "../ports/index.ts";
+import { type ArchivePoint, type ListedTimeline, type RestoreSettings, usageError } from "../ports/index.ts";
 import {
   archiveFlags,
   describePoint,
@@ -166,7 +166,7 @@ export function refuseArchiveFlags({ flags }: UtlSession): void {
 /** Runs `etcdutl snapshot restore URL`. */
 export async function restoreFromArchive(
   session: UtlSession,
-  member: Omit<RestoreOptions, "revisionBump">,
+  member: Omit<RestoreSettings, "revisionBump">,
 ): Promise<void> {
   const { flags, shell, archives } = session;
   const revisionBump = flags.isSet("bump-revision") ? Number(flags.integer("bump-revision")) : defaultRevisionBump;
@@ -182,7 +182,7 @@ export async function restoreFromArchive(
     archives.restore({ ...source, ...chosen }, { ...member, revisionBump }),
   );
   shell.err(`restored ${describePoint(point)} of timeline ${point.timeline} to ${member.dataDir}\n`);
-  if (revisionBump > 0)
+  if (revisionBump > 0 && member.raise === undefined)
     shell.err(`the cluster starts at revision ${point.revision + revisionBump}, which is marked compacted\n`);
 
   const names = new Set(member.initialCluster.split(",").map((one) => one.split("=")[0]));

@@ -3,7 +3,7 @@
  * revisions.
  */
 import type { KeyFile, KeyRecord } from "@etcd-ts/data";
-import { commandError, type DataFile, type RestoreOptions } from "../ports/index.ts";
+import { commandError, type DataFile, type RestoreSettings } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { ProgressLine, readKeyFile, warnOfLeftOut } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
@@ -14,7 +14,7 @@ import type { UtlSession } from "./utl-session.ts";
  */
 export async function restoreIfExport(
   { files, shell, flags }: UtlSession,
-  { path, restoring }: { path: string; restoring: RestoreOptions },
+  { path, restoring }: { path: string; restoring: RestoreSettings },
 ): Promise<boolean> {
   const input = await files.open(path).catch(() => undefined);
   if (input === undefined) return false;

@@ -10,7 +10,7 @@ import {
   textFlag,
   withSingleFlags,
 } from "../cli/index.ts";
-import { commandError, ExitError, type RestoreOptions, usageError } from "../ports/index.ts";
+import { commandError, ExitError, type RestoreSettings, usageError } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
 import { checkV2Data, warnOfLeftOut } from "../v3/index.ts";
 import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromArchive } from "./archive-commands.ts";
@@ -26,6 +26,10 @@ const failed = (error: unknown): ExitError => {
 };
 
 const sameToolAdvice = "Restore all members with this tool: one that omits v2 data assigns another cluster ID.";
+
+const raiseNotice =
+  "the cluster will start at a raised revision, so that watchers and caches reload; " +
+  "to keep the revision and the key history, restore with --bump-revision 0\n";
 
 const statusCommand: Command<UtlSession> = {
   use: "status <filename>",
@@ -67,7 +71,10 @@ Run it once for each member, with the same snapshot and the same --initial-clust
 The file can also be the output of "etcdctl export" without a prefix. Its keys keep their revisions.
 
 With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it restores the newest point, or that of --to-revision,
---to-time or --to-index. The revision is then bumped by 1000000000 and marked compacted, unless --bump-revision says otherwise.`,
+--to-time or --to-index.
+
+The restored cluster raises its revision above all that clients may have seen, and marks it compacted, so that watchers and caches
+reload. --bump-revision sets the increase instead, and --bump-revision 0 keeps the revision and the history.`,
   flags: [
     textFlag("data-dir", "Path to the output data directory"),
     textFlag("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
@@ -83,7 +90,7 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
     textFlag("name", "Human-readable name for this member", { preset: "default" }),
     switchFlag("skip-hash-check", "Ignore snapshot integrity hash value (required if copied from data directory)"),
     countFlag("initial-memory-map-size", "Ignored; accepted for compatibility", { hidden: true }),
-    countFlag("bump-revision", "How much to increase the latest revision after restore"),
+    countFlag("bump-revision", "Increase the latest revision by exactly this much; 0 keeps it and the history"),
     switchFlag(
       "mark-compacted",
       "Mark the latest revision after restore as the point of scheduled compaction " +
@@ -94,39 +101,49 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
   ],
   async run(session) {
     const { flags, shell } = session;
-    const path = onlyArgument(session, "snapshot restore requires exactly one argument");
+    const where = flags.isSet("journal-url") ? "forJournal" : "atStart";
+    const raise = flags.isSet("bump-revision") ? undefined : where;
 
-    const name = flags.text("name");
-    const dataDir = flags.text("data-dir") || `${name}.etcd`;
-    const member = {
-      name,
-      dataDir,
-      walDir: flags.text("wal-dir") || undefined,
-      initialCluster: flags.text("initial-cluster"),
-      initialClusterToken: flags.text("initial-cluster-token"),
-      advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
-    };
-    const dropsV2 = flags.isOn("drop-v2");
-    if (dropsV2 && session.archives.isUrl(path)) throw usageError("--drop-v2 requires a snapshot file");
-    if (session.archives.isUrl(path)) return await restoreFromArchive(session, member);
-
-    refuseArchiveFlags(session);
-    const revisionBump = Number(flags.integer("bump-revision"));
-    if (revisionBump > 0 !== flags.isOn("mark-compacted"))
-      throw usageError("--mark-compacted required if --revision-bump > 0");
-    if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
-
-    const v2Data = await restoreSnapshotFile(session, path, { ...member, revisionBump, dropsV2 });
-    if (v2Data !== undefined) shell.err(dropsV2 ? `dropped: ${v2Data}\n` : `restored: ${v2Data}. ${sameToolAdvice}\n`);
-    shell.err(`restored snapshot ${path} to ${dataDir}\n`);
+    await restore(session, raise);
+    if (raise !== undefined) shell.err(raiseNotice);
   },
 };
+
+async function restore(session: UtlSession, raise: RestoreSettings["raise"]): Promise<void> {
+  const { flags, shell } = session;
+  const path = onlyArgument(session, "snapshot restore requires exactly one argument");
+
+  const name = flags.text("name");
+  const dataDir = flags.text("data-dir") || `${name}.etcd`;
+  const member = {
+    name,
+    dataDir,
+    walDir: flags.text("wal-dir") || undefined,
+    initialCluster: flags.text("initial-cluster"),
+    initialClusterToken: flags.text("initial-cluster-token"),
+    advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
+    raise,
+  };
+  const dropsV2 = flags.isOn("drop-v2");
+  if (dropsV2 && session.archives.isUrl(path)) throw usageError("--drop-v2 requires a snapshot file");
+  if (session.archives.isUrl(path)) return await restoreFromArchive(session, member);
+
+  refuseArchiveFlags(session);
+  const revisionBump = Number(flags.integer("bump-revision"));
+  if (revisionBump > 0 !== flags.isOn("mark-compacted"))
+    throw usageError("--mark-compacted required if --revision-bump > 0");
+  if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
+
+  const v2Data = await restoreSnapshotFile(session, path, { ...member, revisionBump, dropsV2 });
+  if (v2Data !== undefined) shell.err(dropsV2 ? `dropped: ${v2Data}\n` : `restored: ${v2Data}. ${sameToolAdvice}\n`);
+  shell.err(`restored snapshot ${path} to ${dataDir}\n`);
+}
 
 /** Verifies a snapshot file, and restores it into a new data directory. Describes its v2 data, if any. */
 export function restoreSnapshotFile(
   session: UtlSession,
   path: string,
-  member: RestoreOptions & { readonly dropsV2?: boolean },
+  member: RestoreSettings & { readonly dropsV2?: boolean },
 ): Promise<string | undefined> {
   return readingDatabase(session.files, path, async (database, file) => {
     const verify = () => verifyForRestore(session, { database, file });

@@ -36,13 +36,11 @@ const promoteCommand: Command<Session> = {
   long: `Reads the rest of the archive, then stops following it and accepts writes. This cannot be undone.
 Stop the primary first: nothing prevents both clusters from accepting writes. It warns if the primary may still run.
 
-The primary may have used revisions that it never archived. So the revision is bumped and marked compacted,
+The primary may have used revisions that it never archived. So the revision is raised and marked compacted,
 as in a restore, and watchers and Kubernetes' caches resync.`,
   flags: [
     switchFlag("force", "Promote at once, without reading the rest of the archive"),
-    numberFlag("bump-revision", "How much to increase the revision; 0 keeps the revision and the history", {
-      preset: String(defaultRevisionBump),
-    }),
+    numberFlag("bump-revision", "Increase the revision by exactly this much; 0 keeps the revision and the history"),
   ],
   async run(session) {
     refuseArguments(session, "replica promote command accepts no arguments");
@@ -53,7 +51,10 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
     const { state, problem, lagMs } = await session.call(services.Replica.Status, {});
     if (state === "loading") throw commandError(`the replica has no data yet: ${problem || "it is still loading"}`);
 
-    const request = { force: session.flags.isOn("force"), bumpRevision: session.flags.number("bump-revision") };
+    // A server of release 1.6 ignores `raise`, adds the bump, and reports no compacted revision.
+    const raise = !session.flags.isSet("bump-revision");
+    const bumpRevision = raise ? defaultRevisionBump : session.flags.number("bump-revision");
+    const request = { force: session.flags.isOn("force"), bumpRevision, raise };
     const status = await session.call(services.Replica.Promote, request, { timeoutMs });
     if (state !== "promoted" && status.primaryMayRun) {
       const ageSeconds = Math.round(lagMs / 1000);
@@ -63,11 +64,12 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
       );
     }
 
+    const raised = status.compactRevision || status.revision + bumpRevision;
     const simple = () => [
       `Promoted at revision ${status.revision}. The cluster accepts writes.\n`,
-      ...(state === "promoted" || request.bumpRevision === 0
+      ...(state === "promoted" || bumpRevision === 0
         ? []
-        : [`It continues from revision ${status.revision + request.bumpRevision}, which is marked compacted.\n`]),
+        : [`It continues from revision ${raised}, which is marked compacted.\n`]),
     ];
 
     session.show({ ...statusView(status), simple });

@@ -56,12 +56,14 @@ export const ReplicaStatusRequest: Codec<ReplicaStatusRequest> = defineMessage<R
 export interface ReplicaPromoteRequest {
   force: boolean;
   bumpRevision: number;
+  raise: boolean;
 }
 
 export function createReplicaPromoteRequest(init: Partial<ReplicaPromoteRequest> = {}): ReplicaPromoteRequest {
   return {
     force: init.force ?? false,
     bumpRevision: init.bumpRevision ?? 0,
+    raise: init.raise ?? false,
   };
 }
 
@@ -69,11 +71,13 @@ export function sizeReplicaPromoteRequest(message: ReplicaPromoteRequest): numbe
   let size = 0;
   { const v = message.force; if (v) { size += 1 + 1; } }
   { const v = message.bumpRevision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.raise; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeReplicaPromoteRequest(message: ReplicaPromoteRequest, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.raise; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 24; } }
   { const v = message.bumpRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 16; } }
   { const v = message.force; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 8; } }
   return p;
@@ -82,21 +86,24 @@ export function writeReplicaPromoteRequest(message: ReplicaPromoteRequest, bytes
 export function readReplicaPromoteRequest(r: Reader, end: number): ReplicaPromoteRequest {
   let force: boolean = false;
   let bumpRevision: number = 0;
+  let raise: boolean = false;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 8: force = readBool(r, end); break;
       case 16: bumpRevision = readInt64(r, end); break;
+      case 24: raise = readBool(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaPromoteRequest });
     }
   }
-  return { force, bumpRevision, };
+  return { force, bumpRevision, raise, };
 }
 
 /** Codec of replicapb.ReplicaPromoteRequest. */
 export const ReplicaPromoteRequest: Codec<ReplicaPromoteRequest> = defineMessage<ReplicaPromoteRequest>("replicapb.ReplicaPromoteRequest", [
   { number: 1, protoName: "force", localName: "force", goName: "Force", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "bump_revision", localName: "bumpRevision", goName: "BumpRevision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 3, protoName: "raise", localName: "raise", goName: "Raise", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createReplicaPromoteRequest, size: sizeReplicaPromoteRequest, write: writeReplicaPromoteRequest, read: readReplicaPromoteRequest });
 
 /** Message replicapb.ReplicaStatusResponse. */
@@ -108,6 +115,7 @@ export interface ReplicaStatusResponse {
   lagMs: number;
   problem: string;
   primaryMayRun: boolean;
+  compactRevision: number;
 }
 
 export function createReplicaStatusResponse(init: Partial<ReplicaStatusResponse> = {}): ReplicaStatusResponse {
@@ -119,6 +127,7 @@ export function createReplicaStatusResponse(init: Partial<ReplicaStatusResponse>
     lagMs: init.lagMs ?? 0,
     problem: init.problem ?? "",
     primaryMayRun: init.primaryMayRun ?? false,
+    compactRevision: init.compactRevision ?? 0,
   };
 }
 
@@ -131,11 +140,13 @@ export function sizeReplicaStatusResponse(message: ReplicaStatusResponse): numbe
   { const v = message.lagMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.problem; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.primaryMayRun; if (v) { size += 1 + 1; } }
+  { const v = message.compactRevision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   return size;
 }
 
 export function writeReplicaStatusResponse(message: ReplicaStatusResponse, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.compactRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 64; } }
   { const v = message.primaryMayRun; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 56; } }
   { const v = message.problem; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
   { const v = message.lagMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 40; } }
@@ -154,6 +165,7 @@ export function readReplicaStatusResponse(r: Reader, end: number): ReplicaStatus
   let lagMs: number = 0;
   let problem: string = "";
   let primaryMayRun: boolean = false;
+  let compactRevision: number = 0;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -164,10 +176,11 @@ export function readReplicaStatusResponse(r: Reader, end: number): ReplicaStatus
       case 40: lagMs = readInt64(r, end); break;
       case 50: problem = readString(r, end); break;
       case 56: primaryMayRun = readBool(r, end); break;
+      case 64: compactRevision = readInt64(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaStatusResponse });
     }
   }
-  return { state, timeline, revision, lastChangeMs, lagMs, problem, primaryMayRun, };
+  return { state, timeline, revision, lastChangeMs, lagMs, problem, primaryMayRun, compactRevision, };
 }
 
 /** Codec of replicapb.ReplicaStatusResponse. */
@@ -179,6 +192,7 @@ export const ReplicaStatusResponse: Codec<ReplicaStatusResponse> = defineMessage
   { number: 5, protoName: "lag_ms", localName: "lagMs", goName: "LagMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 6, protoName: "problem", localName: "problem", goName: "Problem", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 7, protoName: "primary_may_run", localName: "primaryMayRun", goName: "PrimaryMayRun", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 8, protoName: "compact_revision", localName: "compactRevision", goName: "CompactRevision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
 ], { create: createReplicaStatusResponse, size: sizeReplicaStatusResponse, write: writeReplicaStatusResponse, read: readReplicaStatusResponse });
 
 /** Message replicapb.ReplicaCommand. */

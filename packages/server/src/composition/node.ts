@@ -46,5 +46,6 @@ export {
   restoreDirectory,
   restoreToJournal,
 } from "./offline/index.ts";
+export type { RestoreSettings } from "./offline/raise-revision.ts";
 export { restoreKeys } from "./offline/restore-keys.ts";
 export { discoverClients } from "./process/discover-clients.ts";

@@ -93,7 +93,7 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const { memory } = overload;
   const traffic = trackTraffic(member, memory.queue);
   limitPendingWrites(requests.admission, { memory, proposals: requests.proposer.pending });
-  const replica = new Replica(member, ports.replicaSource);
+  const replica = new Replica(member, ports.replicaSource, ports.backup?.store);
 
   const backup = ports.backup && new Backup(member, ports.backup, (parent) => replica.isPromotedFrom(parent));
   const autopilot = cluster instanceof MemberCluster ? new Autopilot(member, cluster, ports.peerAuth) : undefined;

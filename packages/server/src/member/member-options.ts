@@ -70,10 +70,8 @@ export interface AutopilotSettings {
   readonly slowDiskMs: number;
 }
 
-/** The generation that `--force-new-cluster` begins, and how much of the log it keeps. */
+/** The generation that `--force-new-cluster` begins. */
 export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
-  /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
-  readonly keepsWholeLog: boolean;
   /** Whether to record the member's advertised peer URLs, which etcd leaves to `etcdctl member update`. */
   readonly hasNewAddress?: boolean;
   /** The change of the old witnesses that takes effect with the generation. */
@@ -128,6 +126,8 @@ export interface MemberOptions {
   readonly initialElectionTickAdvance?: boolean;
   /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
+  /** Whether `--compat` asks for the behavior of an etcd release, also where the default is safer. */
+  readonly isExact?: boolean;
   /** The result of the checks before the start. Absent for an ordinary start. */
   readonly terms?: StartTerms | undefined;
   readonly strictReconfigCheck: boolean;

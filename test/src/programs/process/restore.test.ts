@@ -11,7 +11,7 @@ import { freshDirectory } from "./start-member.ts";
 const servers: ServerProcess[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
 
-test("three members restored from one snapshot have its data, and form a working cluster", async (t) => {
+test("three members restored from one snapshot have its data at one raised revision, and form a working cluster", async (t) => {
   const folder = freshDirectory(t);
   const source = await ServerProcess.start({ binary: bin("etcd") });
   servers.push(source);
@@ -39,11 +39,12 @@ test("three members restored from one snapshot have its data, and form a working
   await Promise.allSettled(restored);
   const members = await Promise.all(restored);
 
-  const hashOf = async (server: ServerProcess) =>
-    (await etcdctl.at(server).output("endpoint hashkv --rev 6")).split(", ")[1];
-  const wanted = await hashOf(source);
-  assert.match(wanted!, /^\d+$/);
-  assert.deepEqual(await Promise.all(members.map(hashOf)), [wanted, wanted, wanted]);
+  const read = async (server: ServerProcess) => JSON.parse(await etcdctl.at(server).output("get a --from-key -w json"));
+  const { kvs } = await read(source);
+  const responses = await Promise.all(members.map(read));
+  const { revision } = responses[0].header;
+  assert.ok(revision > 1e12, `revision ${revision} is above the clock's`);
+  for (const response of responses) assert.deepEqual([response.header.revision, response.kvs], [revision, kvs]);
   assert.equal(await etcdctl.at(members[0]!).output("role list"), "reader\n");
   assert.match(await etcdctl.at(members[1]!).output(`lease timetolive ${lease} --keys`), /attached keys\(\[leased\]\)/);
   await etcdctl.at(members[1]!).output("put after x");

@@ -124,7 +124,8 @@ function restoreExport({ source }: History): Promise<Facts> {
     const file = join(folder, "keys.jsonl");
     const dataDir = join(folder, "data");
     await writeFile(file, await source.finish(source.etcdctl(["export"])));
-    const { code, stderr } = await runProgram(bin("etcdutl"), ["snapshot", "restore", file, "--data-dir", dataDir]);
+    const words = ["snapshot", "restore", file, "--data-dir", dataDir, "--bump-revision=0"];
+    const { code, stderr } = await runProgram(bin("etcdutl"), words);
     assert.equal(code, 0, stderr);
 
     // A new leader extends the leases by the election timeout, so none expires on a slow machine.

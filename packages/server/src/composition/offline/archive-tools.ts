@@ -25,11 +25,13 @@ import {
   verifyTimeline,
 } from "../../features/backup/index.ts";
 import { extensions, heldKinds, snapshotPrefixes } from "../../features/index.ts";
+import { highestRevisionIn } from "../../features/recovery/index.ts";
 import { atOnce } from "../../lib/slices.ts";
-import { type RestoreOptions, restoreMember, snapshotFileContent } from "../../member/index.ts";
+import { restoreMember, snapshotFileContent } from "../../member/index.ts";
 import type { Backend, ObjectStore } from "../../ports/index.ts";
 import { databasePieces, writeDatabase } from "../../storage/bolt/index.ts";
 import { type OfflinePorts, offlinePorts } from "./offline-ports.ts";
+import { type RestoreSettings, withRaise } from "./raise-revision.ts";
 
 /**
  * Maximum number of old revisions (about 8 MB of key index) that a restore keeps if `--bump-revision` will compact them
@@ -106,30 +108,31 @@ export function verifyArchive(source: ArchiveSource): Promise<Verified> {
 }
 
 /** Creates the data directory for a member of a new cluster from a point of an archive. */
-export function restoreArchive(source: ArchiveSource, options: RestoreOptions): Promise<RestoredPoint> {
+export function restoreArchive(source: ArchiveSource, options: RestoreSettings): Promise<RestoredPoint> {
   return withArchive(source, async (store) => {
     const plan = await locateTarget(store, source);
     const { path: timeline } = plan.timeline;
     const parts = partsOf(source);
-    const { revisionBump, recovery } = options;
+    const { revisionBump, recovery, raise } = options;
     const historyMax = revisionBump > 0 ? restoredHistoryMax : undefined;
     let point!: ArchivePoint;
-    await restoreMember(parts.ports, options, async (backend) => {
+    await restoreMember(parts.ports, withRaise(parts.ports, options, highestRevisionIn(plan.all)), async (backend) => {
       const replay = await restorePoint({ ...parts, backend, historyMax }, plan, source);
       replay.close();
       warnOfLeftOut(source, "backup", replay.state);
-      recovery?.noteSource(replay.state.membership.members, plan.timeline.clusterId);
+      recovery?.noteSource?.(replay.state.membership.members, plan.timeline.clusterId);
       detachFromCluster(replay, timeline);
       await replay.commit();
       point = replay.point;
       return point.revision;
     });
 
-    if (recovery === undefined && revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
+    const isExplicit = recovery === undefined && raise === undefined;
+    if (isExplicit && revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
       parts.warn(
         `the archive reaches revision ${plan.highestRevision}, ` +
           "so the restored cluster reuses revisions that clients may have seen. " +
-          `To avoid that, restore again with --bump-revision ${plan.highestRevision + revisionBump}`,
+          "To avoid that, restore again without --bump-revision",
       );
     }
 

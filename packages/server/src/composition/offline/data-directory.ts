@@ -7,7 +7,6 @@ import { waitMs } from "../../lib/wait.ts";
 import {
   backUpV2,
   memberPaths,
-  type RestoreOptions,
   readableMembersIn,
   readSnapshotFile,
   refuseIncomplete,
@@ -15,6 +14,7 @@ import {
 } from "../../member/index.ts";
 import { type Bucket, type Clock, DiskError, diskErrorCodes, type Logger, silentLogger } from "../../ports/index.ts";
 import { type OfflinePorts, offlinePorts } from "./offline-ports.ts";
+import { type RestoreSettings, withRaise } from "./raise-revision.ts";
 
 /** The IDs of a restored member and its cluster. */
 export type RestoredMember = Awaited<ReturnType<typeof restoreMember>>;
@@ -22,13 +22,14 @@ export type RestoredMember = Awaited<ReturnType<typeof restoreMember>>;
 /** Creates the data directory for a member of a new cluster, from the content of a database file. */
 export async function restoreDirectory(
   file: BoltFile,
-  options: RestoreOptions & { readonly dropsV2?: boolean },
+  options: RestoreSettings & { readonly dropsV2?: boolean },
   log: Logger = silentLogger,
 ): Promise<RestoredMember> {
-  options.recovery?.noteSource(await readableMembersIn(file));
+  options.recovery?.noteSource?.(await readableMembersIn(file));
 
   const content = readSnapshotFile(file, { extensionPrefixes: snapshotPrefixes, dropsV2: options.dropsV2 });
-  return restoreMember({ ...offlinePorts(), log }, options, content);
+  const ports = { ...offlinePorts(), log };
+  return restoreMember(ports, withRaise(ports, options), content);
 }
 
 /** A data directory, and the WAL directory if it is separate. */

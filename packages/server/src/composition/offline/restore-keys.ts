@@ -3,11 +3,12 @@
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { LmdbBackend, NodeClock, NodeDisk } from "../../adapters/index.ts";
-import { type RestoreOptions, restoreMember } from "../../member/index.ts";
+import { restoreMember } from "../../member/index.ts";
 import { type Backend, buckets, silentLogger, unreadMetrics } from "../../ports/index.ts";
 import { encodeLeaseRecord, leaseKey, leaseTtlMax } from "../../state/lease/index.ts";
 import { bumpedRevisionMax, encodeRevisionKey, writeScheduledCompaction } from "../../state/mvcc/index.ts";
 import type { RestoredMember } from "./data-directory.ts";
+import { type RestoreSettings, withRaise } from "./raise-revision.ts";
 
 const commitBytes = 16 * 1024 * 1024;
 
@@ -21,14 +22,14 @@ export interface RevisionContent {
 }
 
 /** Creates the data directory for a member of a new cluster. The same content gives every member the same store. */
-export async function restoreKeys(content: RevisionContent, options: RestoreOptions): Promise<RestoredMember> {
+export async function restoreKeys(content: RevisionContent, options: RestoreSettings): Promise<RestoredMember> {
   if (content.revision > bumpedRevisionMax) {
     throw new Error(`revision ${content.revision} is above the limit of ${bumpedRevisionMax}`);
   }
 
   const ports = { clock: new NodeClock(), disk: new NodeDisk(), log: silentLogger, metrics: unreadMetrics };
   const openBackend = (path: string) => LmdbBackend.open(path);
-  return restoreMember({ ...ports, openBackend }, options, (backend) => fillStore(backend, content));
+  return restoreMember({ ...ports, openBackend }, withRaise(ports, options), (backend) => fillStore(backend, content));
 }
 
 async function fillStore(backend: Backend, { revision, records }: RevisionContent): Promise<number> {

@@ -3,7 +3,7 @@ import { openArchive, runProgram } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 import type { InitialData } from "../../features/joining/index.ts";
-import { BackupWatch, type EmptyStartSource } from "../../features/recovery/index.ts";
+import { BackupWatch, type EmptyStartSource, requestBump } from "../../features/recovery/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { silentLogger, unreadMetrics } from "../../ports/index.ts";
 import type { OfflinePorts } from "../offline/offline-ports.ts";
@@ -29,7 +29,7 @@ export function initialDataOf(
   const restorer = { config, ports, open: place?.openArchive ?? openArchive, run: place?.runProgram ?? runProgram };
   if (config.backup?.bootstraps !== true || ports.backup === undefined) {
     if (config.restoreArgs === undefined) return undefined;
-    return { examine: async () => ({ kind: "restorable" }), restore: () => restoreNamed(restorer, undefined) };
+    return { examine: async () => ({ kind: "restorable" }), restore: () => restoreNamed(restorer, {}) };
   }
 
   const source = sourceOf(config, ports);
@@ -40,7 +40,7 @@ export function initialDataOf(
     ...(source.kind !== "primary" && { isBackupEmpty: () => watch.isEmpty() }),
     restore() {
       const { allowed } = watch;
-      return allowed.from === "backup" ? restoreBackup(restorer) : restoreNamed(restorer, allowed.revisionBump);
+      return allowed.from === "backup" ? restoreBackup(restorer) : restoreNamed(restorer, allowed);
     },
   };
 }
@@ -54,19 +54,26 @@ function sourceOf({ backup, restoreArgs = [] }: ServerConfig, ports: FullMemberP
   return { kind: "named", digest: namedRestore.digest, isOwnBackup: restoreArgs[0] === backup?.url && !namesPoint };
 }
 
-/** Restores the chart's `restore.url`. `revisionBump` replaces that of its arguments. */
-async function restoreNamed({ config, ports, run }: Restorer, revisionBump: number | undefined): Promise<void> {
+/**
+ * Restores the chart's `restore.url`, and raises the revision above the cluster's own backup too. A `--bump-revision`
+ * among the arguments takes the place of that raise, unless the restore is a repetition.
+ */
+async function restoreNamed(
+  { config, ports, run }: Restorer,
+  { knownRevision = 0, isRepeated = false },
+): Promise<void> {
   const { dataDir, walDir, name, advertisePeerUrls: peerUrls, restoreArgs = [] } = config;
+  const raises = isRepeated || !restoreArgs.some((word) => word.startsWith("--bump-revision"));
   const flags = [
-    ...(revisionBump === undefined ? [] : [`--bump-revision=${revisionBump}`, "--mark-compacted"]),
     `--name=${name}`,
     `--initial-advertise-peer-urls=${peerUrls[0]}`,
     `--initial-cluster=${name}=${peerUrls[0]}`,
   ];
 
-  await replaceData(ports, { dataDir, walDir, isFirstStart: true }, (scratch) => {
+  await replaceData(ports, { dataDir, walDir, isFirstStart: true }, async (scratch) => {
     const directories = [`--data-dir=${scratch.dataDir}`, `--wal-dir=${scratch.walDir ?? ""}`];
-    return run(["etcdutl", "snapshot", "restore", ...restoreArgs, ...flags, ...directories]);
+    await run(["etcdutl", "snapshot", "restore", ...restoreArgs, ...flags, ...directories]);
+    if (raises) await requestBump(ports.disk, scratch.dataDir, { knownRevision });
   });
 
   const namedRestore = ports.backup?.namedRestore;

@@ -72,6 +72,11 @@ export function historyOf(origin: JournalOrigin | undefined): string {
   return `${origin?.tables}/${origin?.timeline}`;
 }
 
+/** Returns whether `historyOf` outlasts a restart. A database that hides its identity is known only by its instance. */
+export function isIdentified(origin: JournalOrigin | undefined): boolean {
+  return origin !== undefined && origin.tables !== origin.instance;
+}
+
 /** Named values, each with the time since it was written, on the database's clock. They are not part of the log. */
 export type Timers = ReadonlyMap<string, { readonly value: string; readonly ageMs: number }>;
 

@@ -9,7 +9,7 @@ import { JournalError, JournalUnavailableError } from "./database.ts";
 import { LeaderTimers, type LeaderTimersParts } from "./leader-timers.ts";
 import type { LiveServers } from "./live-servers.ts";
 import { livenessMs } from "./liveness.ts";
-import { confirmInstance, skipLostRevisions } from "./lost-entries.ts";
+import { confirmInstance, raiseAfterRestore, skipLostRevisions } from "./lost-entries.ts";
 import { StartDeadline } from "./start-deadline.ts";
 
 /** The settings that only an embedded journal server has. */
@@ -39,7 +39,7 @@ export class EmbeddedDuties {
   #healthyMs = Number.POSITIVE_INFINITY;
   /** The time by which all servers that ran before this one have reached the database, and reported what they saw. */
   readonly #reportsDueMs: number;
-  /** The database instance that this server has last confirmed; undefined unless it serves with `acceptsLoss`. */
+  /** The database instance that this server has last confirmed; undefined until it serves. */
   #confirmedInstance: string | undefined;
   /** The database's `sinceClockStepMs` at the last tick. */
   #sinceStepMs = never;
@@ -72,14 +72,14 @@ export class EmbeddedDuties {
     const { origin } = journal;
     const start = { origin, earlierRevision, deadlineMs: this.#reportsDueMs };
     try {
-      if (acceptsLoss && !(await skipLostRevisions(this.#parts, start))) return false;
+      if (!(await (acceptsLoss ? skipLostRevisions : raiseAfterRestore)(this.#parts, start))) return false;
     } catch (error) {
       if (!(error instanceof JournalUnavailableError)) throw error;
       journal.reportUnavailable(error);
       return false;
     }
 
-    if (acceptsLoss) this.#confirmedInstance = origin?.instance;
+    this.#confirmedInstance = origin?.instance;
     this.#startDeadline = undefined;
     await this.finishOverdue();
     return !journal.isStopped;
@@ -114,16 +114,22 @@ export class EmbeddedDuties {
     this.#sinceStepMs = sinceClockStepMs;
   }
 
-  /** Records that this server has found its history in a restarted database, so the next to start raises nothing. */
+  /** Records that this server has found its history after a restart or failover, so the next one raises nothing. */
   #confirmRestart(): void {
-    const { database, journal } = this.#parts;
+    const { core, database, journal, acceptsLoss } = this.#parts;
+    const { origin } = journal;
     const previous = this.#confirmedInstance;
-    if (previous === undefined || previous === journal.origin?.instance || journal.isStopped) return;
+    if (previous === undefined || previous === origin?.instance || journal.isStopped) return;
 
-    this.#confirmedInstance = journal.origin?.instance;
-    confirmInstance(database, journal.origin).catch(() => {
-      this.#confirmedInstance = previous;
-    });
+    this.#confirmedInstance = origin?.instance;
+    const confirming = acceptsLoss
+      ? confirmInstance(database, origin)
+      : raiseAfterRestore(this.#parts, { origin, earlierRevision: core.state.store.currentRevision });
+    void confirming
+      .catch(() => false)
+      .then((isDone) => {
+        if (!isDone) this.#confirmedInstance = previous;
+      });
   }
 
   /** Names the database's own error, once per outage: requests only fail with a timeout or for lack of a leader. */

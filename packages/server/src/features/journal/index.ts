@@ -19,6 +19,7 @@ export {
   type Timers,
 } from "./database.ts";
 export { JournalLog } from "./journal-log.ts";
+export { journalRevisionAbove } from "./lost-entries.ts";
 export { readPosition } from "./position-record.ts";
 export { checkRestorable, restoreJournal } from "./restore-journal.ts";
 export { type JournalStart, startJournalServer } from "./start-journal-member.ts";

@@ -6,14 +6,24 @@
  * server accepts losses. Such a server raises the revision after every failover or restore, because the servers that
  * could detect a loss may all have exited. A restored volume looks like a restart, so a restart counts too, unless a
  * server that ran through it confirms that nothing is missing.
+ *
+ * Any other embedded server raises the revision after a restore, or a failover that no server ran through. That accepts
+ * no loss: a server that still has a lost change stops the journal all the same.
  */
 import { CompactionRequest, LeaseCheckpointRequest } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import type { MemberCore } from "../../member/index.ts";
 import { encodeExtension, revisionBumpKind, tryReadLogRequest } from "../../state/apply/index.ts";
-import { revisionBump } from "../recovery/index.ts";
+import { revisionAbove, revisionBump } from "../recovery/index.ts";
 import { type JournalRecord, recordKinds } from "./batch.ts";
-import { historyOf, type JournalDatabase, JournalError, type JournalHead, type JournalOrigin } from "./database.ts";
+import {
+  historyOf,
+  isIdentified,
+  type JournalDatabase,
+  JournalError,
+  type JournalHead,
+  type JournalOrigin,
+} from "./database.ts";
 
 /** The losses after which a server goes on: none, those of entries without a change, or all. */
 export type SurvivedLosses = "none" | "harmless" | "all";
@@ -29,6 +39,8 @@ const lostHistory = "lost";
 const instanceTimer = "instance";
 /** The timer whose value is the revision after the last raise. */
 const raisedTimer = "raised";
+/** The timer whose value names the last database on which a server without `acceptsLoss` has served. */
+const servedTimer = "served";
 
 /** The failure of a member whose server must start again with an empty store. */
 export class StaleStoreError extends JournalError {
@@ -89,6 +101,20 @@ export function confirmInstance(database: JournalDatabase, origin: JournalOrigin
   return database.writeTimers(new Map([[instanceTimer, origin?.instance]]));
 }
 
+/**
+ * Returns the revision at which a journal goes on after a loss. An earlier raise may be among the lost entries. The
+ * time in microseconds is above that one too, unless raises in quick succession have overtaken it.
+ */
+export function journalRevisionAbove(wallMs: number, ...known: readonly number[]): number {
+  return Math.max(revisionAbove(wallMs, ...known), Math.floor(1000 * wallMs));
+}
+
+interface Server {
+  readonly core: MemberCore;
+  readonly database: JournalDatabase;
+  warn(message: string): void;
+}
+
 interface ServerStart {
   readonly origin: JournalOrigin | undefined;
   /** The highest revision that this server may have handed out. A lower one proves a loss, whatever the timers say. */
@@ -102,7 +128,7 @@ interface ServerStart {
  * server to confirm it.
  */
 export async function skipLostRevisions(
-  { core, database, warn }: { core: MemberCore; database: JournalDatabase; warn(message: string): void },
+  { core, database, warn }: Server,
   { origin, earlierRevision, deadlineMs }: ServerStart,
 ): Promise<boolean> {
   const { currentRevision } = core.state.store;
@@ -129,11 +155,7 @@ export async function skipLostRevisions(
     if (core.requests.refusalOfExtension(revisionBumpKind) !== undefined)
       throw new JournalError("acceptDataLoss needs release 1.4 or later in every instance: upgrade them first");
 
-    // An earlier bump may be among the lost entries. The time in microseconds is above that one too, unless bumps in
-    // quick succession have overtaken it. The step cannot be much smaller: servers would ignore it as a duplicate.
-    const revision = Math.max(highestRevision + revisionBump, Math.floor(1000 * core.local.ports.clock.wallMs()));
-    const entry = encodeExtension(revisionBumpKind, CompactionRequest.encode({ revision, physical: false }));
-    if ((await new Promise((done) => core.requests.propose("extension", entry, done))) !== undefined) return false;
+    if (!(await raise(core, highestRevision))) return false;
 
     changes.set(raisedTimer, String(core.state.store.currentRevision));
     if (isSameHistory) warn("raised the revision, because the database has restarted, and may have been restored");
@@ -141,4 +163,41 @@ export async function skipLostRevisions(
   }
 
   return database.writeTimers(changes);
+}
+
+/**
+ * Like `skipLostRevisions`, for a server that accepts no loss. It raises only if the database is provably not the one
+ * that was recorded, so a restart or an upgrade raises nothing. Neither does a failover after which this server has
+ * found all that it had served before, up to `earlierRevision`.
+ */
+export async function raiseAfterRestore(
+  { core, database, warn }: Server,
+  { origin, earlierRevision }: Omit<ServerStart, "deadlineMs">,
+): Promise<boolean> {
+  if (!isIdentified(origin)) return true;
+
+  const history = historyOf(origin);
+  const timers = await database.readTimers().catch((error) => {
+    // The leader warns of a missing privilege.
+    if (!(error instanceof JournalError)) throw error;
+  });
+  if (timers === undefined || timers.get(servedTimer)?.value === history) return true;
+
+  const { currentRevision } = core.state.store;
+  const recorded = [servedTimer, historyTimer].flatMap((name) => timers.get(name)?.value ?? []);
+  const isFailover = recorded.some((one) => one.startsWith(`${origin?.tables}/`));
+  const hasRunThrough = isFailover && earlierRevision > 0 && currentRevision >= earlierRevision;
+  if (recorded.length > 0 && !recorded.includes(history) && !hasRunThrough) {
+    if (!(await raise(core, Math.max(currentRevision, earlierRevision)))) return false;
+    warn("raised the revision, because the database has failed over or was restored, and may have lost writes");
+  }
+
+  return database.writeTimers(new Map([[servedTimer, history]]));
+}
+
+/** Raises the revision through the journal. Returns false if that has failed. */
+async function raise(core: MemberCore, highestRevision: number): Promise<boolean> {
+  const revision = journalRevisionAbove(core.local.ports.clock.wallMs(), highestRevision);
+  const entry = encodeExtension(revisionBumpKind, CompactionRequest.encode({ revision, physical: false }));
+  return (await new Promise((done) => core.requests.propose("extension", entry, done))) === undefined;
 }

@@ -64,11 +64,12 @@ test("another default is not mistaken for a cluster that writes", async () => {
 test("restore.url is a choice until its cluster has taken writes, and again once it has changed", async () => {
   const { archive, first } = await archiveWithWrite();
   const { watch, verdict } = gateOf(archive, named);
-  assert.deepEqual([await verdict(), watch.allowed], [{ kind: "restorable" }, { from: "named" }]);
+  assert.deepEqual(await verdict(), { kind: "restorable" });
+  assert.deepEqual(watch.allowed, { from: "named", knownRevision: 2, isRepeated: false });
 
   const restored = await archive.begin({ at: 10, parent: first, restoredBy: usedMark });
   await verdict();
-  assert.deepEqual(watch.allowed, { from: "named", revisionBump: 1_000_000_002 });
+  assert.deepEqual(watch.allowed, { from: "named", knownRevision: 2, isRepeated: true });
 
   await archive.write(restored, 11);
   assert.match(detailOf(await verdict()), /remove restore\.url.*--bump-revision=1000000002 /);

@@ -25,8 +25,10 @@ export type EmptyStartSource =
   | { readonly kind: "named"; readonly digest: string; readonly isOwnBackup: boolean }
   | { readonly kind: "primary"; readonly timeline: string | undefined; open(): Promise<ObjectStore> };
 
-/** The restore that the gate allows. A named one that has been used before gets the bump that its repetition needs. */
-export type AllowedRestore = { readonly from: "backup" } | { readonly from: "named"; readonly revisionBump?: number };
+/** The restore that the gate allows. A named one gets the highest revision of the cluster's own backup. */
+export type AllowedRestore =
+  | { readonly from: "backup" }
+  | { readonly from: "named"; readonly knownRevision: number; readonly isRepeated: boolean };
 
 /**
  * The verdict of the gate. `empty` allows a bootstrap. `watched` lasts until it is known whether a cluster still writes
@@ -115,7 +117,7 @@ export class BackupWatch {
     const spent = await whyRestoreIsSpent(restored, { revisionBump });
     if (spent !== undefined) return { kind: "undecided", detail: spent };
 
-    this.allowed = { from: "named", ...(restored.length > 0 && { revisionBump }) };
+    this.allowed = { from: "named", knownRevision: highestRevisionIn(archive.all), isRepeated: restored.length > 0 };
     return { kind: "restorable" };
   }
 

@@ -37,12 +37,13 @@ export {
   removeRequest,
   writeRequest,
 } from "./recovery-files.ts";
-export { replacedIdsOf, revisionBump } from "./recovery-record.ts";
+export { highestRevisionIn, recordRecovery, replacedIdsOf, revisionAbove, revisionBump } from "./recovery-record.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { Replacement } from "./replacement.ts";
 export {
   type BumpRequest,
   bumpNotice,
+  proposeRaise,
   RevisionBump,
   readBumpRequest,
   recoveryExtension,

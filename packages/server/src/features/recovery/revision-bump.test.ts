@@ -11,6 +11,7 @@ test("a bump that keeps failing is logged with its cause, at first and then rare
     options: { dataDir: "/data" },
     ports: { clock: new FakeClock(), log: { warn: (_text: string, fields: unknown) => warnings.push(fields) } },
     store: { currentRevision: 1 },
+    admission: { addCheck() {} },
     local: { services: { isReadOnly: false } },
     membership: { members: [] },
     propose: (_field: string, _raw: Uint8Array, done: (failure: Error) => void) => done(error),

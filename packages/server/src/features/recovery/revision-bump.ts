@@ -3,15 +3,16 @@
  * revisions that clients have seen, and watchers would miss them. The new revision is marked compacted, so every
  * watcher and cache has to reload.
  *
- * A start that accepts such a loss leaves a request in `member/revision-bump.json`, until the cluster has applied it.
+ * A restore, or a start that accepts such a loss, leaves a request in `member/revision-bump.json`. Until the cluster
+ * has raised its revision, the member serves no keys. The raise is a log entry, so all members agree on it.
  */
 
-import { CompactionRequest, etcdError } from "@etcd-ts/proto";
+import { CompactionRequest, etcdError, grpcCodes } from "@etcd-ts/proto";
 import * as v from "valibot";
 import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
 import { count, fieldsOf, flag } from "../../lib/json-schema.ts";
-import { type Member, memberPaths, type Service } from "../../member/index.ts";
+import { type ClientRequest, type Member, memberPaths, type Refusal, type Service } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import {
   type CoreState,
@@ -28,25 +29,32 @@ export const bumpNotice =
   `Revisions and the v2 index continue at least ${revisionBump} higher, so that watchers and caches reload. ` +
   "Earlier revisions of keys can no longer be read.";
 
+const pendingMessage = "etcdserver: the cluster has yet to raise its revision after a restore or recovery";
 const retryMs = 1_000;
 /** Number of failed attempts per log line. They have no limit, because clients would miss writes without the bump. */
 const failuresPerWarning = 60;
 
 const requestSchema = v.object({
-  /** The highest revision that any other copy is known to have. */
+  /** The highest revision that clients are known to have seen on any other copy. */
   knownRevision: v.fallback(count, 0),
   /** Whether the history that is given up may have had a bump of its own. */
-  hasRival: flag,
+  hasRival: v.optional(flag),
   /** Whether the member has waited because of that history, whose bump may itself have allowed for a rival. */
-  hasWaitedForRival: flag,
+  hasWaitedForRival: v.optional(flag),
+  /** The revision of restored data. Members that were restored at different times tell by it that one has raised. */
+  restoredRevision: v.fallback(v.optional(count), undefined),
+  /** Whether Go etcd would keep the revision, so that a member with an explicit `--compat` does too. */
+  yieldsToCompat: v.optional(flag),
 });
 
 /** The facts from which a member derives the highest revision that clients may have seen. */
 export type BumpRequest = Readonly<v.InferOutput<typeof requestSchema>>;
 
-/** Makes the member of a data directory raise its cluster's revision. */
-export function requestBump(disk: Disk, dataDir: string, request: BumpRequest): Promise<void> {
-  return replaceTextFile(disk, { path: memberPaths({ dataDir }).revisionBump, text: `${JSON.stringify(request)}\n` });
+/** Makes the member of a data directory raise its cluster's revision, at least as far as an open request would. */
+export async function requestBump(disk: Disk, dataDir: string, request: BumpRequest): Promise<void> {
+  const open = await readBumpRequest(disk, dataDir);
+  const merged = { ...request, knownRevision: Math.max(request.knownRevision, open?.knownRevision ?? 0) };
+  await replaceTextFile(disk, { path: memberPaths({ dataDir }).revisionBump, text: `${JSON.stringify(merged)}\n` });
 }
 
 /** Returns the request that `requestBump` has stored, if it is still open. */
@@ -58,7 +66,7 @@ export async function readBumpRequest(disk: Disk, dataDir: string): Promise<Bump
 /** The descriptor of the entry that raises the revision and the v2 index. Its payload names the new revision. */
 export const recoveryExtension: Extension = extensionOf(recoveryKind);
 
-/** The descriptor of the entry that raises only the revision, which release 1.4 can apply too. */
+/** The descriptor of the entry that raises only the revision, as a journal and the logs of release 1.4 have it. */
 export const revisionExtension: Extension = extensionOf(revisionBumpKind);
 
 function extensionOf(kind: string): Extension {
@@ -88,46 +96,48 @@ function applyBump({ store, v2, watchHub, log }: CoreState, kind: string, payloa
   if (kind === recoveryKind) recordRecovery(v2, { from, revision });
 }
 
+/** Raises the revision and the v2 index through the log. A step of less than half a bump has no effect. */
+export function proposeRaise(member: Member, revision: number): Promise<void> {
+  const entry = encodeExtension(recoveryKind, CompactionRequest.encode({ revision, physical: false }));
+  return ended((done) => member.propose("extension", entry, (error) => done(error)));
+}
+
 /** Proposes a requested bump before the member reports itself ready, and again until it is applied. */
 export class RevisionBump implements Service {
   readonly #member: Member;
-  readonly #payload: Uint8Array;
+  readonly #request: BumpRequest;
+  /** The revision of this member's own data, without a raise that another member proposes for the same loss. */
+  #ownRevision: number;
+  #isPending = true;
   #retryAtMs = Number.POSITIVE_INFINITY;
   #failureCount = 0;
 
-  constructor(member: Member, { knownRevision, hasRival, hasWaitedForRival }: BumpRequest) {
-    const unseenBumps = Number(hasRival) + Number(hasWaitedForRival);
-    const ownRevision = member.store.currentRevision + unseenBumps * revisionBump;
-    const revision = revisionAbove(member.ports.clock.wallMs(), knownRevision, ownRevision);
-
+  constructor(member: Member, request: BumpRequest) {
     this.#member = member;
-    this.#payload = CompactionRequest.encode({ revision, physical: false });
+    this.#request = request;
+    this.#ownRevision = member.store.currentRevision;
+    member.admission.addCheck((request) => (this.#isPending ? this.#refusalOf(request) : undefined));
   }
 
   ready(): Promise<void> {
+    // Nobody else can have raised for a forced cluster. A raise in the rest of its log is one of the old history.
+    if (this.#member.options.forceNewCluster === true) this.#ownRevision = this.#member.store.currentRevision;
     return this.#attempt();
   }
 
   tick(): void {
-    if (this.#member.ports.clock.nowMs() >= this.#retryAtMs) void this.#attempt();
+    const { ports, writePause } = this.#member;
+    if (ports.clock.nowMs() >= this.#retryAtMs && writePause === undefined) void this.#attempt();
   }
 
   async #attempt(): Promise<void> {
-    const member = this.#member;
-    const { disk, clock, log } = member.ports;
-    const paths = memberPaths(member.options);
+    const { disk, clock, log } = this.#member.ports;
+    const paths = memberPaths(this.#member.options);
     this.#retryAtMs = Number.POSITIVE_INFINITY;
 
     try {
-      const kind = [recoveryKind, revisionBumpKind].find((one) => this.#obstacle(one) === undefined);
-      const reason = this.#obstacle(recoveryKind);
-      if (kind === revisionBumpKind) log.warn("cannot raise the v2 index: restart v2 clients that watch", { reason });
-      if (kind === undefined)
-        log.error("cannot raise the revision: restart all clients that watch or cache keys", { reason });
-      else
-        await ended((done) =>
-          member.propose("extension", encodeExtension(kind, this.#payload), (error) => done(error)),
-        );
+      if (this.#isPending) await this.#raise();
+      this.#isPending = false;
 
       await disk.remove(paths.revisionBump);
       await disk.syncDirectory(paths.member);
@@ -138,15 +148,35 @@ export class RevisionBump implements Service {
     }
   }
 
-  /** Returns why the cluster cannot apply the entry. An older member that is down gets a snapshot later. */
-  #obstacle(kind: string): string | undefined {
-    const { membership, log, local } = this.#member;
-    if (local.services.isReadOnly) return "a replica has the revisions of its primary";
+  /** Resolves once the cluster has raised its revision, or if it cannot. */
+  async #raise(): Promise<void> {
+    const { store, ports } = this.#member;
+    const { knownRevision, hasRival = false, hasWaitedForRival = false, restoredRevision } = this.#request;
+    const unseenBumps = Number(hasRival) + Number(hasWaitedForRival);
+    const highest = Math.max(knownRevision, this.#ownRevision + unseenBumps * revisionBump);
+    if (store.currentRevision > (restoredRevision ?? highest) + revisionBump / 2) return;
 
-    const older = membership.members.find(({ id }) => {
-      const release = log.network.releaseOf(id);
-      return release !== undefined && release.extensions?.includes(kind) !== true;
-    });
-    return older && `member ${older.name} runs Go etcd or an earlier release`;
+    const reason = this.#obstacle();
+    if (reason === undefined) await proposeRaise(this.#member, revisionAbove(ports.clock.wallMs(), highest));
+    else ports.log.error("cannot raise the revision: restart all clients that watch or cache keys", { reason });
+  }
+
+  /** Returns why the cluster must not apply the entry. A Go member that is down gets a snapshot later. */
+  #obstacle(): string | undefined {
+    const { membership, log, local, options } = this.#member;
+    if (local.services.isReadOnly) return "a replica has the revisions of its primary";
+    if (options.isExact === true && this.#request.yieldsToCompat === true) return "--compat keeps it, as etcd does";
+
+    const other = membership.members.find(({ id }) => log.network.releaseOf(id)?.isOurs === false);
+    return other && `member ${other.name} runs Go etcd`;
+  }
+
+  /** The listeners can open before the raise: in isolated mode, or so that an operator can end a pause or an alarm. */
+  #refusalOf({ kind }: ClientRequest): Refusal | undefined {
+    if (kind !== "read" && kind !== "write" && kind !== "watch") return undefined;
+    // The error of a pause names its cause.
+    if (kind === "write" && this.#member.writePause !== undefined) return undefined;
+
+    return { code: grpcCodes.unavailable, message: pendingMessage, retryAfterMs: retryMs };
   }
 }

@@ -6,11 +6,13 @@
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
 import { required } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
-import { waitMs } from "../../lib/wait.ts";
+import { waitMs, within } from "../../lib/wait.ts";
 import type { ClientRequest, Member, Refusal, Service } from "../../member/index.ts";
+import type { ObjectStore } from "../../ports/index.ts";
 import { encodeExtension } from "../../state/apply/index.ts";
 import type { Requester } from "../../state/auth/index.ts";
-import type { TimelineParent } from "../backup/archive/index.ts";
+import { findTimelines, type TimelineParent } from "../backup/archive/index.ts";
+import { highestRevisionIn, proposeRaise, revisionAbove, revisionBump } from "../recovery/index.ts";
 import { ArchiveFollower, type ReplicaSource } from "./archive-follower.ts";
 import { installCheckpoint } from "./install-checkpoint.ts";
 import { clockSkewMsMax } from "./primary-watch.ts";
@@ -21,6 +23,8 @@ type Command = Partial<replicapb.ReplicaCommand>;
 const waitStepMs = 50;
 /** The maximum time that a promotion waits for the replica to apply the rest of the archive. */
 const drainTimeoutMs = 30_000;
+/** The maximum time that a promotion waits for the revisions in the archives, which may be lost with the primary. */
+const listingTimeoutMs = 3_000;
 const healthRoutes: ReadonlySet<string> = new Set(["GET /health", "GET /readyz"]);
 
 /**
@@ -31,14 +35,17 @@ export class Replica implements Service {
   readonly #member: Member;
   readonly #machine: ReplicaMachine;
   readonly #source: ReplicaSource | undefined;
+  /** The archive of this cluster's own backup. */
+  readonly #ownArchive: ObjectStore | undefined;
   #follower: { readonly task: ArchiveFollower; readonly term: number } | undefined;
   #wasReadOnly = false;
   #isActive = false;
 
-  constructor(member: Member, source: ReplicaSource | undefined) {
+  constructor(member: Member, source: ReplicaSource | undefined, ownArchive?: ObjectStore) {
     this.#member = member;
     this.#machine = member.state.extensions.stateOf(replicaExtension);
     this.#source = source;
+    this.#ownArchive = ownArchive;
     this.#wasReadOnly = this.isReadOnly;
     this.#machine.onChanged = () => this.#recordChanged();
     member.events.leaderChanged.subscribe(() => this.#follow());
@@ -137,26 +144,55 @@ export class Replica implements Service {
     const sinceMs =
       nowMs - Math.max(0, ...[lastChangeMs, idleAtMs].filter((timeMs) => timeMs <= nowMs + clockSkewMsMax));
     const lagMs = state === "following" ? Math.max(0, sinceMs) : 0;
-    return { state, timeline: source?.timeline ?? "", revision, lastChangeMs, lagMs, problem, primaryMayRun };
+    const { compactRevision } = this.#member.store;
+    const timeline = source?.timeline ?? "";
+    return { state, timeline, revision, lastChangeMs, lagMs, problem, primaryMayRun, compactRevision };
   }
 
   /**
    * Makes the replica cluster writable. Unless `force` is set, first waits until it has applied everything in the
    * archive. Has no effect if it is already promoted.
    */
-  async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
+  async promote(by: Requester, request: Partial<replicapb.ReplicaPromoteRequest>): Promise<void> {
+    const { force = false, bumpRevision = 0, raise = false } = request;
     const replica = this.#machine;
     await ended((done) => this.#member.requests.reads.add(done));
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
+    const archivedRevision = raise && !replica.record.isPromoted ? await this.#archivedRevision() : 0;
 
     // Propose nothing if the replica is already promoted, because members that cannot apply the command may have joined
     // since.
     if (replica.record.isPromoted) return;
 
-    await this.#propose({ promote: true, bumpRevision }, { by }).catch((error: unknown) => {
+    const { store, v2, ports } = this.#member;
+    const revision = revisionAbove(ports.clock.wallMs(), store.currentRevision, archivedRevision);
+    const step = raise ? revision - store.currentRevision : bumpRevision;
+    const promoting = this.#propose({ promote: true, bumpRevision: step }, { by }).catch((error: unknown) => {
       if (replica.record?.isPromoted !== true) throw error;
     });
+
+    // The command, which release 1.6 must apply alike, leaves the v2 index alone. The next entry raises that.
+    // A replica rejects this entry, so it has no effect if the promotion is denied.
+    const raising = raise && v2.hasKeys ? proposeRaise(this.#member, revision + revisionBump) : undefined;
+    const [, raised] = await Promise.allSettled([promoting, raising]);
+    await promoting;
+    if (raised.status === "rejected")
+      ports.log.error("cannot raise the v2 index: restart v2 clients that watch", { error: raised.reason });
+  }
+
+  /** Returns the highest revision in the primary's archive and this cluster's own, as far as they can be read. */
+  async #archivedRevision(): Promise<number> {
+    const { clock, log } = this.#member.ports;
+    const highestIn = (store: ObjectStore) => findTimelines(store).then(highestRevisionIn);
+    const readings = [
+      this.#source?.open().then((store) => highestIn(store).finally(() => store.close())),
+      this.#ownArchive && highestIn(this.#ownArchive),
+    ].map((reading) => within(clock, listingTimeoutMs, reading ?? Promise.resolve(0)).catch(() => undefined));
+
+    const revisions = await Promise.all(readings);
+    if (revisions.includes(undefined)) log.warn("cannot read the revisions in an archive; raising without them");
+    return Math.max(...revisions.map((revision) => revision ?? 0));
   }
 
   /** Resolves once a poll of the archive that began after this call has reached the archive's end. */

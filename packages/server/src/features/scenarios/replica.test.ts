@@ -25,6 +25,7 @@ import { checkpointName, Timeline, writeCheckpoint } from "../backup/archive/ind
 import { readTimelineRecord } from "../backup/index.ts";
 import { MemoryObjectStore } from "../backup/testing/index.ts";
 import type { FullMember } from "../index.ts";
+import { proposeRaise } from "../recovery/index.ts";
 import { replicaExtension } from "../replica/index.ts";
 import { FakeCluster } from "../testing/index.ts";
 
@@ -175,6 +176,26 @@ test("promoting a replica first applies the archived entries that the replica ha
   await sites.primary.until(() => primary.backupStatus()?.newestRestorable?.revision === 2);
   await sites.finish(sites.replicas[0]!.replica.promote(nobody, { force: false, bumpRevision: 0 }));
   assert.equal(sites.replicas[0]!.store.currentRevision, 2);
+});
+
+test("a forced promotion raises the revision above the archive's, and the v2 index with it", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.proposeV2(primary, { method: "PUT", path: "/1/k", val: "1" });
+  await sites.agree(primary);
+
+  // Only the primary's time passes, so the replica misses this raise.
+  await sites.primary.finish(proposeRaise(primary, 7e9));
+  await sites.primary.until(() => primary.backupStatus()?.newestRestorable?.revision === 7e9);
+  const [member] = sites.replicas as [FullMember];
+  await sites.finish(member.replica.promote(nobody, { force: true, raise: true }));
+
+  await sites.pass(1_000);
+  for (const { store, v2 } of sites.replicas) {
+    assert.deepEqual([store.compactRevision, store.currentRevision], [9e9, 9e9]);
+    assert.ok(v2.index >= 9e9);
+  }
 });
 
 test("a promotion with bumpRevision raises the revision exactly once on every member, even if it is repeated or a member restarts", async () => {

@@ -23,6 +23,7 @@ import {
   decodeRevisionKey,
   markRevision,
   readCompactRevision,
+  readRevision,
   writeApplied,
   writeScheduledCompaction,
 } from "../../state/mvcc/index.ts";
@@ -56,12 +57,14 @@ export interface RestoreOptions
   readonly recovery?: RestoreRecovery | undefined;
   /** Checks the snapshot. Runs while the store is written, after the directory is marked as incomplete. */
   readonly verify?: (() => Promise<void>) | undefined;
+  /** Adds files to the directory before it is marked as complete. Gets the revision of the restored store. */
+  readonly finish?: ((revision: number) => Promise<void>) | undefined;
 }
 
 /** The steps that a recovery adds to a restore, in their order. */
 export interface RestoreRecovery {
   /** Receives the members of the cluster whose data is restored, and its ID if the source has it. */
-  noteSource(members: readonly ReadonlyMember[], clusterId?: string): void;
+  noteSource?(members: readonly ReadonlyMember[], clusterId?: string): void;
   /** Returns the new revision for data whose last revision is `from`. */
   revisionAfter(from: number): number;
   /** Stages the records of the new cluster. */
@@ -113,6 +116,7 @@ export async function restoreMember(
       if (hasV2FromFile && members.length > 1) identity.clusterId = computeClusterId([clusterId]);
 
       await createLog(ports, { options, identity, metadata, backend });
+      await options.finish?.(readRevision(backend));
     } finally {
       await backend.close();
     }

@@ -11,13 +11,11 @@ export interface StoredHistory {
   readonly membership: Membership;
 }
 
-/** The member whose log is followed, and how far. */
+/** The member whose log is followed. */
 export interface Following {
   readonly memberId: bigint;
   /** The member's `--max-learners`, if it is known. */
   readonly maxLearners?: number;
-  /** Returns whether to keep the next uncommitted entry, given the membership before it. Default: always. */
-  readonly keeps?: (membership: Membership) => boolean;
 }
 
 /** The end of the entries that are kept. */
@@ -30,10 +28,10 @@ export interface LogEnd {
   readonly witness: Membership["witness"];
 }
 
-/** Follows all committed entries, and the later ones that are kept. An uncommitted removal of the member never is. */
+/** Follows the log to its end, or up to an uncommitted removal of the member. */
 export function followLog(history: StoredHistory, following: Following): LogEnd {
   const { raftLog, appliedIndex } = history;
-  const { memberId, maxLearners = Number.MAX_SAFE_INTEGER, keeps = () => true } = following;
+  const { memberId, maxLearners = Number.MAX_SAFE_INTEGER } = following;
   let index = Math.max(appliedIndex, raftLog.firstIndex() - 1);
   let { membership } = history;
   let { witness } = membership;
@@ -42,7 +40,7 @@ export function followLog(history: StoredHistory, following: Following): LogEnd 
   for (const entry of entriesAfter(raftLog, appliedIndex)) {
     const next = membershipAfter(membership, [withLearnerLimit(entry, maxLearners)]);
     const isCommitted = entry.index <= commit;
-    if (!isCommitted && (next.isRemoved(memberId) || !keeps(membership))) break;
+    if (!isCommitted && next.isRemoved(memberId)) break;
 
     index = entry.index;
     membership = next;

@@ -142,7 +142,7 @@ function found(entries: readonly Pick<Entry, "type" | "data">[], facts: { commit
   } as unknown as ForcedStart["storage"]["wal"];
   const storage = { identity: { memberId: 1n, clusterId: 9n }, raftLog, wal };
   const { appliedIndex = 0 } = facts;
-  const terms = { id: 7n, loss: "unknown", keepsWholeLog: false } as const;
+  const terms = { id: 7n, loss: "unknown" } as const;
   const membership = membershipAfter(membershipOf({}), entriesAfter(raftLog, 0).slice(0, appliedIndex));
   const start: ForcedStart = {
     storage,
@@ -170,20 +170,20 @@ const removal = (id: bigint) =>
     "hex",
   );
 
-test("forceNewCluster() appends its membership changes after the last entry known to be committed, in one synced append", async () => {
+test("forceNewCluster() appends its membership changes after the whole log, in one synced append", async () => {
   const log = found([...bootstrap, write, write, write], { commit: 4 });
   await forceNewCluster(log.start);
-  assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
+  assert.deepEqual(changesIn(log, 7), [removal(2n), removal(3n)]);
   assert.deepEqual(
     log.written.map(({ hardState, entries, mustSync }) => [hardState, entries.map(({ index }) => index), mustSync]),
-    [[{ term: 3, vote: 0n, commit: 7 }, [5, 6, 7], true]],
+    [[{ term: 3, vote: 0n, commit: 9 }, [7, 8, 9], true]],
   );
 });
 
 test("forceNewCluster() treats entries that the store has applied as committed, whatever the log's commit index", async () => {
   const log = found([...bootstrap, write, write, write], { commit: 3, appliedIndex: 5 });
   await forceNewCluster(log.start);
-  assert.deepEqual(changesIn(log, 6), [removal(2n), removal(3n)]);
+  assert.deepEqual(decodeCommittedChange(log.written[0]!.entries[0]!).generation?.commit, 5);
 });
 
 test("forceNewCluster() promotes a surviving learner before it removes the voters", async () => {
@@ -235,14 +235,8 @@ test("forceNewCluster() refuses a member that was removed, and writes nothing", 
   assert.deepEqual([log.written, log.raftLog.lastIndex()], [[], 4]);
 });
 
-test("forceNewCluster() keeps the entries beyond the commit index if the member is one of two voters", async () => {
-  const log = found([...bootstrap.slice(0, 2), write, write], { commit: 2 });
-  await forceNewCluster(log.start);
-  assert.deepEqual(changesIn(log, 5), [removal(2n)]);
-});
-
-test("even with keepsWholeLog, forceNewCluster() discards an uncommitted removal of the surviving member", async () => {
+test("forceNewCluster() discards an uncommitted removal of the surviving member", async () => {
   const log = found([...bootstrap, write, change(ConfChangeType.removeNode, 1n)], { commit: 3 });
-  await forceNewCluster({ ...log.start, terms: { ...log.start.terms, keepsWholeLog: true } });
+  await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
 });

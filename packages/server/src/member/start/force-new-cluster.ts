@@ -5,9 +5,8 @@
  * member is a backup to which `etcdctl` gave a new identity. The member is then added first, without peer URLs, because
  * another member may still have those URLs.
  *
- * The changes begin a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so
- * entries beyond that index are kept wherever commits may have depended on this member: with at most two voters, or
- * with a witness. Otherwise they are discarded, as in etcd, unless `RecoveryTerms.keepsWholeLog` is set.
+ * The changes begin a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so the
+ * entries beyond that index are kept, which etcd discards. The log is cut only before a removal of this member.
  *
  * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt
  * starts over. A complete write leaves a single-member cluster, and the next attempt has nothing to do.
@@ -36,7 +35,7 @@ import {
   witnessConfChange,
 } from "../../state/membership/index.ts";
 import type { RecoveryTerms } from "../member-options.ts";
-import { followLog, isInEveryMajority, type LogEnd } from "./follow-log.ts";
+import { followLog, type LogEnd } from "./follow-log.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
 /** The stored state to convert into a single-member cluster. */
@@ -81,16 +80,14 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
   });
 }
 
-function keptLog({ storage, appliedIndex, membership, maxLearners, terms }: ForcedStart): LogEnd {
+function keptLog({ storage, appliedIndex, membership, maxLearners }: ForcedStart): LogEnd {
   const { raftLog } = storage;
   if (raftLog.initialState().confState.votersOutgoing.length > 0) {
     throw new Error("--force-new-cluster: the log begins in the middle of a membership change of several members");
   }
 
   const { memberId } = storage.identity;
-  const keeps = (before: Membership) =>
-    terms.keepsWholeLog || before.witness !== undefined || isInEveryMajority(before, memberId);
-  const kept = followLog({ raftLog, appliedIndex, membership }, { memberId, maxLearners, keeps });
+  const kept = followLog({ raftLog, appliedIndex, membership }, { memberId, maxLearners });
 
   assert(kept.index >= Math.min(kept.commit, raftLog.lastIndex()), "a forced start keeps every committed entry");
   return kept;

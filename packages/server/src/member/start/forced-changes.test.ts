@@ -25,7 +25,7 @@ import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
 import { memberOf, membershipOf } from "../testing/scripted-peers.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
-const terms = { id: 7n, loss: "unknown", keepsWholeLog: false } as const;
+const terms = { id: 7n, loss: "unknown" } as const;
 const witnessed = { membership: membershipOf({ voters: [1n, 2n, 3n], hasWitness: true }) };
 const removal = (nodeId: bigint) => changeEntry({ type: ConfChangeType.removeNode, nodeId, context: noBytes });
 const setWitness = changeEntry(witnessConfChange({ type: "set", id: 9n, url: "file:///witness", onlyFirst: false }));
@@ -70,8 +70,8 @@ async function force(
   return { changes, lines: logger.take() };
 }
 
-test("one of three voters discards its uncommitted entries, and logs how many", async () => {
-  const { changes, lines } = await force([emptyEntry, emptyEntry, emptyEntry], { commit: 11 });
+test("the number of discarded entries is logged", async () => {
+  const { changes, lines } = await force([emptyEntry, removal(1n), emptyEntry], { commit: 11 });
 
   assert.deepEqual(changes, ["generation after 11, commit 11", "remove 2", "remove 3"]);
   assert.deepEqual(lines, [
@@ -81,10 +81,10 @@ test("one of three voters discards its uncommitted entries, and logs how many", 
   assert.equal((await force([])).lines.length, 1);
 });
 
-test("uncommitted entries are kept on request, by one of two voters, and where a witness may have committed them", async () => {
+test("uncommitted entries are kept, because they may have been acknowledged", async () => {
   const kept = "generation after 11, commit 10";
 
-  assert.equal((await force([emptyEntry], {}, { terms: { ...terms, keepsWholeLog: true } })).changes[0], kept);
+  assert.equal((await force([emptyEntry])).changes[0], kept);
   assert.equal((await force([emptyEntry], { voters: [1n, 2n] })).changes[0], kept);
   assert.deepEqual((await force([emptyEntry], {}, witnessed)).changes.slice(0, 2), [kept, "remove witness"]);
 });
@@ -129,7 +129,7 @@ test("a member that its log does not know adds itself first, and gets its URLs a
   const { changes } = await force([emptyEntry], { voters: [3n, 4n, 2n] });
   assert.deepEqual(changes, [
     "add 1",
-    "generation after 10, commit 10",
+    "generation after 11, commit 10",
     "remove 2",
     "remove 3",
     "remove 4",
@@ -137,18 +137,13 @@ test("a member that its log does not know adds itself first, and gets its URLs a
   ]);
 });
 
-test("a member whose addition was refused does not count as a third voter", async () => {
+test("a member whose addition was refused, or that the log removes, is not removed", async () => {
   const context = encodeMember({ ...memberOf(2n), id: 3n });
   const refused = changeEntry({ type: ConfChangeType.addNode, nodeId: 3n, context });
+  const wanted = ["generation after 12, commit 11", "remove 2"];
 
-  const { changes } = await force([refused, emptyEntry], { voters: [1n, 2n], commit: 11 });
-
-  assert.deepEqual(changes, ["generation after 12, commit 11", "remove 2"]);
-});
-
-test("a removed member does not count as a third voter", async () => {
-  const { changes } = await force([removal(3n), emptyEntry], { commit: 11 });
-  assert.deepEqual(changes, ["generation after 12, commit 11", "remove 2"]);
+  assert.deepEqual((await force([refused, emptyEntry], { voters: [1n, 2n], commit: 11 })).changes, wanted);
+  assert.deepEqual((await force([removal(3n), emptyEntry], { commit: 11 })).changes, wanted);
 });
 
 test("a member with a new address updates its URLs last", async () => {
@@ -159,11 +154,11 @@ test("a member with a new address updates its URLs last", async () => {
 test("a recovery that claims to lose nothing must keep the whole log", async () => {
   const lossless = { terms: { ...terms, loss: "none" } } as const;
   await force([emptyEntry], { commit: 11 }, lossless);
-  await assert.rejects(force([emptyEntry], {}, lossless), /a recovery without loss keeps the whole log/);
+  await assert.rejects(force([removal(1n)], {}, lossless), /a recovery without loss keeps the whole log/);
 });
 
 /** Forces member 1 on a log with this configuration, and returns the entries after 10. */
-async function forceIn(confState: Partial<ConfState>, entries = [emptyEntry], start: Partial<ForcedStart> = {}) {
+async function forceIn(confState: Partial<ConfState>, entries: Entry[] = [], start: Partial<ForcedStart> = {}) {
   const raftLog = new MemoryStorage();
   raftLog.applySnapshot({
     data: noBytes,
@@ -190,7 +185,7 @@ test("a log that begins in a joint configuration cannot be forced", async () => 
   await assert.rejects(forceIn({ voters: [1n], votersOutgoing: [2n] }), /in the middle of a membership change/);
 });
 
-test("a learner discards its uncommitted entries, and is promoted before the voters are removed", async () => {
+test("a learner is promoted before the voters are removed", async () => {
   const entries = await forceIn({ voters: [2n], learners: [1n] });
 
   assert.deepEqual(entries.map(describeChange), ["generation after 10, commit 10", "add 1", "remove 2"]);

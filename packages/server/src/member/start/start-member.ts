@@ -224,6 +224,6 @@ async function forceIfRequested(storage: MemberStorage, { ports, options, state 
   const { appliedIndex } = state.store;
   const { advertisePeerUrls: peerUrls, maxLearners } = options;
   const { membership } = state;
-  const terms = options.terms?.recovery ?? { id: ports.random.uint64() | 1n, loss: "unknown", keepsWholeLog: false };
+  const terms = options.terms?.recovery ?? { id: ports.random.uint64() | 1n, loss: "unknown" };
   await forceNewCluster({ storage, terms, membership, maxLearners, appliedIndex, peerUrls, log });
 }

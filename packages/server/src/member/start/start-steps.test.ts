@@ -106,8 +106,8 @@ test("a restart warns only about a discovery service, and a first start about no
   }
 });
 
-test("a forced start keeps the whole log only on request, and begins a generation of unknown loss", async () => {
-  for (const recovery of [undefined, { id: 6n, loss: "accepted", keepsWholeLog: true } as const]) {
+test("a forced start keeps the whole log, and begins a generation whose loss is unknown by default", async () => {
+  for (const recovery of [undefined, { id: 6n, loss: "accepted" } as const]) {
     const host = new BareHost();
     const options: Partial<MemberOptions> = {
       initialCluster: `${baseOptions.initialCluster},m2=http://m2:2380,m3=http://m3:2380`,
@@ -122,7 +122,7 @@ test("a forced start keeps the whole log only on request, and begins a generatio
     const member = await host.start({ forceNewCluster: true, terms: { recovery } });
 
     const [generation] = member.membership.generations;
-    assert.deepEqual([generation?.index, generation?.loss], recovery ? [4, "accepted"] : [3, "unknown"]);
+    assert.deepEqual([generation?.index, generation?.loss], [4, recovery?.loss ?? "unknown"]);
     assert.equal(member.appliedIndex, generation!.index + 4, "a generation, two removals and the leader's entry");
   }
 });

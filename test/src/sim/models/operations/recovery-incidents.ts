@@ -119,7 +119,7 @@ async function recover(
     yield* snapshot.pairs;
   }
   const restoreFile = async (options: Parameters<typeof restoreMember>[1]) => {
-    options.recovery?.noteSource(snapshot.members);
+    options.recovery?.noteSource?.(snapshot.members);
     await restoreMember(toolPortsOf(world, machine), options, content());
   };
   await world.finish(runRecover(world, { machine, keep: "backup", restore: { ...flags, restoreFile } }));

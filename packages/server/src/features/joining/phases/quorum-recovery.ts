@@ -16,6 +16,7 @@ import {
 } from "../../../member/index.ts";
 import { type PeerClient, readTextFile, replaceTextFile } from "../../../ports/index.ts";
 import { formatId, parseId } from "../../../state/membership/index.ts";
+import { Wal } from "../../../storage/wal/index.ts";
 import {
   cancellationAction,
   type ForcedRecovery,
@@ -88,7 +89,11 @@ export async function prepareRecovery(parts: RecoveryParts, onRequest: () => voi
     // The flag is not checked on data that this release has never run on. On a removed member, the start itself fails.
     const survivor = await readSurvivor(ports, options);
     const isListed = survivor?.membership.isRemoved(survivor.memberId) === false;
-    if (request === undefined && !(hasFlag && isListed)) return unchecked;
+    if (request === undefined && !(hasFlag && isListed)) {
+      if (survivor === undefined && (await Wal.exists(disk, memberPaths(options).wal)))
+        await requestBump(disk, dataDir, { knownRevision: 0, yieldsToCompat: true });
+      return unchecked;
+    }
 
     const hasData = survivor !== undefined && (request === undefined || survivor.index > 0);
     const outcome = hasData ? await check(parts, survivor, request) : "the data directory has no store or no log";
@@ -177,16 +182,16 @@ async function check(
   const { backupUrl } = await readLocations(disk, dataDir);
   if (request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
 
-  // `--force-new-cluster` keeps the revision, as in etcd. An interrupted recovery has made its request already.
-  if (decision.kind === "begin" && request !== undefined && raisesRevision(clearance.loss, request))
+  // An interrupted recovery has made its request already.
+  if (decision.kind === "begin" && raisesRevision(clearance.loss, request ?? {}))
     await requestBump(disk, dataDir, {
       knownRevision,
       hasRival: survivor.isWaiting || clearance.loss === "accepted",
       hasWaitedForRival: survivor.isWaiting,
+      yieldsToCompat: request === undefined,
     });
 
-  const keepsWholeLog = request !== undefined || clearance.loss === "none";
-  return { id, ...terms, keepsWholeLog, hasNewAddress: request !== undefined && evidence.hasMoved };
+  return { id, ...terms, hasNewAddress: request !== undefined && evidence.hasMoved };
 }
 
 async function findPeers({ ports, options, client }: RecoveryParts, recovery: ForcedRecovery) {

@@ -31,7 +31,7 @@ export interface RecoveryPlan {
   readonly refusal: string | undefined;
 }
 
-/** Returns whether a requested recovery raises the revision, given the loss of its plan or its generation. */
+/** Returns whether a recovery raises the revision, given the loss of its plan or its generation. */
 export function raisesRevision(
   loss: string,
   { isDrill, acceptsLoss }: { readonly isDrill?: boolean | undefined; readonly acceptsLoss?: boolean | undefined },
