@@ -48,3 +48,4 @@ export {
 } from "./http2/index.ts";
 export { BufferPool, decodeBase64, encodeBase64, retainable } from "./lib/index.ts";
 export { streamPair } from "./memory/index.ts";
+export { isNearMiss } from "./near-miss.ts";

@@ -328,6 +328,15 @@ const later =
   () =>
     use(value);
 
+test("a misspelled guard, lease or TTL is a TypeError, and nothing is sent", async () => {
+  let sent = 0;
+  using parts = fixture(() => ({ count: ++sent }));
+  const slips: object[] = [{ gaurd: {} }, { gaurd: {}, ttlSeconds: 5 }, { leas: 7n }, { ttlSec: 5 }];
+  for (const options of slips) await assert.rejects(parts.client.put("k", "v", options), /TypeError: .* use /);
+  await assert.rejects(parts.client.delete("k", slips[0]), /gaurd is not an option of this call: use guard/);
+  assert.equal(sent, 0);
+});
+
 test("a byte order mark stays in keys and values, and json() ignores it", async () => {
   using parts = fixture(() => ({ kvs: [KeyValue.create({ key: bytes("\ufeffa"), value: bytes("\ufeff[1]") })] }));
   const entry = await parts.client.get("\ufeffa");

@@ -1,8 +1,12 @@
 /** Reports likely mistakes that do not justify an error, because a program that makes them may still be correct. */
+import { isNearMiss } from "@etcd-ts/wire";
 import { isRecord } from "./values.ts";
 
 /** The maximum number of reported warnings that are remembered in order to suppress duplicates. */
 const rememberedMax = 1_000;
+
+/** The options without which a write would be unconditional or permanent. */
+const protections = ["guard", "lease", "ttlSeconds"];
 
 /** Describes a call for `unusedOptions`: its name, and the options that have an effect on it. */
 export interface Usage {
@@ -10,13 +14,22 @@ export interface Usage {
   readonly uses: readonly string[];
 }
 
-/** Returns a warning for each option that is set, but has no effect on the call. */
+/**
+ * Returns a warning for each option that is set, but has no effect on the call. Throws a TypeError for one that stands
+ * in place of a guard, a lease or a TTL, because it is misspelled.
+ */
 export function unusedOptions(options: unknown, { call, uses }: Usage): string[] {
   if (!isRecord(options)) return [];
 
-  return Object.keys(options)
-    .filter((name) => !uses.includes(name) && options[name] !== undefined && options[name] !== null)
-    .map((name) => `${call} ignores ${name}: it accepts only ${uses.join(", ")}`);
+  const unused = Object.keys(options).filter(
+    (name) => !uses.includes(name) && options[name] !== undefined && options[name] !== null,
+  );
+  for (const name of unused) {
+    const meant = protections.find((one) => uses.includes(one) && options[one] === undefined && isNearMiss(name, one));
+    if (meant !== undefined) throw new TypeError(`${name} is not an option of this call: use ${meant}`);
+  }
+
+  return unused.map((name) => `${call} ignores ${name}: it accepts only ${uses.join(", ")}`);
 }
 
 /**

@@ -215,6 +215,7 @@ export class KeyValues {
     const value = copyBytes(put.value, "value");
     const options = { ...given, ...checkCallOptions(given), ttlSeconds: undefined };
     checkPutOptions(options);
+    this.#caller.warnings.checkUnused(given, usages.put);
 
     const { clock } = this.#caller.ports;
     const startedMs = clock.nowMs();

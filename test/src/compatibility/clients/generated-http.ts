@@ -27,6 +27,7 @@ const intendedDifferences: readonly ((request: GeneratedRequest) => boolean)[] =
     oddities.some((name) => /^(folded header|repeated Content-Length|method (get|UNKNOWN))$/.test(name)),
   ({ text }) => text.includes("Origin:") && text.includes("Host: etcd.default.svc"),
   ({ text }) => text.includes("HTTP/1.0") && text.includes("chunked"),
+  ({ text }) => /^(PUT|POST) .*\r?\nvalue=/s.test(text) && !text.includes("x-www-form-urlencoded"),
 ];
 
 /** The servers to compare, and the requests to generate. */
@@ -53,7 +54,8 @@ export async function compareHttp(options: GeneratedHttpOptions): Promise<{ serv
 
     result.served++;
     const got = await exchange(ours, request.text);
-    if (got === wanted) continue;
+    // etcd 3.4 redirects v2 paths with 301, after which a client loses its method or its body.
+    if (got === wanted.replace(/^301/, "307")) continue;
     const report = [`seed ${seed}, request ${at}: ${JSON.stringify(request)}`, `Go ${wanted}`, `ours ${got}`];
     result.differences.push(report.map((line) => line.slice(0, 500)).join("\n  "));
   }

@@ -16,9 +16,22 @@ const refused: [body: object, advice: RegExp][] = [
   [comparing({ target: "value", value: "v" }), /target "value" is unknown/],
   [comparing({ operator: "NOT_EQUAL" }), /write "result"/],
   [comparing({ target: "MOD", version: "9" }), /write "mod_revision"/],
-  [comparing({ value: "v" }), /operand "value" would be ignored/],
+  [comparing({ value: "v" }), /operand "value" would be ignored: write "target":"VALUE"/],
   [comparing({ target: "MOD", ModRevision: 9 }), /write "mod_revision"/],
   [putting({ leaseID: "7" }), /write "lease"/],
+  [{ comapre: [{ key: "k" }] }, /write "compare"/],
+  [{ compar: [{ key: "k" }] }, /write "compare"/],
+  [{ sucess: [{}] }, /write "success"/],
+  [comparing({ target: "MOD", mod_rev: 9 }), /write "mod_revision"/],
+  [comparing({ result: "NEQUAL" }), /result "NEQUAL" is unknown/],
+  [comparing({ result: 7 }), /result 7 is unknown/],
+  [comparing({ target: 9 }), /target 9 is unknown/],
+  [putting({ leas: "7" }), /write "lease"/],
+  [putting({ ttl: 5 }), /write "lease", with an ID from/],
+  [putting({ compare: [{ key: "k" }] }), /of a transaction/],
+  [putting({ prevValue: "v" }), /of a transaction/],
+  [putting({ prevExist: false }), /of a transaction/],
+  [{ success: [{ request_delete_range: { key: "k", compare: [{ key: "k" }] } }] }, /of a transaction/],
 ];
 for (const [body, advice] of refused) {
   test(`${JSON.stringify(body)} is refused, unless etcd is emulated exactly`, () => {
@@ -33,10 +46,19 @@ for (const body of [
   comparing({ target: "CREATE", version: 0 }),
   comparing({ target: 2, modRevision: "9", note: "x" }),
   putting({ leaseID: "7", lease: "7" }),
-  putting({ leaseID: 0, TTL: 5 }),
+  putting({ leaseID: 0, TTL: 0 }),
+  putting({ lease: "7", ttl: 5 }),
+  putting({ prevKV: true, prev: true, release: "1", leaseOwner: "me", compare: [] }),
+  { comment: "x", compact: true, failureMessage: "x" },
   { compares: [] },
 ]) {
   test(`${JSON.stringify(body)} is read as by etcd`, () => {
     assert.deepEqual(read(guardedGateway, body), read(gatewayOf37, body));
   });
 }
+
+test("a lease grant with a misspelled TTL is refused", () => {
+  const grant = (body: string) => [...guardedGateway.readRequests(services.Lease.LeaseGrant, body, "utf8")];
+  assert.throws(() => grant('{"ttl":60}'), /write "TTL"/);
+  assert.equal(grant('{"TTL":60,"ttl":60}').length, 1);
+});

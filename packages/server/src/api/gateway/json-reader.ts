@@ -73,7 +73,8 @@ function readMessage(type: MessageType<unknown>, value: unknown, place: Place): 
 
 const fieldMaps = new WeakMap<MessageType<unknown>, ReadonlyMap<string, FieldInfo>>();
 
-function fieldsByName(type: MessageType<unknown>): ReadonlyMap<string, FieldInfo> {
+/** Returns the fields of a message by the names that JSON may give them. */
+export function fieldsByName(type: MessageType<unknown>): ReadonlyMap<string, FieldInfo> {
   const known = fieldMaps.get(type);
   if (known !== undefined) return known;
 

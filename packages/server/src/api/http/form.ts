@@ -15,7 +15,8 @@ export interface Form {
 
 const encoder = new TextEncoder();
 const emptyForm: Form = { values: new Map(), error: undefined };
-const formType = "application/x-www-form-urlencoded";
+/** The only media type whose body has parameters. */
+export const formType = "application/x-www-form-urlencoded";
 
 /** Returns the parameters of a request; never throws. */
 export function parseForm(request: HttpRequest): Form {

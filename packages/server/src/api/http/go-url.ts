@@ -63,12 +63,16 @@ function redirectPage(status: number, text: string): RedirectForm {
 /** The redirect of etcd 2.0 to 3.4. Most clients follow it with a GET. */
 export const goRedirect: RedirectForm = redirectPage(301, "Moved Permanently");
 
-const temporaryRedirect = redirectPage(307, "Temporary Redirect");
+/** The redirect of etcd 3.7, which clients follow with the same method and body. */
+export const temporaryRedirect: RedirectForm = redirectPage(307, "Temporary Redirect");
 
-/** Returns the redirect of a 3.x release. That of 3.7 keeps the method and body, except for v2, which 3.7 lacks. */
-export function redirectOf(release: "3.4" | "3.7"): RedirectForm {
+/**
+ * Returns the redirect of a 3.x release. That of 3.7 keeps the method and body. 3.7 lacks v2, so an exact emulation
+ * redirects v2 paths as 3.4 does.
+ */
+export function redirectOf(release: "3.4" | "3.7", { isExact = false } = {}): RedirectForm {
   return (location, method) =>
-    (release === "3.7" && !location.startsWith("/v2/") ? temporaryRedirect : goRedirect)(location, method);
+    (release === "3.4" || (isExact && location.startsWith("/v2/")) ? goRedirect : temporaryRedirect)(location, method);
 }
 
 /**

@@ -6,7 +6,7 @@ export { corsForms, withCors } from "./cors.ts";
 export { firstRoute } from "./first-route.ts";
 export { isForeign, withoutForeignSites } from "./foreign-sites.ts";
 export type { Form } from "./form.ts";
-export { parseForm, parseMediaType } from "./form.ts";
+export { formType, parseForm, parseMediaType } from "./form.ts";
 export type { RedirectForm } from "./go-url.ts";
 export {
   decodePath,
@@ -14,6 +14,7 @@ export {
   goRedirect,
   isLossyPath,
   redirectOf,
+  temporaryRedirect,
   withCleanPaths,
   withDecodablePaths,
 } from "./go-url.ts";

@@ -12,6 +12,7 @@ import {
   parseForm,
   pathProblem,
   plainError,
+  type RedirectForm,
   withCleanPaths,
   withCors,
   withDecodablePaths,
@@ -40,6 +41,8 @@ export interface LegacyOptions {
    * Wraps all routes in authentication. The wrapper sees only canonical paths, and its responses get the CORS headers.
    */
   readonly protect?: (routes: HttpHandler) => HttpHandler;
+  /** The redirect of an unclean path. Default: that of the release. */
+  readonly redirect?: RedirectForm | undefined;
 }
 
 /** Serves a request whose decoded path it recognizes, and returns undefined for any other request. */
@@ -54,6 +57,7 @@ export function createLegacyHandler({
   others = [],
   v2,
   protect,
+  redirect = bareRedirect,
 }: LegacyOptions): HttpHandler {
   const traits = { ...legacyTraits[dialect], ...(v2 && traitsWithV2) };
   const parts = { member, dialect, guard, traits };
@@ -72,7 +76,7 @@ export function createLegacyHandler({
   };
 
   const form: CorsForm = corsForms[dialect];
-  return withDecodablePaths(withCors(withCleanPaths(protect?.(serve) ?? serve, bareRedirect), { origins: cors, form }));
+  return withDecodablePaths(withCors(withCleanPaths(protect?.(serve) ?? serve, redirect), { origins: cors, form }));
 }
 
 function createKeyRoutes(parts: LegacyParts, v2: HttpHandler | undefined): LegacyRoute {

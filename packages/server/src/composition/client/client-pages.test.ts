@@ -178,7 +178,7 @@ test("a listener of 0.4 has nothing of v2", async () => {
   assert.equal(headers["X-Etcd-Cluster-Id"], undefined);
 });
 
-test("3.7 redirects an unclean path with 307, which keeps a POST, but a v2 path with 301 as etcd 3.4 does", async () => {
+test("3.7 redirects an unclean path with 307, which keeps a POST, but a v2 path with 301 under --compat", async () => {
   for (const [request, status, location] of [
     ["POST //v3/kv/put?a", 307, "/v3/kv/put?a"],
     ["POST /v3?a", 307, "/v3/?a"],
@@ -188,6 +188,11 @@ test("3.7 redirects an unclean path with 307, which keeps a POST, but a v2 path 
     const response = await askHandler(createClientPages("3.7", parts), request);
     assert.deepEqual([response.status, response.headers["Location"]], [status, location]);
   }
+});
+
+test("without --compat, an unclean v2 path is redirected with 307, which keeps the method and the value", async () => {
+  for (const dialect of ["3.7", "0.4"] as const)
+    assert.equal((await askHandler(api(dialect, { isExact: false }), "PUT /v2/keys//a")).status, 307);
 });
 
 test("a route matches a path with percent-encoded letters, and a key is decoded only once", async () => {

@@ -14,6 +14,7 @@ import {
   pageNotFound,
   type RouteRule,
   redirectOf,
+  temporaryRedirect,
   withAccessControl,
   withCleanPaths,
   withCors,
@@ -159,7 +160,9 @@ function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHand
     v2 === undefined && member.leaderId() !== member.id && !path.startsWith("/mod/");
   const protect = (routes: HttpHandler) => access.protect(routes, { rules: clientRouteRules, redirects });
 
-  const pages = createLegacyHandler({ member, dialect, guard: auth.guard, cors: config.cors, others, v2, protect });
+  const redirect = config.isExact ? undefined : temporaryRedirect;
+  const { guard } = auth;
+  const pages = createLegacyHandler({ member, dialect, guard, cors: config.cors, others, v2, protect, redirect });
   return v2 === undefined ? pages : withAccessControlOf3(pages, parts);
 }
 
@@ -175,7 +178,9 @@ function pagesOf23(parts: ClientPagesParts): HttpHandler {
 
 function pagesOf3(parts: ClientPagesParts): HttpHandler {
   const pages = parts.access.protect(routesOf3(parts), { rules: clientRouteRules });
-  return withDecodablePaths(withAccessControlOf3(withCleanPaths(pages, redirectOf(parts.ops.compat)), parts));
+  return withDecodablePaths(
+    withAccessControlOf3(withCleanPaths(pages, redirectOf(parts.ops.compat, parts.config)), parts),
+  );
 }
 
 /** Returns the routes of a 3.x listener, without any access control. */
