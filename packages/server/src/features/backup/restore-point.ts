@@ -127,16 +127,22 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
   const { replay, checkpoint, damage } = loaded;
   const { error, doubt } = outcome;
   const { point } = replay;
-  const flagsFor = (index: number) => `--timeline ${plan.timeline.path} --to-index ${index}`;
+  const pointAt = (index: number) => ({ timeline: plan.timeline.path, "to-index": String(index) });
+  const flagsOf = (flags: object) =>
+    Object.entries(flags)
+      .map(([name, value]) => `--${name} ${value}`)
+      .join(" ");
   const listOf = (problem: string | undefined) =>
     [...new Set([damage?.message, problem])].filter(Boolean).join(", and ");
 
   const crossed = doubt !== undefined && doubt.safeIndex < point.index ? doubt : undefined;
   if (crossed === undefined && !(error instanceof ArchiveDivergenceError)) {
     // A revision can extend past the point, and so into a split.
-    const flags = doubt === undefined ? `--to-revision ${point.revision}` : flagsFor(point.index);
+    const restorablePoint = doubt === undefined ? { "to-revision": String(point.revision) } : pointAt(point.index);
+    const flags = flagsOf(restorablePoint);
     return new ArchiveError(
       `${listOf(error?.message)}. The newest restorable point before that is ${describePoint(point)}: pass ${flags}`,
+      { restorablePoint },
     );
   }
 
@@ -148,10 +154,13 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
     next === undefined
       ? "No later snapshot can be used yet"
       : `Points from the snapshot at ${describePoint(next)} on can be restored too: ` +
-        `for that snapshot, pass ${flagsFor(next.index)}`;
+        `for that snapshot, pass ${flagsOf(pointAt(next.index))}`;
+  const restorablePoint = pointAt(safeIndex);
   return new ArchiveError(
     `${listOf(crossed?.reason ?? error?.message)}. Both sides of a split cluster have uploaded, so the target may ` +
-      `have the other side's changes. For the last point that is not in doubt, pass ${flagsFor(safeIndex)}. ${later}`,
+      `have the other side's changes. For the last point that is not in doubt, pass ${flagsOf(restorablePoint)}. ` +
+      later,
+    { restorablePoint },
   );
 }
 

@@ -7,6 +7,13 @@ import type { ArchivePoint } from "./object-names.ts";
  */
 export class ArchiveError extends Error {
   override readonly name: string = "ArchiveError";
+  /** The flags of a restore, by name, that select an earlier point which this error does not affect. */
+  readonly restorablePoint: Readonly<Record<string, string>> | undefined;
+
+  constructor(message?: string, options?: ErrorOptions & Partial<Pick<ArchiveError, "restorablePoint">>) {
+    super(message, options);
+    this.restorablePoint = options?.restorablePoint;
+  }
 }
 
 /**

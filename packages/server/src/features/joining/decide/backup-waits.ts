@@ -20,6 +20,13 @@ export interface BackupReader {
   readonly isPod: boolean;
 }
 
+/** The state of a backup whose restore has failed. `point` has the flags that select an earlier point, by name. */
+export interface FailedRestore {
+  readonly kind: "damaged";
+  readonly detail: string;
+  readonly point: Readonly<Record<string, string>>;
+}
+
 type BackupSource = Pick<BackupReader, "url" | "keyFile">;
 
 /** The reasons by the state of the backup, from the detail of that state. */
@@ -32,8 +39,8 @@ export const backupWaits = {
   unreachable: (error: string, reader: BackupReader): string =>
     `the backup may have this cluster's data, but ${reader.name} cannot read it: ${error}. ` +
     `The members go on once it can${toSee(reader)}`,
-  damaged: (error: string, reader: BackupReader): string =>
-    `the backup cannot be restored: ${error}. The members try again by themselves${toGoOn(error, reader)}`,
+  damaged: (error: string, reader: BackupReader, point?: FailedRestore["point"]): string =>
+    `the backup cannot be restored: ${error}. The members try again by themselves${toGoOn(point, reader)}`,
   differs: (seeing: string, reader: BackupReader): string =>
     `the backup is empty for ${reader.name}, but has data for ${seeing}. Mount the backup's share on ` +
     `${reader.name}, or restart the members with the same --backup-url${toSee(reader)}`,
@@ -48,18 +55,22 @@ function toSee(reader: BackupReader): string {
   return reader.url && `. To see the timelines that ${reader.name} finds, run there: ${listCommand(reader)}`;
 }
 
-/** Returns the advice to restore the earlier point that an error proposes, or else to test a repair. */
-function toGoOn(error: string, reader: BackupReader): string {
-  // The error is a text by now, and may be the output of another process.
-  const point = /[Pp]ass((?: --(?:timeline [\w/-]+|to-revision \d+|to-index \d+))+)/.exec(error)?.[1]?.trim();
+/** Returns the advice to restore an earlier point, or else to test a repair. */
+function toGoOn(point: FailedRestore["point"] | undefined, reader: BackupReader): string {
   const { name, url, isPod } = reader;
-  if (point === undefined) return url && `. To test a repair, run on ${name}: ${inspection("verify", reader)}`;
+  if (point === undefined) {
+    // Another process restores a pod's `restore.url`, and returns only a text.
+    const generic = isPod ? ". If the error proposes flags, put them in restore.extraArgs, and delete the pods" : "";
+    return generic + (url && `. To test a repair, run on ${name}: ${inspection("verify", reader)}`);
+  }
 
   const choice = "To give up the later writes instead";
-  if (!isPod) return `. ${choice}, stop ${name}, and start it again after running there: ${recovery(reader)} ${point}`;
+  if (!isPod)
+    return `. ${choice}, stop ${name}, and start it again after running there: ${recovery(reader)}${flagsOf(point)}`;
 
   const source = url && `--set-string ${shellWord(`restore.url=${url}`)} `;
-  const extraArgs = shellWord(`restore.extraArgs={${point.replace(/ (?!--)/g, "=").replaceAll(" ", ",")}}`);
+  const flags = Object.entries(point).map(([flag, value]) => `--${flag}=${value}`);
+  const extraArgs = shellWord(`restore.extraArgs={${flags.join(",")}}`);
   return `. ${choice}, delete the pods after a helm upgrade with: --reuse-values ${source}--set ${extraArgs}`;
 }
 

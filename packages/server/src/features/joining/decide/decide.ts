@@ -47,6 +47,7 @@ const tables: { readonly [Name in keyof Situations]: readonly Rule<Name>[] } = {
   empty: [
     empty.checkCluster, // A listed peer is a member: join, once it has a leader.
     empty.checkAgreement, // A cluster dials this address: wait as `second-cluster`. Otherwise wait until all agree.
+    empty.checkFailedRestore, // Only an earlier point can be restored: wait as `backup`.
     empty.checkBackup, // The cluster is to start from a backup that is not empty: restore, or wait as `backup`.
     empty.checkEmptiness, // A peer has not found the backup empty, or a member is missing: wait.
     empty.bootstrap,

@@ -179,8 +179,7 @@ function reasonOf(view: Partial<StartView>): string {
 }
 
 test("the advice for a damaged backup has every flag that an empty directory needs, or a pod's chart values", () => {
-  const detail = "a split. For the last point that is not in doubt, pass --timeline 1/2-3 --to-index 7. No later one";
-  const backup = { kind: "damaged", detail } as const;
+  const backup = { kind: "damaged", detail: "a split", point: { timeline: "1/2-3", "to-index": "7" } } as const;
   const commandWith = (more: object) =>
     reasonOf({ backup, settings: { ...settings, ...more } })
       .split(": ")
@@ -202,4 +201,19 @@ test("a wait for an absent member names it, and proposes a shorter --join only i
 
   assert.equal(reasonOf({ responses }), "http://c:2380 cannot be asked: refused. Start each missing member");
   assert.match(reasonOf({ responses, backup: { kind: "unread" } }), /--join http:\/\/a:2380,http:\/\/b:2380$/);
+});
+
+test("the text of a failed restore is not searched for flags", () => {
+  const backup = { kind: "damaged", detail: "a gap: pass --to-revision 7" } as const;
+  assert.match(reasonOf({ backup, settings: { ...settings, isPod: true } }), /If the error proposes flags.*verify/);
+});
+
+test("a removed member does not prevent a restore, but a cluster without data", () => {
+  const waiting = { code: "removed", reason: "", command: "etcdutl recover --keep cluster", loses: "" } as const;
+  for (const removed of [response("d", { state: "removed" }), response("d", { state: "waiting", waiting })]) {
+    const responses = [response("b", { restores: true }), response("c", { restores: true }), removed];
+    assert.equal(kindOf(removed, { responses, backup: { kind: "restorable" } }), "restore");
+    for (const backup of [undefined, { kind: "empty" } as const])
+      assert.match(reasonOf({ responses, backup }), /d:2380 has the data of a removed one.*an empty data directory$/);
+  }
 });

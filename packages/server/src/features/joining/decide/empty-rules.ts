@@ -7,7 +7,8 @@
  * full argument.
  *
  * Members that restore a backup may no longer be those that `--bootstrap-expect` has counted. Those with that flag, the
- * *initial* members, decide, and the others follow them. If none is left, all listed members decide.
+ * *initial* members, decide, and the others follow them. If none is left, all listed members decide. A removed member
+ * is no cluster and takes no part in a restore, but its data prevents a cluster without data.
  */
 
 import { assert } from "../../../lib/assert.ts";
@@ -23,7 +24,7 @@ import {
   type StatusResponse,
 } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf } from "../peers/survey.ts";
-import { type BackupReader, backupWaits } from "./backup-waits.ts";
+import { type BackupReader, backupWaits, type FailedRestore } from "./backup-waits.ts";
 import { peerWaits } from "./wait-causes.ts";
 
 /** The next step of a member without data. */
@@ -55,7 +56,7 @@ export interface StartView {
    */
   readonly callers: readonly Caller[] | undefined;
   /** The backup that a new cluster is to start from, if any. It is `unread` until a rule has returned `readBackup`. */
-  readonly backup?: BackupState | { readonly kind: "unread" } | undefined;
+  readonly backup?: BackupState | FailedRestore | { readonly kind: "unread" } | undefined;
 }
 
 /** The status of a peer that has no data, and has named itself. */
@@ -132,14 +133,16 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
 }
 
 /** Returns which listed peers are not known to be empty, and what to do; undefined if all are. */
-function obstacleIn({ self, responses, backup, settings }: StartView): string | undefined {
+function obstacleIn(view: StartView): string | undefined {
+  const { self, backup, settings } = view;
+  const responses = view.responses.filter((response) => !isRemoved(response));
   const withData = responses.flatMap(({ url, status }) => {
     const isEmpty = status?.state === "empty" && status.self !== undefined;
     return status === undefined || isEmpty ? [] : peerWaits.hasData(url, status.waiting?.command);
   });
   const missing = responses.filter(({ status }) => status === undefined);
   const obstacles = [...missing.map(({ url, error }) => peerWaits.unreachable(url, error)), ...withData];
-  if (obstacles.length === 0) return undefined;
+  if (obstacles.length === 0) return mayBeFewer(view) ? undefined : removedObstacleIn(view);
   if (withData.length > 0 || missing.some(({ hasResponded }) => hasResponded)) return obstacles.join("; ");
 
   // Without a backup, a shorter list would replace the missing members' data with an empty cluster.
@@ -149,12 +152,32 @@ function obstacleIn({ self, responses, backup, settings }: StartView): string | 
   return [obstacles.join("; "), peerWaits.startMissing, ...shorter].join(". ");
 }
 
+/** Returns which listed peers have the data of a removed member, and what to do; undefined if none has. */
+function removedObstacleIn({ responses }: StartView): string | undefined {
+  const urls = responses.filter(isRemoved).map(({ url }) => url);
+  return urls.length === 0 ? undefined : peerWaits.removedPeers(urls);
+}
+
+/** Returns whether a peer has only the data of a removed member, whether or not it has set that aside yet. */
+function isRemoved({ status }: StatusResponse): boolean {
+  return status?.state === "removed" || (status?.state === "waiting" && status.waiting?.code === "removed");
+}
+
 /** Waits for the member with the lowest name, and passes on what that one waits for. */
 function awaitFirst({ self, waiting, progress }: EmptyPeer, emptyIds: readonly string[]): StartDecision {
   const { name } = self;
   if (waiting?.code === "backup") return { kind: "awaitBackup", reason: waiting.reason, emptyIds };
   if (progress) return { kind: "awaitRestore", reason: `waiting for ${name}: ${progress}`, emptyIds };
   return { kind: "wait", reason: peerWaits.notFirst(name), emptyIds };
+}
+
+/** Waits after a restore that has failed, but has named an earlier point that it could restore. */
+export function checkFailedRestore(view: StartView): StartDecision | undefined {
+  const { backup } = view;
+  if (backup === undefined || !("point" in backup)) return undefined;
+
+  const reason = backupWaits.damaged(backup.detail, { ...view.settings, ...view.self }, backup.point);
+  return { kind: "awaitBackup", reason, emptyIds: decidingMembersIn(view).members.map(({ id }) => id) };
 }
 
 /** Restores the backup that the configuration names, unless this member finds it empty. */
@@ -201,7 +224,7 @@ export function checkEmptiness(view: StartView): StartDecision | undefined {
     }
   }
 
-  const reason = shortage(bootstrapExpect, members.length);
+  const reason = removedObstacleIn(view) ?? shortage(bootstrapExpect, members.length);
   return reason === undefined ? undefined : { kind: "wait", reason, emptyIds };
 }
 
@@ -251,7 +274,10 @@ function decidingMembersIn(view: StartView): DecidingMembers {
 }
 
 function peersIn({ self, responses }: StartView): EmptyPeer[] {
-  return responses.map(emptyPeerOf).filter((peer) => peer.self.id !== self.id);
+  return responses
+    .filter((response) => !isRemoved(response))
+    .map(emptyPeerOf)
+    .filter((peer) => peer.self.id !== self.id);
 }
 
 function emptyPeerOf({ status }: StatusResponse): EmptyPeer {
@@ -271,7 +297,7 @@ function hasSource({ restores, follows }: PeerStatus): boolean {
  */
 function mayBeFewer({ backup, settings, bootstrapExpect, responses }: StartView): boolean {
   if (backup === undefined || settings.isPod || (responses.length === 0 && bootstrapExpect > 1)) return false;
-  return responses.every((response) => emptyPeerOf(response).self.peerUrls.includes(response.url));
+  return responses.every(({ url, status }) => status?.self?.peerUrls.includes(url));
 }
 
 /** Returns why this many members cannot bootstrap a cluster without data, or undefined if they can. */

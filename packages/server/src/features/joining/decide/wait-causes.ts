@@ -148,6 +148,9 @@ export const peerWaits = {
   unreachable: (url: string, error: string | undefined): string => `${url} cannot be asked: ${error}`,
   hasData: (url: string, command = ""): string =>
     `${url} has data${command && ` and is a waiting member: on its host, run ${command}`}`,
+  removedPeers: (urls: readonly string[]): string =>
+    `no listed peer is a member of a cluster, and ${urls.join(", ")} has the data of a removed one: start the ` +
+    "cluster's other members; if they are gone for good, restart the removed member with an empty data directory",
   startMissing: "Start each missing member",
   dropMissing: (urls: readonly string[]): string =>
     `If it is gone for good, restart the others with --join ${shellWord(urls.join(","))}`,

@@ -1,7 +1,9 @@
 /** The backup from which a cluster without data starts, and the pace at which its first member tries it. */
 import { AssertionError } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
+import { ArchiveError } from "../../backup/archive/index.ts";
 import type { BackupState } from "../../recovery/index.ts";
+import type { FailedRestore } from "../decide/backup-waits.ts";
 import type { PeerStatus } from "../peers/protocol.ts";
 
 /** The data of a cluster whose members are all empty, as its configuration names it. */
@@ -28,7 +30,7 @@ const retryMsMax = 600_000;
 export class InitialRestore {
   readonly #clock: Clock;
   readonly #data: InitialData;
-  #last: { readonly state: BackupState; readonly dueMs: number } | undefined;
+  #last: { readonly state: BackupState | FailedRestore; readonly dueMs: number } | undefined;
   #retryMs = retryMsMin;
   #finding: PeerStatus["backup"];
   /** When the next read for `finding` may begin; never while one runs. */
@@ -61,7 +63,7 @@ export class InitialRestore {
   }
 
   /** Returns the state of the backup, at least once after each read; `unread` if it is time to call `examine`. */
-  takeState(): BackupState | { readonly kind: "unread" } {
+  takeState(): BackupState | FailedRestore | { readonly kind: "unread" } {
     const last = this.#last;
     if (last !== undefined && this.#clock.nowMs() >= last.dueMs) this.#last = undefined;
     return last?.state ?? { kind: "unread" };
@@ -81,7 +83,8 @@ export class InitialRestore {
     } catch (error) {
       if (error instanceof AssertionError) throw error;
 
-      const state = { kind: "damaged", detail: (error as Error).message } as const;
+      const point = error instanceof ArchiveError ? error.restorablePoint : undefined;
+      const state = { kind: "damaged", detail: (error as Error).message, ...(point && { point }) } as const;
       this.#last = { state, dueMs: this.#clock.nowMs() + this.#retryMs };
       this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
       return false;
