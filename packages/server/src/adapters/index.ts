@@ -59,6 +59,6 @@ export { describeCertificate } from "./tls/describe-certificates.ts";
 export { openPeerTls } from "./tls/peer-tls-material.ts";
 export { parseRevocationLists } from "./tls/revocation-list.ts";
 export { provesDomain } from "./tls/secure-endpoint.ts";
-export { openTlsMaterial } from "./tls/tls-material.ts";
+export { hasAllowlist, openTlsMaterial } from "./tls/tls-material.ts";
 export { TlsStatus } from "./tls/tls-status.ts";
 export { openWitnessStore } from "./witness/open-witness-store.ts";

@@ -236,3 +236,14 @@ test("brackets and quotes may continue without indentation, and a comment may fo
 
   for (const text of ["a: [x\nb: 1", 'a: "x\nb: 1', 'a: "x\nb: "y"']) assert.throws(() => parseYaml(text), /line \d/);
 });
+
+test("a root password outside the config file is refused, unless the file enables authentication itself", () => {
+  const readFile = () => Buffer.from("name: m");
+  const argv = ["--config-file=f", "--initial-root-password-file=p"];
+  const refusal = /set initial-root-password-file in the config file f/;
+  assert.match(JSON.stringify(parseConfig({ argv, env: {}, readFile, parseYaml, build })), refusal);
+
+  const env = { ETCD_INITIAL_ROOT_PASSWORD_FILE: "p" };
+  assert.match(JSON.stringify(load("name: m", env)), refusal);
+  assert.ok("config" in load("initial-root-password-file: q", env));
+});

@@ -69,7 +69,7 @@ export function parseConfig(input: ConfigInput): ConfigResult {
     return { version: versionText({ ...input.build, version: named }) };
   }
   const path = lastOf(typed, "config-file") || input.env["ETCD_CONFIG_FILE"];
-  return path ? fromFile(path, input) : fromFlags(typed, { ...input, legacy });
+  return path ? fromFile(path, typed, input) : fromFlags(typed, { ...input, legacy });
 }
 
 function requestedCompat({ argv, env }: Pick<ConfigInput, "argv" | "env">): string | undefined {
@@ -85,7 +85,7 @@ function legacyCompat({ argv, env }: ConfigInput): LegacyCompat | undefined {
   return words.some(isFlagOf02) ? "0.2" : undefined;
 }
 
-function fromFile(path: string, input: ConfigInput): ConfigResult {
+function fromFile(path: string, typed: readonly TypedFlag[], input: ConfigInput): ConfigResult {
   let bytes: Uint8Array;
   try {
     bytes = input.readFile(path);
@@ -99,6 +99,9 @@ function fromFile(path: string, input: ConfigInput): ConfigResult {
   if (!flags.ok) return refused(`${flags.error} (${path})`);
   const resolved = resolveRelativePaths(flags.value, path);
   if (!resolved.ok) return refused(resolved.error);
+  const lost = lostRootSetting(typed, resolved.value, input.env);
+  if (lost !== undefined)
+    return refused(`--${lost} would be ignored, and anybody could connect: set ${lost} in the config file ${path}`);
   const note =
     "loaded server configuration, other configuration command line flags " +
     `and environment variables will be ignored if provided: ${path}`;
@@ -106,6 +109,17 @@ function fromFile(path: string, input: ConfigInput): ConfigResult {
     resolved.value.map((flag) => ({ flag, source: file })),
     { input, warnings: [note, ...warnings] },
   );
+}
+
+/** Returns the flag that asks for authentication outside a config file, if the file itself does not. */
+function lostRootSetting(
+  typed: readonly TypedFlag[],
+  filed: readonly TypedFlag[],
+  env: Environment,
+): string | undefined {
+  const names = ["initial-root-password-file", "initial-root-auth"];
+  if (names.some((name) => lastOf(filed, name))) return undefined;
+  return names.find((name) => lastOf(typed, name) ?? env[environmentName(name)]);
 }
 
 function fromFlags(

@@ -21,7 +21,6 @@ test("a setting that gives no protection says why, until the setting that it nee
     ["--tls-min-version=TLS1.3", /nothing is encrypted/, peerTls],
     ["--peer-auto-tls", /ignoring key and cert files: http:..localhost:2380/, peerTls],
     ["--peer-trusted-ca-file=ca", /no certificate is required/, peerTls],
-    [`${peerTls} --peer-client-cert-auth`, /every public CA/, "--peer-trusted-ca-file=ca"],
     [`${peerTls} --peer-cert-allowed-cn=m`, /does not restrict incoming/, "--peer-trusted-ca-file=ca"],
     ["--auth-token-ttl=5 --auth-token=jwt,sign-method=HS256,priv-key=k", /lifetime of a JWT/, "--auth-token=simple"],
   ];
@@ -33,4 +32,8 @@ test("a setting that gives no protection says why, until the setting that it nee
 
 test("a default that is spelled out, as in etcd's sample file, causes no warning", () => {
   assert.equal(warningsOf("--tls-min-version=TLS1.2 --audit-log-reads=false"), "");
+});
+
+test("client certificates without a CA file cause no warning, because only private CAs count", () => {
+  assert.equal(warningsOf(`${peerTls} --peer-client-cert-auth`), "");
 });

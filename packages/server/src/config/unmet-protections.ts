@@ -10,10 +10,6 @@ import type { Settings } from "./settings.ts";
 export function* unmetProtections(settings: Settings): Generator<string> {
   yield* plaintextListeners(settings);
 
-  for (const prefix of ["", "peer-"] as const)
-    if (settings.switch(`${prefix}client-cert-auth`) && settings.text(`${prefix}trusted-ca-file`) === "")
-      yield `--${prefix}client-cert-auth without --${prefix}trusted-ca-file accepts certificates from every public CA`;
-
   const verifiesPeers = settings.switch("peer-client-cert-auth") || settings.text("peer-trusted-ca-file") !== "";
   if (settings.list("peer-cert-allowed-cn").length > 0 && !verifiesPeers)
     yield "--peer-cert-allowed-cn does not restrict incoming connections without --peer-client-cert-auth";

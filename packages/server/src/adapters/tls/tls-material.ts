@@ -290,7 +290,8 @@ export class TlsMaterial {
   }
 }
 
-function hasAllowlist({ allowedHostnames, allowedCommonNames, allowedUris = [] }: TlsConfig): boolean {
+/** Returns whether only listed names may connect. Without a CA file, all of the system's CAs then count. */
+export function hasAllowlist({ allowedHostnames, allowedCommonNames, allowedUris = [] }: TlsConfig): boolean {
   return allowedHostnames.length + allowedCommonNames.length + allowedUris.length > 0;
 }
 

@@ -22,6 +22,6 @@ test("securityFacts() applies the TLS flags only to the https listeners", () => 
   const flags = ["--cert-file=c", "--key-file=k", "--client-cert-auth"];
   assert.deepEqual(clientsOf("http://10.0.0.1:1,https://10.0.0.1:2", ...flags), [
     { hasTls: false, verifiesClients: false, trustsSystemCas: false },
-    { hasTls: true, verifiesClients: true, trustsSystemCas: true },
+    { hasTls: true, verifiesClients: true, trustsSystemCas: false },
   ]);
 });

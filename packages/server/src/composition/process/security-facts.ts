@@ -1,6 +1,6 @@
 /** Describes the listeners of a member that other machines can reach, for the `security` check of `etcdctl doctor`. */
 import type { doctorpb } from "@etcd-ts/proto";
-import { haveCommonCa } from "../../adapters/index.ts";
+import { hasAllowlist, haveCommonCa } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { TlsConfig } from "../../ports/index.ts";
 import { isSecure } from "../../state/membership/index.ts";
@@ -11,22 +11,21 @@ type ListenUrl = ServerConfig["listenPeerUrls"][number];
 export function securityFacts(config: ServerConfig, isAuthEnabled: boolean): doctorpb.Security {
   const { clientTls, peerTls } = config;
   const peerUrls = config.journal === undefined ? config.listenPeerUrls : [];
-  const allowlists = [peerTls.allowedCommonNames, peerTls.allowedHostnames, peerTls.allowedUris ?? []];
-  const admitsAnyName = allowlists.every((list) => list.length === 0);
 
   return {
     isAuthEnabled,
     clients: listenersOf([...config.listenClientUrls, ...config.listenClientHttpUrls], clientTls),
     peers: listenersOf(peerUrls, peerTls),
-    peersTrustClientCa: admitsAnyName && haveCommonCa(clientTls.trustedCaFile, peerTls.trustedCaFile),
+    peersTrustClientCa: !hasAllowlist(peerTls) && haveCommonCa(clientTls.trustedCaFile, peerTls.trustedCaFile),
   };
 }
 
-function listenersOf(urls: readonly ListenUrl[], { clientCertAuth, trustedCaFile }: TlsConfig): doctorpb.Listener[] {
+function listenersOf(urls: readonly ListenUrl[], tls: TlsConfig): doctorpb.Listener[] {
+  const { clientCertAuth, trustedCaFile } = tls;
   return urls.filter(isBeyondLoopback).map((url) => {
     const hasTls = isSecure(url);
     const verifiesClients = hasTls && (clientCertAuth || trustedCaFile !== "");
-    return { hasTls, verifiesClients, trustsSystemCas: verifiesClients && trustedCaFile === "" };
+    return { hasTls, verifiesClients, trustsSystemCas: verifiesClients && trustedCaFile === "" && hasAllowlist(tls) };
   });
 }
 
