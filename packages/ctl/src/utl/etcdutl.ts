@@ -51,11 +51,16 @@ export const rootCommand: Command<UtlSession> = {
       "watch witness",
   },
   replaced: {
-    rejoin: ["recover --keep cluster", "recover --keep this    (for --keep-data)"],
+    rejoin: [
+      "etcdutl recover --data-dir DIR --keep cluster",
+      "etcdutl recover --data-dir DIR --keep this    # for --keep-data",
+    ],
     "recover-quorum": [
-      "recover --keep this",
-      "recover --as-copy      (for --drill)",
-      "recover                (for --dry-run)",
+      "etcdutl recover --data-dir DIR --keep this",
+      "etcdutl recover --data-dir DIR --keep this --once TOKEN    # for --once",
+      "etcdutl recover --data-dir DIR --as-copy                   # for --drill",
+      "etcdutl recover --data-dir DIR --cancel                    # for --cancel",
+      "etcdutl recover --data-dir DIR                             # for --dry-run",
     ],
   },
   commands: [

@@ -101,7 +101,10 @@ function keepOf({ flags, args }: UtlSession): (typeof keeps)[number] | "copy" | 
     throw usageError("--keep, --as-copy and --cancel cannot be combined");
   if (flags.isOn("accept-data-loss") && keep !== "this") throw usageError("--accept-data-loss needs --keep this");
 
-  if (flags.isSet("once") && keep === undefined && !flags.isOn("as-copy")) throw usageError("--once needs a choice");
+  // An unset variable in a start script must not recover at every start.
+  if (flags.isSet("once") && flags.text("once") === "") throw usageError("--once needs a token that is not empty");
+  if (flags.isSet("once") && keep === undefined && !flags.isOn("as-copy"))
+    throw usageError("--once needs a choice, such as --keep this");
 
   const ofBackup = ["timeline", ...restoreFlags.map(({ name }) => name)].filter((name) => flags.isSet(name));
   const ofArchive = ofBackup.find((name) => name === "timeline" || name.startsWith("to-"));

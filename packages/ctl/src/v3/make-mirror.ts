@@ -41,6 +41,9 @@ const batchBytesMax = 1_000_000;
 export const makeMirrorCommand: Command<Session> = {
   use: "make-mirror [options] <destination>",
   short: "Makes a mirror at the destination etcd cluster",
+  long: `Copies the keys to the destination, without their leases, and then follows every change.
+Without --rev, it also deletes each key of the destination that the source has deleted, if the source's history shows
+the same value. That includes a key that no mirror has written. It prints each such key to standard error.`,
   group: helpTitles.utility,
   flags: [
     textFlag("prefix", "Key-value prefix to mirror"),
@@ -215,14 +218,14 @@ class Mirror {
 
   /** Deletes each leftover whose value the source's history shows up to a revision. Others have another origin. */
   async #deleteLeftovers(revision: number): Promise<void> {
-    const deletions: Partial<TxnRequest>[] = [];
+    const deletions: [key: Uint8Array, request: Partial<TxnRequest>][] = [];
     const visit = ({ prevKv }: mvccpb.Event) => {
       const left = prevKv && this.#leftovers.get(textOf(this.#renamed(prevKv.key)));
       if (prevKv === undefined || left === undefined || compareBytes(left.value, prevKv.value) !== 0) return;
 
       this.#leftovers.delete(textOf(left.key));
       const compare = [Compare.create({ key: left.key, target: CompareTarget.MOD, modRevision: left.modRevision })];
-      deletions.push({ compare, success: [this.#delete(prevKv.key)] });
+      deletions.push([left.key, { compare, success: [this.#delete(prevKv.key)] }]);
     };
 
     let compacted = 0;
@@ -235,7 +238,10 @@ class Mirror {
 
     if (compacted > 0 && this.#leftovers.size > 0) this.#warnOfLeftovers();
     this.#leftovers.clear();
-    for (const request of deletions) await this.#call(this.#options.target, { method: services.KV.Txn, request });
+    for (const [key, request] of deletions) {
+      const { succeeded } = await this.#call(this.#options.target, { method: services.KV.Txn, request });
+      if (succeeded) this.#session.shell.err(`Deleted ${goQuote(key)} at the destination: the source has deleted it\n`);
+    }
   }
 
   #warnOfLeftovers(): void {

@@ -216,6 +216,8 @@ test("a restore can be repeated before the member starts, and warns if revisions
 test("recover refuses contradictory flags and a directory without data", async (t) => {
   const dataDir = freshDirectory(t);
   for (const [flags, error] of [
+    [["--keep=this", "--once="], /token that is not empty/],
+    [["--once=a"], /such as --keep this/],
     [["--keep=mine"], /use this, cluster or backup/],
     [["--keep=this", "--as-copy"], /cannot be combined/],
     [["--keep=backup", "--timeline=a", "--timeline=b"], /--timeline is given twice, as "a" and "b"/],

@@ -60,6 +60,14 @@ describe("mistakes with data commands", () => {
     assert.match(await etcd.ctl(`export typo/ -o ${path}`), /^Exported 0 keys/);
   });
 
+  test("--prune with a prefix that lacks its slash does not delete the folder's neighbors", async () => {
+    for (const key of ["/app/old", "/apple"]) await etcd.ctl(`put ${key} 1`);
+    const prune = "import - --prune --prefix /app";
+    assert.match((await etcd.run(prune, '{"/app/a":"1"}')).stderr, /also delete "\/apple".*"\/app\/"/);
+    assert.match(await etcd.ctl(`${prune}/`, '{"/app/a":"1"}'), /1 deleted/);
+    assert.match(await etcd.ctl(prune, '{"/app/a":"1","/app-b":"1"}'), /1 deleted/);
+  });
+
   test("--prune with a source that has no keys deletes nothing without --allow-empty", async () => {
     const dumps = ["[]", "{}", await etcd.ctl("get typo/ --prefix -w json"), await etcd.ctl("export p/")];
     await etcd.ctl("put p/a 1");

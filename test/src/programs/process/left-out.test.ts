@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -160,9 +159,13 @@ test("a restarted mirror deletes the keys that the source has deleted, and keeps
     target.endpoint,
   ]);
   t.after(() => mirror.kill());
-  assert.match(String(await once(mirror.stderr, "data")), /may keep keys .* a compaction/);
+  let said = "";
+  for await (const piece of mirror.stderr) {
+    said += piece;
+    if (said.includes("Deleted")) break;
+  }
+  assert.match(said, /may keep keys .* a compaction.*\nDeleted "gone" at the destination/);
 
   const keys = () => inProcessEtcdctl.at(target.endpoint).text("get --from-key a --keys-only");
-  await eventually("the deleted key is gone", async () => ((await keys()).includes("gone") ? undefined : true));
   assert.deepEqual((await keys()).split("\n").filter(Boolean), ["changed", "own"]);
 });

@@ -10,10 +10,12 @@ import {
 } from "@etcd-ts/data";
 import type { FlagValues } from "../../cli/index.ts";
 import { commandError, usageError } from "../../ports/index.ts";
-import { bytesOf, goQuote } from "../../text/index.ts";
+import { bytesOf, goQuote, joinBytes, prefixEnd } from "../../text/index.ts";
 import { firstKeyOf } from "../sources/look-up-keys.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
 import { prefixRange, type Source } from "../sources/source.ts";
+
+const slash = "/".charCodeAt(0);
 
 /** The keys of an import, under the names that they get in the cluster. */
 export interface ImportScope {
@@ -68,6 +70,27 @@ export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValue
   };
 }
 
+/** Throws if `--prune` would delete the neighbors of a folder, such as `/apple` for a source that has only `/app/…`. */
+export async function checkNeighbors(source: Source, cluster: Source, { from, to }: PrefixMove): Promise<void> {
+  if (to.length === 0 || to.at(-1) === slash) return;
+
+  const folderOf = (prefix: Uint8Array) => joinBytes([prefix, Uint8Array.of(slash)]);
+  const neighborIn = async (keys: Source, prefix: Uint8Array) => {
+    const before = { key: joinBytes([prefix, Uint8Array.of(0)]), rangeEnd: folderOf(prefix) };
+    const after = { key: prefixEnd(folderOf(prefix)), rangeEnd: prefixEnd(prefix) };
+    for (const range of [before, after]) for await (const { key } of keys.read(range, { keysOnly: true })) return key;
+    return undefined;
+  };
+
+  const isFolder =
+    (await firstKeyOf(source, folderOf(from))) !== undefined && (await neighborIn(source, from)) === undefined;
+  const neighbor = isFolder ? await neighborIn(cluster, to) : undefined;
+  if (neighbor === undefined) return;
+
+  const advice = `end the prefix with a slash, as in ${goQuote(folderOf(to))}`;
+  throw commandError(`--prune would also delete ${goQuote(neighbor)}, which is outside the source's folder; ${advice}`);
+}
+
 /** Returns what to do about a file that cannot justify `--prune`. */
 function pruneAdvice({ file }: Source): string {
   const exported = file?.partialReason === undefined ? file?.header?.prefix : undefined;
@@ -97,7 +120,7 @@ function checkNewName(key: Uint8Array, move: PrefixMove): void {
   if (problem === undefined) return;
 
   const renaming = `${goQuote(key)} would become ${goQuote(moveKey(key, move))}, which ${problem}`;
-  const lacksPrefix = move.from.length === 0 && key[0] === "/".charCodeAt(0);
+  const lacksPrefix = move.from.length === 0 && key[0] === slash;
   const advice = lacksPrefix ? "name the part to replace, such as --prefix /" : 'end both with "/"';
   throw commandError(`${renaming}; --dest-prefix replaces --prefix, so ${advice}`);
 }

@@ -15,7 +15,7 @@ import { prefixRange } from "../sources/source.ts";
 import { parseSourceName, sourceFlags, sourceHelp } from "../sources/source-name.ts";
 import { dataCommand } from "./data-command.ts";
 import { ImportRun } from "./import-run.ts";
-import { moveOf, scopeOf } from "./import-scope.ts";
+import { checkNeighbors, moveOf, scopeOf } from "./import-scope.ts";
 
 /** Defines the command `etcdctl import`. */
 export const importCommand: Command<Session> = dataCommand({
@@ -57,6 +57,8 @@ ${sourceHelp}`,
     await withSource(session, { ...parseSourceName(name), readableKey: move.from }, async (source) => {
       const { targets, readableKey, keyCount, largest } = await scopeOf(source, move, flags);
       const cluster = await openCluster(session, { readableKey });
+      if (policy.prunes) await checkNeighbors(source, cluster, move);
+
       const pairs = policy.prunes
         ? pairKeys(cluster.read(prefixRange(move.to)), targets)
         : lookUpKeys(cluster, targets);

@@ -61,7 +61,7 @@ export async function answerLeave(server: LeaveServer, body: Uint8Array): Promis
     return jsonResponse(statuses.impossible, { message: "no voter would remain; to end a cluster, stop its members" });
   server.askToLeave(leaving.map(({ id }) => id));
   const message = "the leader removes a voter only while a majority of the remaining voters is healthy";
-  return jsonResponse(statuses.waiting, { message });
+  return jsonResponse(statuses.waiting, { message, found: names.filter((name) => named(name).length > 0) });
 }
 
 /** The members to remove, the peer URLs to send the request to, and the join token that authenticates it. */
@@ -82,15 +82,21 @@ export async function requestLeave(
   const deadlineMs = clock.nowMs() + leaveTimeoutMs;
   /** The remaining URLs, with the next one to try first. */
   let queue = [...new Set(urls)];
+  /** The values that have matched no member so far. */
+  let unknown = members;
   const outcomes = new Map<string, string>();
   while (clock.nowMs() < deadlineMs) {
     const url = queue[0]!;
-    const { status, message, leaderUrls } = await client.ask(url, request).then(outcomeOf, (error: Error) => ({
-      status: 0,
-      message: error.message,
-      leaderUrls: [],
-    }));
-    if (status === statuses.gone) return log.info(`left the cluster; ${message}`, { members });
+    const { status, message, leaderUrls, found } = await client
+      .ask(url, request)
+      .then(outcomeOf, (error: Error) => failure(error.message));
+    unknown = unknown.filter((name) => !found.includes(name));
+    if (status === statuses.gone) {
+      const left = members.filter((name) => !unknown.includes(name));
+      if (left.length > 0) log.info(`left the cluster; ${message}`, { members: left });
+      if (unknown.length > 0) log.warn(`no member has this name or peer URL; ${message}`, { members: unknown });
+      return;
+    }
     if (refusals.has(status)) throw new Error(`${url}: ${message}`);
     if (outcomes.get(url) !== message) log.info("waiting to leave the cluster", { url, reason: message });
     outcomes.set(url, message);
@@ -100,11 +106,25 @@ export async function requestLeave(
   throw new Error(`timed out: ${[...outcomes].map(([url, message]) => `${url}: ${message}`).join("; ")}`);
 }
 
+interface Outcome {
+  readonly status: number;
+  readonly message: string;
+  readonly leaderUrls: readonly string[];
+  /** The requested names and peer URLs that are still those of members. */
+  readonly found: readonly string[];
+}
+
 /** Parses a response. Status 0 means that it came from another kind of server or from a member that is starting. */
-function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: readonly string[] } {
-  const { message, leaderUrls } = fieldsOf(body);
+function outcomeOf({ status, body }: PeerResponse): Outcome {
+  const { message, leaderUrls, found } = fieldsOf(body);
   const isKnown = Object.values<number>(statuses).includes(status);
-  if (isKnown && typeof message === "string")
-    return { status, message, leaderUrls: v.parse(listOf(v.string()), leaderUrls) };
-  return { status: 0, message: `status ${status}: not a running member of etcd-ts 1.1 or later`, leaderUrls: [] };
+  if (!isKnown || typeof message !== "string")
+    return failure(`status ${status}: not a running member of etcd-ts 1.1 or later`);
+
+  const texts = listOf(v.string());
+  return { status, message, leaderUrls: v.parse(texts, leaderUrls), found: v.parse(texts, found) };
+}
+
+function failure(message: string): Outcome {
+  return { status: 0, message, leaderUrls: [], found: [] };
 }

@@ -15,11 +15,19 @@ async function start(count: number, { hasClientCertAuth = false } = {}) {
   const peerAuth = new PeerAuth(new FakeDisk({ random: cluster.random }), config);
   cluster.morePorts = () => ({ peerAuth });
   await cluster.found(count);
-  const ports = { client: cluster.network.client, clock: cluster.clock, log: silentLogger };
+  const said: string[] = [];
+  const say = (message: string, fields?: object) =>
+    void said.push(`${message.split(";")[0]} ${JSON.stringify(fields)}`);
+  const ports = {
+    client: cluster.network.client,
+    clock: cluster.clock,
+    log: { ...silentLogger, info: say, warn: say },
+  };
   const leader = cluster.leader!;
   const followers = cluster.hosts.filter((host) => host !== leader);
   return {
     cluster,
+    said,
     leader,
     followers,
     /** Sends a leave request to an unreachable URL and one follower, and returns "left" or the error. */
@@ -45,6 +53,15 @@ test("a leave request removes members by name or peer URL, including the leader 
     names(),
     followers.slice(0, 3).map(({ name }) => name),
   );
+});
+
+test("a name that is no member's is not reported as having left", async () => {
+  const { followers, leave, said } = await start(3);
+  await leave("typo", followers[1]!.name);
+  assert.deepEqual(said.slice(-2), [
+    `left the cluster {"members":["${followers[1]!.name}"]}`,
+    'no member has this name or peer URL {"members":["typo"]}',
+  ]);
 });
 
 test("a leave request times out if the remaining members would have no quorum, and is not carried out later", async () => {
