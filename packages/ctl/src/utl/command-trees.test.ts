@@ -46,6 +46,12 @@ test("a command or flag of the other tool fails, and names that tool", async () 
   assert.match(await refusalOf(["etcdctl", "defrag", "--data-dir=d"]), /^\tetcdutl defrag --data-dir$/m);
 });
 
+test("a replaced command fails, also with its old flags, and prints its replacement", async () => {
+  assert.match(await refusalOf(["etcdutl", "rejoin", "--keep-data"]), /replaced by:\n\trecover --keep cluster\n/);
+  assert.match(await refusalOf(["etcdutl", "recover-quorum", "--once", "1"]), /replaced by:\n\trecover --keep this\n/);
+  assert.doesNotMatch(await refusalOf(["etcdutl", "constructor"]), /replaced/);
+});
+
 for (const [line, surplus] of [
   ["etcdctl put", 2],
   ["etcdctl endpoint health", 4],

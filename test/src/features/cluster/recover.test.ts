@@ -225,10 +225,20 @@ test("recover refuses contradictory flags and a directory without data", async (
     [["--keep=this", "--keep=this"], /holds no member's data/],
     [["--keep=backup"], /only if you name the backup/],
     [["--keep=backup", "--backup-url=file:///backup"], /only if you pass the member's --config-file/],
+    [["--once=1"], /--once needs a choice/],
     [["--keep=this"], /holds no member's data/],
   ] as const) {
     const { code, stderr } = await runProgram(bin("etcdutl"), ["recover", "--data-dir", dataDir, ...flags]);
     assert.notEqual(code, 0);
     assert.match(stderr, error);
   }
+});
+
+test("--once spends its token on a volume without data, and honours the tokens that release 1.6 has spent", async (t) => {
+  const member = { dataDir: `${freshDirectory(t)}/data` };
+  assert.match(await recover(member, "--keep=this", "--once=a"), /Nothing to do: .* holds no member's data/);
+  assert.match(await recover(member, "--keep=this", "--once=a"), /Nothing to do: token a has been used/);
+
+  writeFileSync(`${member.dataDir}/recovery-tokens`, '"old"\n');
+  assert.match(await recover(member, "--keep=this", "--once=old"), /token old has been used/);
 });

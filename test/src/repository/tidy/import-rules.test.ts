@@ -102,6 +102,18 @@ testSamples("importRule() refuses", importRule, [
     expected: ["1 node:fs/promises outside adapters/"],
   },
   {
+    name: "an impure function next to a pure one",
+    path: `${server}/lib/sha1.ts`,
+    text: 'import { createHash, randomBytes } from "node:crypto";',
+    expected: ["1 node:crypto outside adapters/"],
+  },
+  {
+    name: "a pure function of Node in a package that browsers load",
+    path: "packages/data/src/digest.ts",
+    text: 'import { createHash } from "node:crypto";',
+    expected: ["1 node:crypto outside adapters/"],
+  },
+  {
     name: "an import of a package's /node entry point outside adapters/",
     path: `${server}/api/v3/serve.ts`,
     text: 'import { listen } from "@etcd-ts/wire/node";',
@@ -175,6 +187,12 @@ testSamples("importRule() accepts", importRule, [
     text:
       'import { a } from "./range.ts";\nimport { b } from "./watch/stream.ts";\n' +
       'import { c } from "../authorise.ts";',
+    expected: [],
+  },
+  {
+    name: "a pure function of Node in any folder of the server",
+    path: `${server}/lib/sha1.ts`,
+    text: 'import { createHash } from "node:crypto";',
     expected: [],
   },
   {
