@@ -52,6 +52,12 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
     await load.expectProgress();
     const isRolling = release.commit === lastCommit;
     if (!isRolling) {
+      const early = startJournalServer({ url: postgres.url(), name: "early", startTimeoutMs: 60_000 });
+      await assert.rejects(
+        early.then((server) => server.stop()),
+        /runs an etcd-ts older than 1\.6/,
+      );
+
       await Promise.all(cluster.members.map(({ process }) => process!.stop()));
       for (const member of [...cluster.members]) await run(member, workingTree);
       await load.expectProgress();

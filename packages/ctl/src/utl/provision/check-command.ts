@@ -19,7 +19,7 @@ export const checkCommand: Command<UtlSession> = {
   use: "check DIR",
   short: "Checks that the running members use the folder's certificates, CAs and revocations",
   long: `Connects to the client and peer port of every member. Run it after you copy files, and first after you restore DIR.
-The exit code is 0 if all agree, 1 if something differs or expires soon, and 3 if a member is unreachable or too old to report.`,
+The exit code is 0 if all agree, 1 if something differs or expires soon, and 3 if a member is unreachable or does not report.`,
   argumentCount: 1,
   flags: [
     switchFlag(

@@ -93,8 +93,7 @@ function* checkMember(draft: ClusterDraft, sighting: Sighting): Iterable<Finding
   if (!ports.peer.ok) return;
 
   if (report === undefined) {
-    const reason = ports.peer.status === 404 ? "its release is too old to report" : "it does not report";
-    yield { cause: "unknown", message: `${member.name}: ${reason} which CAs and revocations it uses` };
+    yield { cause: "unknown", message: `${member.name}: it does not report which CAs and revocations it uses` };
     return;
   }
   if (memberList === undefined) yield { cause: "unknown", message: `${member.name} has not joined the cluster yet` };

@@ -63,7 +63,6 @@ const actions: Readonly<Record<string, Action>> = {
   "restore ca/": (operator, choice) => operator.restore(choice, "ca"),
   "stop a member": (operator, choice) => Object.assign(memberOf(operator, choice), { isUp: false }),
   "restart a member": (operator, choice) => memberOf(operator, choice).restart(),
-  "downgrade a member": (operator, choice) => Object.assign(memberOf(operator, choice), { isOld: true }),
   wait: (operator, choice) => Object.assign(operator.site, { nowMs: operator.site.nowMs + choice * 20 * dayMs }),
   "follow the advice": (operator) => operator.repair(),
 };

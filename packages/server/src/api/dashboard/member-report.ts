@@ -8,7 +8,7 @@ import type { MemberResources, WitnessHealth } from "./reports.ts";
 /** A member's report about itself. */
 export interface MemberReport {
   readonly version: string;
-  /** The etcd-ts version. Absent from the reports of earlier releases. */
+  /** The etcd-ts version. */
   readonly ownVersion?: string | undefined;
   readonly raftIndex: number;
   readonly appliedIndex: number;
@@ -16,12 +16,12 @@ export interface MemberReport {
   readonly dbBytes: number;
   readonly dbInUseBytes: number;
   readonly errors: readonly string[];
-  /** The member's disk and memory usage. Absent from the reports of earlier releases. */
-  readonly resources?: MemberResources;
-  /** Whether the member's backup reports an error. Absent from the reports of earlier releases. */
-  readonly isBackupFailing?: boolean;
-  /** The member's view of the witness. Absent from the reports of earlier releases. */
-  readonly witness?: WitnessHealth;
+  /** The member's disk and memory usage. */
+  readonly resources: MemberResources;
+  /** Whether the member's backup reports an error. */
+  readonly isBackupFailing: boolean;
+  /** The member's view of the witness. */
+  readonly witness: WitnessHealth;
   /** The round-trip time to each other member, keyed by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Map from member ID to the last log index of that member. Only the leader reports these indexes. */

@@ -59,7 +59,7 @@ export interface MemberSummary {
   /** The member's name; empty if it was added and has not started yet. */
   readonly name: string;
   readonly version: string | null;
-  /** The etcd-ts version; absent for Go members, earlier releases and unreachable members. */
+  /** The etcd-ts version; absent for Go members and unreachable members. */
   readonly ownVersion?: string | undefined;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -185,8 +185,8 @@ export interface SlowRequest {
   readonly answerBytes: number;
   /** Address of the client, and the common name of its certificate if it presented one. */
   readonly from: string;
-  /** The authenticated user, or an empty string. Absent from the reports of earlier releases. */
-  readonly user?: string;
+  /** The authenticated user, or an empty string. */
+  readonly user: string;
 }
 
 /** A group of keys with a common prefix, in `api/children`. */

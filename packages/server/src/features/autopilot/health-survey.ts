@@ -2,7 +2,7 @@
  * Collects the members' health during one term of this leader, and measures for how long each member has been in its
  * current state. A new term starts these durations from zero, so a change of leader can only delay an action.
  *
- * A member that cannot report (Go etcd, an earlier release) is judged by its connection and its Raft progress alone.
+ * A Go member cannot report, so it is judged by its connection and its Raft progress alone.
  */
 import { AlarmType } from "@etcd-ts/proto";
 import type { Member, MemberCluster } from "../../member/index.ts";

@@ -4,7 +4,7 @@ import type { AutopilotSettings } from "../../member/index.ts";
 /** The settings of a cluster without autopilot flags. */
 export const defaultSettings: AutopilotSettings = { deadMemberMs: 0, minVoters: 3, slowDiskMs: 0 };
 
-/** The priority of a member that sets none, including Go members and earlier releases. */
+/** The priority of a member that sets none, including Go members. */
 export const defaultPriority = 1;
 
 /** The fixed waiting periods of the automatic actions. The manual documents these values. */

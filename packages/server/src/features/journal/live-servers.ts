@@ -48,7 +48,7 @@ export interface ServerInfo {
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
-  /** Always true. A server of 1.6 would fall back to older protocols without these two. */
+  /** Always true. A server of 1.6 would fall back to older protocols without these two; older ones lack the second. */
   readonly knowsTokenDigests?: boolean;
   readonly hintsUnlessBusy?: boolean;
   readonly appliedIndex: number;
@@ -82,6 +82,8 @@ export class LiveServers {
    * The time of this process's last heartbeat with `takesOver`; undefined if the next heartbeat must take over the row.
    */
   #tookOverMs: number | undefined;
+  /** A live server of a release before 1.6, and the time by which its row would have expired had it been killed. */
+  #outdated: { readonly problem: string; readonly expiryMs: number } | undefined;
   #isStopped = false;
   #timer: Timer | undefined;
   #beating: Promise<boolean> = Promise.resolve(false);
@@ -123,10 +125,21 @@ export class LiveServers {
     });
   }
 
-  /** Lists this server as a member. Resolves with false if the database was unavailable. */
+  /**
+   * Lists this server as a member. Resolves with false if the database was unavailable, or a server of a release before
+   * 1.6 is listed. If that server proves to be running, this one fails.
+   */
   async publish(clientUrls: readonly string[]): Promise<boolean> {
     this.#clientUrls = clientUrls;
     if (!(await this.beat())) return false;
+
+    if (this.#outdated !== undefined) {
+      const { ports, events } = this.#parts.core.local;
+      const { problem, expiryMs } = this.#outdated;
+      if (ports.clock.nowMs() > expiryMs) events.failed.emit(new JournalError(problem));
+      return false;
+    }
+
     this.#parts.announce(new TextEncoder().encode(JSON.stringify(this.#self())));
     return true;
   }
@@ -270,7 +283,23 @@ export class LiveServers {
     };
   }
 
+  /** Reports an older server once. A server that is already serving goes on, so that the mistake causes no outage. */
+  #noteOutdated(): void {
+    const { clock, log } = this.#parts.core.local.ports;
+    const older = [...this.#others.values()].find(({ hintsUnlessBusy }) => hintsUnlessBusy !== true);
+    if (older === undefined) this.#outdated = undefined;
+    else if (this.#outdated === undefined) {
+      const problem =
+        `server ${older.name} runs an etcd-ts older than 1.6: ` +
+        "upgrade all servers to 1.6 first, or stop all and upgrade them together";
+      this.#outdated = { problem, expiryMs: clock.nowMs() + 2 * (older.ttlMs ?? this.#parts.ttlMs) };
+      log.error(problem);
+    }
+  }
+
   #updateMembership(): void {
+    this.#noteOutdated();
+
     const { core, membership } = this.#parts;
     const { memberId } = core.local;
     const { log } = this.#parts.core.local.ports;

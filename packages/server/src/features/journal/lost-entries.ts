@@ -139,7 +139,7 @@ export async function skipLostRevisions(
   if (isSameHistory) {
     const confirmed = timers.get(instanceTimer)?.value;
     if (confirmed === origin?.instance) return true;
-    // Release 1.4 confirms nothing, and a deploy must not end the watches of its instances.
+    // The timers that release 1.4 has left name no instance, and an upgrade raises nothing.
     if (confirmed === undefined) return confirmInstance(database, origin);
 
     const { ports, options } = core.local;
@@ -152,9 +152,6 @@ export async function skipLostRevisions(
   ]);
   const isNewJournal = recorded === undefined && highestRevision === 1;
   if (!isNewJournal) {
-    if (core.requests.refusalOfExtension(revisionBumpKind) !== undefined)
-      throw new JournalError("acceptDataLoss needs release 1.4 or later in every instance: upgrade them first");
-
     if (!(await raise(core, highestRevision))) return false;
 
     changes.set(raisedTimer, String(core.state.store.currentRevision));

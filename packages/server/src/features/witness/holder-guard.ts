@@ -94,10 +94,10 @@ export class HolderGuard {
     if (!isElectionMessage(message)) return true;
     if (this.#standing === "unread" || this.#standing === "outdated") return false;
 
-    // In a vote response, `index` is the voter's last log index plus one. Earlier releases send 0.
+    // In a vote response, `index` is the voter's last log index plus one.
     const { type, from, index, reject } = message;
     const isVote = type === MessageType.voteResp || type === MessageType.preVoteResp;
-    if (!isVote || reject || index === 0 || index > this.#link.epoch) return true;
+    if (!isVote || reject || index > this.#link.epoch) return true;
     if (this.#cleared.ids.has(from) && this.#member.ports.clock.nowMs() < this.#cleared.untilMs) return true;
 
     if (this.#member.membership.member(from) !== undefined) this.#suspects.add(from);

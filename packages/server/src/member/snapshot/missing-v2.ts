@@ -44,8 +44,7 @@ export async function checkNoV2Missing(
     if (id === memberId || network.releaseOf(id)?.isOurs !== true) continue;
     const { body } = await network.request(id, { method: "GET", path: holdsV2Path, body: new Uint8Array(0) });
     const word = decodeText(body).trim();
-    // A response other than "true" or "false", such as the 404 of an earlier release, means that the peer may have v2
-    // keys.
+    // A response other than "true" or "false" means that the peer may have v2 keys.
     if (word !== "false") refuse(word === "true" ? `${name} holds some` : `${name} may hold some`);
   }
 }

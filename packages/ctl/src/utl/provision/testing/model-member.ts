@@ -7,8 +7,6 @@ import { certificatesIn, type FakeCertificate, serialsIn } from "./fake-pki.ts";
 export class ModelMember {
   readonly name: string;
   isUp = true;
-  /** Whether it runs release 1.2, which compares whole serial numbers, remembers no revocation, and does not report. */
-  isOld = false;
   /** The file that arrived with an owner or mode that keeps the member from reading it. */
   unreadable: string | undefined;
   /** For the oracle: the revocations, by number, that the files on the host stem from, and those that it has loaded. */
@@ -30,7 +28,6 @@ export class ModelMember {
   /** Loads the files that are readable, as a running member does before a connection. */
   reload(): void {
     for (const [file, content] of this.#disk) if (file !== this.unreadable) this.#loaded.set(file, content);
-    if (this.isOld) return;
 
     for (const kind of caKinds) this.#memory[kind] = this.#revoked(kind).toList();
     if (!this.unreadable?.endsWith(".crl")) for (const one of this.revocations.copied) this.revocations.loaded.add(one);
@@ -54,8 +51,7 @@ export class ModelMember {
 
   /** Returns whether a port accepts a certificate. */
   admits(kind: CaKind, certificate: FakeCertificate, nowMs: number): boolean {
-    const { serial } = certificate;
-    const isRevoked = this.isOld ? this.#listed(kind).includes(serial) : this.#revoked(kind).covers(serial);
+    const isRevoked = this.#revoked(kind).covers(certificate.serial);
     return !isRevoked && verify(certificate, this.#cas(kind), nowMs) === "valid";
   }
 

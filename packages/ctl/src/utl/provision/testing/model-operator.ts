@@ -116,7 +116,7 @@ export class ModelOperator {
     if (result.code !== 0) return result;
 
     for (const member of this.site.members.values()) {
-      assert.ok(member.isUp && !member.isOld, `OK, but ${member.name} could not be checked`);
+      assert.ok(member.isUp, `OK, but ${member.name} could not be checked`);
       this.#expectExact(member);
 
       member.restart();
@@ -162,7 +162,7 @@ export class ModelOperator {
   /** Starts and upgrades all members, then follows the check's advice. Throws unless the check then says OK. */
   async repair(): Promise<void> {
     for (const member of this.site.members.values()) {
-      Object.assign(member, { isOld: false, unreadable: undefined });
+      member.unreadable = undefined;
       member.restart();
     }
 

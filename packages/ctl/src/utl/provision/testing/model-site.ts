@@ -107,7 +107,6 @@ export class ModelSite {
     if (!responder.admits(kind, certificatesIn(cert)[0]!, this.nowMs))
       return { ok: false, error: "closed", isClosed: true };
 
-    if (pathname === tlsReportPath && responder.isOld) return { ok: true, status: 404, text: "404 page not found" };
     const body = pathname === tlsReportPath ? this.#reportOf(responder) : this.#memberList();
     return { ok: true, status: 200, text: JSON.stringify(body) };
   }

@@ -5,7 +5,6 @@
  * Invariant: a token is durable in `member/incarnation.json` before any peer sees it.
  */
 import * as v from "valibot";
-import { assert } from "../../../lib/assert.ts";
 import { fieldsOf, listOf, maybe, parsedBy } from "../../../lib/json-schema.ts";
 import { type MemberOptions, type MemberPorts, memberPaths, type Resumption } from "../../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../../ports/index.ts";
@@ -60,9 +59,7 @@ export function nextIncarnation(
   if (previous === undefined || supersedes)
     return { count: Math.max(count, Math.floor(clock.wallMs())), token, ancestors: [] };
 
-  const next = { count, token, ancestors: [previous.token, ...previous.ancestors].slice(0, ancestorsMax) };
-  assert(!isOutdated(next, previous) && isOutdated(previous, next), "a start continues its lineage");
-  return next;
+  return { count, token, ancestors: [previous.token, ...previous.ancestors].slice(0, ancestorsMax) };
 }
 
 /**

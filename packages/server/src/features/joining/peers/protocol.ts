@@ -111,7 +111,7 @@ export const statusSchema = v.object({
   removalCause: maybe(v.picklist(removalCauses)),
   /** Whether the responder admits a new member only with a join token. */
   needsJoinToken: flag,
-  /** The responder's data, if the requester wants it. Releases before 1.3 do not send it. */
+  /** The responder's data, if the requester wants it. */
   copy: maybe(dataCopySchema),
 });
 
