@@ -66,7 +66,7 @@ export {
   type RequestKind,
   type ServiceName,
 } from "./method-table.ts";
-export { prefixEnd } from "./prefix-end.ts";
+export { keysBelow, prefixEnd } from "./prefix-end.ts";
 export { isQuorumProbe, quorumProbe } from "./quorum-probe.ts";
 export {
   type InternalRequestField,

@@ -13,3 +13,8 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   end[length - 1]!++;
   return end;
 }
+
+/** Returns the `key` and `rangeEnd` with which a request selects all keys that have a prefix. */
+export function keysBelow(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
+}

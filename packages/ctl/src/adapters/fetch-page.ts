@@ -67,7 +67,7 @@ function requestOnce(question: PageRequest, socket: Socket): Promise<PageRespons
     const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
     asked.on("error", (error) => {
       clearTimeout(timer);
-      reject(error);
+      reject(Object.assign(error, { hasCertificate: certificateExpiresMs !== undefined }));
     });
     asked.end(body);
   });

@@ -13,7 +13,14 @@ export type Arguments =
       /** The number of arguments before `--`; undefined if there is no `--`. */
       readonly dashAt: number | undefined;
     }
-  | { readonly ok: false; readonly error: string };
+  | ({ readonly ok: false } & UsageProblem);
+
+/** What is wrong with a command line. */
+export interface UsageProblem {
+  readonly error: string;
+  /** The name of the flag, if the problem is that the command has no such flag. */
+  readonly unknownFlag?: string | undefined;
+}
 
 /** Parses the flags among `words` into `values`. Returns the positional arguments, or an error message. */
 export function parseFlags(words: readonly string[], values: FlagValues): Arguments {
@@ -22,11 +29,11 @@ export function parseFlags(words: readonly string[], values: FlagValues): Argume
   while (rest.length > 0) {
     const word = rest.pop()!;
     if (word === "--") return { ok: true, args: [...args, ...rest.reverse()], dashAt: args.length };
-    let error: string | undefined;
+    let error: UsageProblem | string | undefined;
     if (word.length < 2 || !word.startsWith("-")) args.push(word);
     else
       error = word.startsWith("--") ? takeLong(word, { rest, values }) : takeLetters(word.slice(1), { rest, values });
-    if (error !== undefined) return { ok: false, error };
+    if (error !== undefined) return { ok: false, ...(typeof error === "string" ? { error } : error) };
   }
 
   return { ok: true, args, dashAt: undefined };
@@ -38,12 +45,12 @@ interface Taking {
   readonly values: FlagValues;
 }
 
-function takeLong(word: string, { rest, values }: Taking): string | undefined {
+function takeLong(word: string, { rest, values }: Taking): UsageProblem | string | undefined {
   const cut = word.indexOf("=", 2);
   const name = word.slice(2, cut < 0 ? undefined : cut);
   if (name === "" || name.startsWith("-")) return `bad flag syntax: ${word}`;
   const flag = values.flag(name);
-  if (flag === undefined) return `unknown flag: --${name}`;
+  if (flag === undefined) return { error: `unknown flag: --${name}`, unknownFlag: name };
   const value = cut >= 0 ? word.slice(cut + 1) : flag.kind === "bool" ? "true" : rest.pop();
   return value === undefined ? `flag needs an argument: --${name}` : values.set(flag, value);
 }

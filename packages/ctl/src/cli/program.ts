@@ -9,7 +9,7 @@ import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, spellPath } 
 import { completeWords } from "./complete-words.ts";
 import { findCommand, firstArgument, suggestCommands } from "./find-command.ts";
 import { FlagValues } from "./flag-values.ts";
-import { parseFlags } from "./parse-flags.ts";
+import { parseFlags, type UsageProblem } from "./parse-flags.ts";
 import { formatHelp, formatUsage } from "./usage.ts";
 
 /** The output streams of a program. */
@@ -60,12 +60,12 @@ export async function runProgram<Context>(program: Program<Context>, words: read
   const flags = new FlagValues([...flagsOf(path), helpFlag(path)]);
   const parsed = parseFlags(left, flags);
   const command = lastOf(path);
-  const refuse = (error: string): number => {
-    const hint = suggestCommands(command, error.replace("unknown flag: ", ""));
-    output.err(`Error: ${error}${hint}\n${suggestFlags(error, flags.flags)}${formatUsage(path)}\n`);
+  const refuse = ({ error, unknownFlag }: UsageProblem): number => {
+    const hint = unknownFlag === undefined ? "" : suggestCommands(command, `--${unknownFlag}`);
+    output.err(`Error: ${error}${hint}\n${suggestFlags(unknownFlag, flags.flags)}${formatUsage(path)}\n`);
     return command.usageExitCode ?? 1;
   };
-  if (!parsed.ok) return refuse(parsed.error);
+  if (!parsed.ok) return refuse(parsed);
 
   const { args, dashAt } = parsed;
   if (flags.isOn("help") || command.run === undefined) {
@@ -78,7 +78,7 @@ export async function runProgram<Context>(program: Program<Context>, words: read
   }
 
   const complaint = wrongArguments(path, args, flags);
-  if (complaint !== undefined) return refuse(complaint);
+  if (complaint !== undefined) return refuse({ error: complaint });
 
   for (const name of path.flatMap(({ ignoredFlags = [] }) => ignoredFlags))
     if (flags.isSet(name)) output.err(`Warning: --${name} has no effect on ${spellPath(path)}\n`);

@@ -29,6 +29,7 @@ export {
   type FileWriter,
   failCommand,
   type Line,
+  type PageError,
   type PageRequest,
   type PageResponse,
   type PageTls,

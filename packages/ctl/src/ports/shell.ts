@@ -102,7 +102,7 @@ export interface Shell {
   discover(domain: string, serviceName: string): Promise<string[]>;
   /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
   readArchive<Result>(reading: ArchiveSource, use: UseArchive<Result>): Promise<Result>;
-  /** Fetches a page over HTTP. Rejects with Go's error text if there is no response. */
+  /** Fetches a page over HTTP. Rejects with a `PageError`, in Go's words, if there is no response. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**
    * Returns a client transport that reloads the certificate files when they change. Throws if one of the files is
@@ -143,6 +143,12 @@ export interface PageTls {
   /** The name to verify in the server's certificate. If it is empty, the host is verified. */
   readonly serverName?: string;
   readonly insecureSkipVerify: boolean;
+}
+
+/** The reason why `Shell.fetchPage` got no response. */
+export interface PageError extends Error {
+  /** Whether the server presented a certificate, trusted or not. */
+  readonly hasCertificate?: boolean;
 }
 
 /** The HTTP response that `Shell.fetchPage` returns. */

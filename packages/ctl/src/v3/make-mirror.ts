@@ -8,6 +8,7 @@ import {
   Compare,
   CompareTarget,
   type KeyValue,
+  keysBelow,
   type MethodInfo,
   type mvccpb,
   type RangeRequest,
@@ -25,7 +26,6 @@ import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
 import { scanHistory } from "./scan-history.ts";
 import type { Session } from "./session.ts";
-import { prefixRange } from "./sources/source.ts";
 import { watchResponses } from "./watch-responses.ts";
 
 const pageKeys = 1_000;
@@ -196,7 +196,7 @@ class Mirror {
 
   /** Reads the destination's keys. Resolves with undefined on failure, because a mirror may lack the permission. */
   #readTarget(options: Partial<RangeRequest>): Promise<RangeResponse | undefined> {
-    const request = { ...prefixRange(this.#options.to), ...options };
+    const request = { ...keysBelow(this.#options.to), ...options };
     return this.#options.target
       .call(services.KV.Range, request, { timeoutMs: this.#session.timeoutMs })
       .catch(() => undefined);

@@ -2,7 +2,9 @@
  * Keys and values as byte strings: one character, U+0000 to U+00FF, for each byte. Such strings sort as etcd's keys do,
  * can be joined with `+` and used as `Map` keys, and convert to and from base64 with `btoa` and `atob`.
  */
+
 import { strictText } from "@etcd-ts/data";
+import { prefixEnd } from "@etcd-ts/proto";
 
 /** A string with one character per byte. */
 export type ByteString = string;
@@ -41,11 +43,7 @@ export function toArray(bytes: ByteString): Uint8Array<ArrayBuffer> {
  * key.
  */
 export function endOfPrefix(prefix: ByteString): ByteString {
-  for (let at = prefix.length - 1; at >= 0; at--) {
-    const code = prefix.charCodeAt(at);
-    if (code < 0xff) return prefix.slice(0, at) + String.fromCharCode(code + 1);
-  }
-  return "\0";
+  return fromArray(prefixEnd(toArray(prefix)));
 }
 
 /** Returns the `key` and `rangeEnd` with which a v3 request selects all keys that begin with a prefix. */

@@ -2,6 +2,7 @@
  * Reads and writes the access file of `etcdctl auth apply`. Reading is strict, because a field that was ignored or left
  * empty by mistake could grant or revoke access.
  */
+import { prefixEnd } from "@etcd-ts/proto";
 import { KeyFileError, type MapMember, quotedName, readText, readYamlTree } from "../formats/index.ts";
 import { compareBytes } from "../keys/index.ts";
 import { escapeJsonControls, strictText } from "../lines/index.ts";
@@ -9,7 +10,6 @@ import {
   type Access,
   type AccessUser,
   accessNames,
-  endOfPrefix,
   isEffective,
   type Permission,
   permissionText,
@@ -97,7 +97,7 @@ function readPermission(item: MapMember): Permission {
   const key = bytesOf(field);
   switch (kind) {
     case "prefix":
-      return { permType, key, rangeEnd: endOfPrefix(key) };
+      return { permType, key, rangeEnd: prefixEnd(key) };
     case "fromKey":
       return { permType, key, rangeEnd: zeroKey };
     case "allKeys":

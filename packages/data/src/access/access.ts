@@ -1,4 +1,5 @@
 /** The users and roles of a cluster or of an access file, and the notation of a permission. */
+import { prefixEnd } from "@etcd-ts/proto";
 import { compareBytes, encodeBase64, readableText } from "../keys/index.ts";
 
 /** The name of the user that authentication requires, and of the role that has all permissions. */
@@ -33,12 +34,6 @@ export interface Access {
   readonly users: ReadonlyMap<string, AccessUser>;
 }
 
-/** Returns the end of the range of all keys with a prefix. */
-export function endOfPrefix(prefix: Uint8Array): Uint8Array {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  return last < 0 ? zeroKey : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => byte + Number(at === last));
-}
-
 /**
  * Returns whether a permission allows anything. etcd stores unknown kinds of access, and old releases also an empty
  * start or an end that is not after the start.
@@ -57,7 +52,7 @@ function rangeText({ key: start, rangeEnd }: Permission): string {
   if (rangeEnd.length === 0) return `key: ${keyText(start)}`;
   if (compareBytes(rangeEnd, zeroKey) === 0)
     return compareBytes(start, zeroKey) === 0 ? "allKeys: true" : `fromKey: ${keyText(start)}`;
-  if (compareBytes(rangeEnd, endOfPrefix(start)) === 0) return `prefix: ${keyText(start)}`;
+  if (compareBytes(rangeEnd, prefixEnd(start)) === 0) return `prefix: ${keyText(start)}`;
   return `key: ${keyText(start)}, rangeEnd: ${keyText(rangeEnd)}`;
 }
 

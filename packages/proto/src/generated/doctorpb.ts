@@ -118,41 +118,48 @@ export const Examination: Codec<Examination> = defineMessage<Examination>("docto
 /** Message doctorpb.CommitProbe. */
 export interface CommitProbe {
   error: string;
+  isPaused: boolean;
 }
 
 export function createCommitProbe(init: Partial<CommitProbe> = {}): CommitProbe {
   return {
     error: init.error ?? "",
+    isPaused: init.isPaused ?? false,
   };
 }
 
 export function sizeCommitProbe(message: CommitProbe): number {
   let size = 0;
   { const v = message.error; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.isPaused; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeCommitProbe(message: CommitProbe, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.isPaused; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 16; } }
   { const v = message.error; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
   return p;
 }
 
 export function readCommitProbe(r: Reader, end: number, base?: CommitProbe): CommitProbe {
   let error: string = base === undefined ? "" : base.error;
+  let isPaused: boolean = base === undefined ? false : base.isPaused;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 10: error = readString(r, end); break;
+      case 16: isPaused = readBool(r, end); break;
       default: skipField(r, tag, { end, type: CommitProbe });
     }
   }
-  return { error, };
+  return { error, isPaused, };
 }
 
 /** Codec of doctorpb.CommitProbe. */
 export const CommitProbe: Codec<CommitProbe> = defineMessage<CommitProbe>("doctorpb.CommitProbe", [
   { number: 1, protoName: "error", localName: "error", goName: "Error", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "is_paused", localName: "isPaused", goName: "IsPaused", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createCommitProbe, size: sizeCommitProbe, write: writeCommitProbe, read: readCommitProbe });
 
 /** Message doctorpb.ExaminedMember. */

@@ -2,8 +2,10 @@
  * Reads the autopilot flags, such as `--dead-member-timeout` and `--target-voters`, which control the leader's
  * automatic actions.
  */
+
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../state/membership/index.ts";
+import { mistyped } from "./command-line.ts";
 import type { FlagName } from "./flag-table.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
@@ -38,8 +40,5 @@ function readTimeout(settings: Settings, name: FlagName<"text">): Parsed<number>
   const text = settings.text(name);
   const ms = text === "" || text.toLowerCase() === "off" ? 0 : parseGoDuration(text);
   if (ms !== undefined && (ms === 0 || ms >= timeoutMsMin)) return { ok: true, value: ms };
-  return {
-    ok: false,
-    error: `invalid value "${text}" for --${name}: use off, or a duration of at least 10s, such as 10m or 1d`,
-  };
+  return mistyped(`invalid value "${text}" for --${name}: use off, or a duration of at least 10s, such as 10m or 1d`);
 }

@@ -1,7 +1,9 @@
 /** Reads the flags of continuous backup. */
+
 import { parseArchiveUrl } from "../features/backup/archive/index.ts";
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../state/membership/index.ts";
+import { mistyped } from "./command-line.ts";
 import type { Settings } from "./settings.ts";
 
 /** The destination and the schedule of continuous backup. */
@@ -39,10 +41,7 @@ export function readBackup(settings: Settings): Parsed<BackupConfig | undefined>
     const ms =
       name === "backup-retention" && text.toLowerCase() === "off" ? Number.POSITIVE_INFINITY : parseGoDuration(text);
     if (ms === undefined || ms < intervalMsMin) {
-      return {
-        ok: false,
-        error: `invalid value "${text}" for --${name}: use a duration of at least 10ms, such as 30s, 6h or 7d`,
-      };
+      return mistyped(`invalid value "${text}" for --${name}: use a duration of at least 10ms, such as 30s, 6h or 7d`);
     }
     durationsMs.push(ms);
   }

@@ -16,32 +16,47 @@ export interface TypedFlag {
 
 export type CommandLine = { readonly kind: "help" } | { readonly kind: "flags"; readonly flags: TypedFlag[] };
 
-const refuse = (error: string) => ({ ok: false, error }) as const;
+/** Why the settings are refused. */
+export interface Refusal {
+  readonly ok: false;
+  readonly error: string;
+  /** Whether Go's flag package would report it, which prints the usage and exits with code 2. */
+  readonly isMistyped?: boolean;
+  /** The name of the flag, if the reason is that there is no such flag. */
+  readonly unknownFlag?: string;
+}
+
+/** Returns the refusal of a malformed flag or value. */
+export const mistyped = (error: string): Refusal => ({ ok: false, error, isMistyped: true });
+
 const accept = (value: CommandLine) => ({ ok: true, value }) as const;
 
 /** Parses the flags in the command-line arguments, in one pass. */
 export function parseCommandLine(
   argv: readonly string[],
   rowOf: (name: string) => FlagRow | undefined = (name) => flagRows.get(name),
-): Parsed<CommandLine> {
+): Parsed<CommandLine> | Refusal {
   const flags: TypedFlag[] = [];
   for (let at = 0; at < argv.length; ) {
     const word = argv[at]!;
     if (word === "--" ? at + 1 < argv.length : !isFlag(word))
-      return refuse(`${quote(redactDatabaseUrl(word === "--" ? argv[at + 1]! : word))} is not a valid flag`);
+      return {
+        ok: false,
+        error: `${quote(redactDatabaseUrl(word === "--" ? argv[at + 1]! : word))} is not a valid flag`,
+      };
     if (word === "--") break;
     const { name, value } = split(word);
     if (name === "" || name.startsWith("-") || name.startsWith("="))
-      return refuse(`bad flag syntax: ${redactDatabaseUrl(word)}`);
+      return mistyped(`bad flag syntax: ${redactDatabaseUrl(word)}`);
     const row = rowOf(name);
     if (row === undefined && (name === "help" || name === "h")) return accept({ kind: "help" });
-    if (row === undefined && name !== "config-file" && name !== "version") return refuse(notDefined(name));
+    if (row === undefined && name !== "config-file" && name !== "version") return notDefined(name);
     at++;
     if (value !== undefined) flags.push({ name, row, text: value });
     else if (name === "version" || row?.kind === "switch" || row?.kind === "ignored")
       flags.push({ name, row, text: "true" });
     else if (at < argv.length) flags.push({ name, row, text: argv[at++]! });
-    else return refuse(`flag needs an argument: -${name}`);
+    else return mistyped(`flag needs an argument: -${name}`);
   }
   return accept({ kind: "flags", flags });
 }
@@ -51,9 +66,9 @@ export function namesOf(argv: readonly string[]): string[] {
   return argv.filter(isFlag).map((word) => split(word).name);
 }
 
-/** Returns Go's error message for an unknown flag. */
-export function notDefined(name: string): string {
-  return `flag provided but not defined: -${redactDatabaseUrl(name)}`;
+/** Returns the refusal of an unknown flag, in Go's words. */
+export function notDefined(name: string): Refusal {
+  return { ...mistyped(`flag provided but not defined: -${redactDatabaseUrl(name)}`), unknownFlag: name };
 }
 
 function isFlag(word: string): boolean {

@@ -114,6 +114,7 @@ test("a flag parsing error exits with code 2 and prints the usage, as in Go, and
   assert.deepEqual(exit("--foo"), [2, true]);
   assert.deepEqual(exit("--pre-vote=x"), [2, true]);
   assert.deepEqual(exit("--heartbeat-interval x"), [2, true]);
+  assert.deepEqual(exit("--backup-url file:///b --backup-interval x"), [2, true]);
   assert.deepEqual(exit("bla"), [1, false]);
   assert.deepEqual(exit("--election-timeout 100"), [1, false]);
 });

@@ -9,7 +9,7 @@ import { suggestFlags } from "../lib/similar-names.ts";
 import { type Parsed, quote } from "../state/membership/index.ts";
 import { buildConfig } from "./build-config.ts";
 import { checkSettings } from "./checks.ts";
-import { namesOf, parseCommandLine, type TypedFlag } from "./command-line.ts";
+import { namesOf, parseCommandLine, type Refusal, type TypedFlag } from "./command-line.ts";
 import { compats, findCompat, isLegacy, type LegacyCompat, reportedVersions } from "./compat.ts";
 import { type ParseYaml, parseConfigFile } from "./config-file.ts";
 import { type Environment, environmentName, readEnvironment } from "./environment.ts";
@@ -19,7 +19,7 @@ import { type BuildInfo, helpText, usageText, versionText } from "./help.ts";
 import { isFlagOf02, legacyRow, modernFlags } from "./legacy-flags.ts";
 import { resolveRelativePaths } from "./relative-paths.ts";
 import type { ServerConfig } from "./server-config.ts";
-import { resolveSettings, type SettingSource, type SourcedFlag } from "./settings.ts";
+import { commandLine, resolveSettings, type SettingSource, type SourcedFlag } from "./settings.ts";
 
 /**
  * The inputs of `parseConfig`: the command line, the environment, file access, build information and this host's
@@ -49,7 +49,6 @@ export type ConfigResult =
   | { readonly help: string }
   | { readonly version: string };
 
-const commandLine: SettingSource = (row) => `flag -${row.name}`;
 const environment: SettingSource = (row) => environmentName(row.name);
 const file: SettingSource = (row) => `${row.file ?? row.name} in the config file`;
 
@@ -57,13 +56,16 @@ const file: SettingSource = (row) => `${row.file ?? row.name} in the config file
 export function parseConfig(input: ConfigInput): ConfigResult {
   const legacy = legacyCompat(input);
   const words = parseCommandLine(input.argv, legacy && legacyRow);
-  if (!words.ok) return refused(words.error);
+  if (!words.ok) return refused(words.error, words);
   const compat = findCompat(requestedCompat(input) ?? "");
   if (words.value.kind === "help") return { help: helpText(compat ?? legacy ?? "3.7") };
   const typed = words.value.flags;
   const version = lastOf(typed, "version");
   const wantsVersion = parseSwitch(version ?? "false");
-  if (!wantsVersion.ok) return refused(`invalid boolean value ${quote(version!)} for -version: ${wantsVersion.error}`);
+  if (!wantsVersion.ok)
+    return refused(`invalid boolean value ${quote(version!)} for -version: ${wantsVersion.error}`, {
+      isMistyped: true,
+    });
   if (wantsVersion.value) {
     const named = compat === undefined ? input.build.version : reportedVersions[compat];
     return { version: versionText({ ...input.build, version: named }) };
@@ -151,13 +153,13 @@ function finish(
   if (compat === undefined)
     return refused(`--compat ${named} is not a supported release (available: ${compats.join(", ")})`);
   const settings = resolveSettings(given, { compat, warn });
-  if (!settings.ok) return refused(settings.error);
+  if (!settings.ok) return refused(settings.error, settings);
   const refusal = checkSettings(settings.value, { isFile: given.some(({ source }) => source === file) });
   if (refusal !== undefined) return refused(refusal);
 
   const { env, defaultHost } = input;
   const config = buildConfig(settings.value, { warn, env, defaultHost, greets: greets(given, input) });
-  if (!config.ok) return refused(config.error);
+  if (!config.ok) return refused(config.error, config);
 
   const opensLegacyPorts = input.isNpmStart === true && isUnconfigured(given, input);
   return { ok: true, config: { ...config.value, opensLegacyPorts }, warnings };
@@ -181,14 +183,10 @@ function lastOf(typed: readonly TypedFlag[], name: string): string | undefined {
   return typed.findLast((flag) => flag.name === name)?.text;
 }
 
-const mistyped =
-  /^(invalid (boolean )?value .* for (flag )?-|flag provided but not defined|flag needs an argument|bad flag syntax)/;
-
-/** Returns a configuration error. Errors that Go's flag package would report include the usage and exit with code 2. */
-function refused(reason: string): ConfigResult {
+function refused(reason: string, { isMistyped, unknownFlag }: Partial<Refusal> = {}): ConfigResult {
   const error = redactQuotedDatabaseUrls(reason);
-  if (!mistyped.test(error)) return { ok: false, error, exitCode: 1 };
-  return { ok: false, error, exitCode: 2, usage: suggestFlags(error, flagRows.values()) + usageText };
+  if (!isMistyped) return { ok: false, error, exitCode: 1 };
+  return { ok: false, error, exitCode: 2, usage: suggestFlags(unknownFlag, flagRows.values()) + usageText };
 }
 
 /**

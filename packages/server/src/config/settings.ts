@@ -4,7 +4,7 @@
  */
 import type { MemberUrl, Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
-import { notDefined, type TypedFlag } from "./command-line.ts";
+import { notDefined, type Refusal, type TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import { type FlagName, type FlagRow, flagRows } from "./flag-table.ts";
 import { type FlagValue, parseFlagValue } from "./flag-value.ts";
@@ -78,6 +78,9 @@ export class Settings {
 /** Returns a flag's name in error messages, by source: `flag -name`, `ETCD_NAME`, or `name` in the config file. */
 export type SettingSource = (row: FlagRow) => string;
 
+/** The source of the flags on the command line. */
+export const commandLine: SettingSource = (row) => `flag -${row.name}`;
+
 /** One flag and where it came from. */
 export interface SourcedFlag {
   readonly flag: TypedFlag;
@@ -88,18 +91,17 @@ export interface SourcedFlag {
 export function resolveSettings(
   given: readonly SourcedFlag[],
   { compat, warn }: { compat: Compat; warn: (line: string) => void },
-): Parsed<Settings> {
+): Parsed<Settings> | Refusal {
   const settings = new Map<string, Setting>();
   const names = new Set(given.map(({ flag }) => flag.name));
   for (const row of flagRows.values()) settings.set(row.name, { value: defaultOf(row, compat), isSet: false });
   for (const { flag, source } of given) {
     const row = flag.row!;
-    if (row.only04 && !isLegacy(compat)) return refuse(notDefined(row.name));
+    if (row.only04 && !isLegacy(compat)) return notDefined(row.name);
     const parsed = parseFlagValue(row, flag.text, compat);
-    const label = source(row);
-    if (!parsed.ok) return refuse(invalid(flag, { label, reason: parsed.error }));
-    if (compat === "3.7" && flag.text === row.pastChoice && isTyped(label))
-      return refuse(invalid(flag, { label, reason: `invalid value ${quote(flag.text)}` }));
+    if (!parsed.ok) return invalid(flag, { source, reason: parsed.error });
+    if (compat === "3.7" && flag.text === row.pastChoice && source === commandLine)
+      return invalid(flag, { source, reason: `invalid value ${quote(flag.text)}` });
     const unavailable = checkAvailable(row, { value: parsed.value, compat, text: flag.text });
     if (unavailable !== undefined) return refuse(unavailable);
     const note = noteOn(row, { value: parsed.value, compat });
@@ -130,15 +132,13 @@ export function defaultText(row: FlagRow, compat: Compat): string {
   return { "2.3": of23, "3.4": of34, "3.7": row.value }[compat];
 }
 
-/** Returns whether a setting's source label refers to a command-line flag. */
-function isTyped(label: string): boolean {
-  return label.startsWith("flag ");
-}
-
-function invalid(flag: TypedFlag, { label, reason }: { label: string; reason: string }): string {
-  if (flag.row!.kind === "switch" && isTyped(label))
-    return `invalid boolean value ${quote(flag.text)} for ${label.slice("flag ".length)}: ${reason}`;
-  return `invalid value ${quote(flag.text)} for ${label}: ${reason}`;
+function invalid({ row, text }: TypedFlag, { source, reason }: { source: SettingSource; reason: string }): Refusal {
+  const isMistyped = source === commandLine;
+  const subject =
+    row!.kind === "switch" && isMistyped
+      ? `boolean value ${quote(text)} for -${row!.name}`
+      : `value ${quote(text)} for ${source(row!)}`;
+  return { ok: false, error: `invalid ${subject}: ${reason}`, isMistyped };
 }
 
 function checkAvailable(

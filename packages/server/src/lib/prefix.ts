@@ -1,5 +1,5 @@
 /** Matches key prefixes, converts them to ranges, and quotes them for messages. */
-import { decodeStrictText, prefixEnd } from "@etcd-ts/proto";
+import { decodeStrictText, keysBelow } from "@etcd-ts/proto";
 
 /** Returns whether `bytes` begins with `prefix`. */
 export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
@@ -27,9 +27,4 @@ export function quoteKey(key: Uint8Array): string {
     const escaped = (byte: number) => `\\x${byte.toString(16).padStart(2, "0")}`;
     return `"${Array.from(key, (byte) => (isPlain(byte) ? String.fromCharCode(byte) : escaped(byte))).join("")}"`;
   }
-}
-
-/** Returns the `key` and `rangeEnd` with which a request selects all keys that have a prefix. */
-export function keysBelow(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
 }

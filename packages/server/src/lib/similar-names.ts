@@ -6,9 +6,8 @@ export function similarNames(typed: string, names: Iterable<string>): string[] {
   return [...names].filter((name) => name.startsWith(wanted) || distance(wanted, name.toLowerCase()) <= 2).sort();
 }
 
-/** Returns a line that suggests flags for the unknown flag in an error message, or "" if there are none. */
-export function suggestFlags(error: string, flags: Iterable<{ readonly name: string }>): string {
-  const [, typed] = /^(?:unknown flag|flag provided but not defined): -+([\w-]+)/.exec(error) ?? [];
+/** Returns a line that suggests flags for the name of an unknown one, or "" if there is no such name or suggestion. */
+export function suggestFlags(typed: string | undefined, flags: Iterable<{ readonly name: string }>): string {
   if (typed === undefined) return "";
 
   const others = Array.from(flags, ({ name }) => name).filter((name) => name !== typed);

@@ -174,7 +174,7 @@ export const guestChecks: ChecksOn<TestDatabase> = {
     await assert.rejects(embed(t, { postgres: { ...config, password: noToken } }), /no token/);
     await assert.rejects(embed(t, { postgres: { ...config, ssl: true } }), /certificate/);
     await assert.rejects(embed(t, { postgres: { connectionString: undefined } }), /the URL is undefined/);
-    await assert.rejects(embed(t, { postgres: "mysql://" }), /invalid option postgres/);
+    await assert.rejects(embed(t, { postgres: "mysql://" }), /the option postgres is invalid/);
   },
 
   "embedded servers warn of weak TLS, a missing privilege and an outage": async (t, { postgres, address }) => {

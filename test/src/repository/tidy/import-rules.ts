@@ -22,7 +22,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   wire: [],
   proto: [],
   bbolt: [],
-  data: [],
+  data: ["proto"],
   server: ["raft", "wire", "proto", "bbolt"],
   client: ["wire", "proto"],
   proxy: ["client", "wire", "proto", "server"],
@@ -30,7 +30,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
   // The dashboard runs in browsers, so it takes only types from the server and the client. This rule does not check
   // that.
-  dashboard: ["data", "server", "client"],
+  dashboard: ["proto", "data", "server", "client"],
 };
 
 /** The server's folders by level, lowest first. A folder may import only the folders of lower levels. */

@@ -51,7 +51,7 @@ class SetupPod {
 
   async #respond({ url, body }: Parameters<Shell["fetchPage"]>[0]) {
     const name = /secrets\/(\w+)/.exec(url)?.[1];
-    if (name === undefined) throw new Error(this.isServing ? "failed to verify certificate" : "connection refused");
+    if (name === undefined) throw Object.assign(new Error("no response"), { hasCertificate: this.isServing });
 
     if (this.isApiDown) return { status: 503, text: "" };
     if (body !== undefined) {

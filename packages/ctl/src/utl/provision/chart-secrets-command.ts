@@ -6,7 +6,7 @@
  * written only if it differs. The copy of a password never outlasts its round, unlike that of root's certificate.
  */
 import type { Command } from "../../cli/index.ts";
-import { type Credentials, failCommand } from "../../ports/index.ts";
+import { type Credentials, failCommand, type PageError } from "../../ports/index.ts";
 import { bytesOf, textOf } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { KubernetesSecrets, type NewMetadata, type Secret } from "./kubernetes-secrets.ts";
@@ -144,7 +144,7 @@ async function isServingTls({ shell }: UtlSession): Promise<boolean> {
   const tls = { cert: "", key: "", cacert: "", insecureSkipVerify: false };
   return shell.fetchPage({ url: `${endpoint}/version`, tls, timeoutMs: probeTimeoutMs }).then(
     () => true,
-    ({ message }: Error) => message.includes("certificate"),
+    (error: PageError) => error.hasCertificate === true,
   );
 }
 

@@ -1,5 +1,7 @@
 /** `etcdctl diff`: compares two sources as streams, with the exit codes of diff(1). */
+
 import { differs, type KeyChange, pairKeys } from "@etcd-ts/data";
+import { keysBelow } from "@etcd-ts/proto";
 import { type Command, textFlag } from "../../cli/index.ts";
 import { ExitError, usageError } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
@@ -8,7 +10,7 @@ import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { firstKeyOf, lookUpKeys } from "../sources/look-up-keys.ts";
 import { withSource } from "../sources/open-source.ts";
-import { prefixRange, type Source } from "../sources/source.ts";
+import type { Source } from "../sources/source.ts";
 import { parseSourceName, type SourceName, sourceFlags, sourceHelp } from "../sources/source-name.ts";
 import { changeJson, changeLines } from "./change-view.ts";
 import { dataCommand } from "./data-command.ts";
@@ -100,7 +102,7 @@ function withSides(
 function pairsOf({ before, after }: Sides<Source>, prefix: Uint8Array | undefined): AsyncIterable<KeyChange> {
   const onlyFile = before.file && after.file ? undefined : (before.file ?? after.file);
   const scope = prefix ?? (onlyFile === undefined ? emptyPrefix : onlyFile.header?.prefix);
-  const range = prefixRange(scope ?? emptyPrefix);
+  const range = keysBelow(scope ?? emptyPrefix);
 
   if (scope !== undefined) return pairKeys(before.read(range), after.read(range));
   return after.file ? lookUpKeys(before, after.read(range)) : swapped(lookUpKeys(after, before.read(range)));

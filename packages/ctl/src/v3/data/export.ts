@@ -1,6 +1,7 @@
 /** `etcdctl export`: streams the keys of one revision as JSON Lines. */
 
 import { hasPrefix, type KeyRecord, writeExport } from "@etcd-ts/data";
+import { keysBelow } from "@etcd-ts/proto";
 import { type Command, checkOutputPath, numberFlag, saveFile, switchFlag, textFlag } from "../../cli/index.ts";
 import { commandError, type FileWriter, type Shell, usageError } from "../../ports/index.ts";
 import { bytesOf, goQuote } from "../../text/index.ts";
@@ -12,7 +13,7 @@ import { firstKeyOf } from "../sources/look-up-keys.ts";
 import { sourceOfFlags, withSource } from "../sources/open-source.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
 import { isSnapshot } from "../sources/snapshot-source.ts";
-import { prefixRange, type Source } from "../sources/source.ts";
+import type { Source } from "../sources/source.ts";
 import { fromFlags, sourceHelp } from "../sources/source-name.ts";
 import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
 
@@ -101,7 +102,7 @@ async function exportSource(
   shell: Shell,
   { source, prefix, path }: { source: Source; prefix: Uint8Array; path: string | undefined },
 ): Promise<void> {
-  const range = prefixRange(prefix);
+  const range = keysBelow(prefix);
   const progress = new ProgressLine(shell, { title: "Exporting" });
   const total = shell.isTerminal ? await source.count?.(range) : undefined;
   let done = 0;

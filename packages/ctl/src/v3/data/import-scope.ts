@@ -1,4 +1,5 @@
 /** Decides which keys of its source an import reads, and under which prefix it writes and prunes them. */
+
 import {
   hasPrefix,
   type KeyFile,
@@ -8,12 +9,13 @@ import {
   type PrefixMove,
   pruneProblem,
 } from "@etcd-ts/data";
+import { keysBelow } from "@etcd-ts/proto";
 import type { FlagValues } from "../../cli/index.ts";
 import { commandError, usageError } from "../../ports/index.ts";
 import { bytesOf, goQuote, joinBytes, prefixEnd } from "../../text/index.ts";
 import { firstKeyOf } from "../sources/look-up-keys.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
-import { prefixRange, type Source } from "../sources/source.ts";
+import type { Source } from "../sources/source.ts";
 
 const slash = "/".charCodeAt(0);
 
@@ -59,7 +61,7 @@ export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValue
   if (firstKey === undefined) checkEmpty(source, move, flags);
   else if (flags.isSet("dest-prefix")) checkNewName(firstKey, move);
 
-  const records = readWithTtls(source, prefixRange(move.from));
+  const records = readWithTtls(source, keysBelow(move.from));
   const largest = file?.largest && hasPrefix(file.largest.key, move.from) ? file.largest : undefined;
   const emptyScopeKey = move.to.length > 0 ? move.to : (file?.header?.prefix ?? move.to);
   return {

@@ -4,6 +4,7 @@
  */
 
 import { type ImportPolicy, leasePolicies, pairKeys } from "@etcd-ts/data";
+import { keysBelow } from "@etcd-ts/proto";
 import { type Command, onlyArgument, switchFlag, textFlag } from "../../cli/index.ts";
 import { usageError } from "../../ports/index.ts";
 import { warnOfKeysOnly } from "../left-out.ts";
@@ -11,7 +12,6 @@ import type { Session } from "../session.ts";
 import { openCluster } from "../sources/cluster-source.ts";
 import { lookUpKeys } from "../sources/look-up-keys.ts";
 import { withSource } from "../sources/open-source.ts";
-import { prefixRange } from "../sources/source.ts";
 import { parseSourceName, sourceFlags, sourceHelp } from "../sources/source-name.ts";
 import { dataCommand } from "./data-command.ts";
 import { ImportRun } from "./import-run.ts";
@@ -60,7 +60,7 @@ ${sourceHelp}`,
       if (policy.prunes) await checkNeighbors(source, cluster, move);
 
       const pairs = policy.prunes
-        ? pairKeys(cluster.read(prefixRange(move.to)), targets)
+        ? pairKeys(cluster.read(keysBelow(move.to)), targets)
         : lookUpKeys(cluster, targets);
 
       const run = new ImportRun(session, { client: await session.client(), policy, keyCount, largest });

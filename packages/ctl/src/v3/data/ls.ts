@@ -4,13 +4,14 @@
  */
 
 import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
+import { keysBelow } from "@etcd-ts/proto";
 import { type Command, numberFlag, switchFlag, textFlag } from "../../cli/index.ts";
 import { usageError } from "../../ports/index.ts";
 import { hexText } from "../../print/index.ts";
 import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
 import type { Session } from "../session.ts";
 import { sourceOfFlags, warnIfNotExported, withSource } from "../sources/open-source.ts";
-import { prefixRange, type ReadOptions, type Source } from "../sources/source.ts";
+import type { ReadOptions, Source } from "../sources/source.ts";
 import { fromFlags, sourceHelp } from "../sources/source-name.ts";
 import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
 
@@ -90,7 +91,7 @@ export async function* listFolder(source: Source, { prefix, separator }: Level):
 }
 
 async function* listKeys(source: Source, { prefix }: Level): AsyncGenerator<LevelEntry> {
-  for await (const { key } of source.read(prefixRange(prefix), { keysOnly: true })) yield { name: key };
+  for await (const { key } of source.read(keysBelow(prefix), { keysOnly: true })) yield { name: key };
 }
 
 /**
@@ -104,12 +105,12 @@ async function* listLevel(source: Source, { prefix, separator }: Level): AsyncGe
   const skip: ReadOptions["skip"] = async (pageStart) => {
     if (folder === undefined || source.count === undefined || !hasPrefix(pageStart, folder.name)) return undefined;
 
-    const range = prefixRange(folder.name);
+    const range = keysBelow(folder.name);
     folder.keyCount = await source.count(range);
     return { rangeEnd: range.rangeEnd, keyCount: folder.keyCount };
   };
 
-  for await (const { key } of source.read(prefixRange(prefix), { keysOnly: true, skip })) {
+  for await (const { key } of source.read(keysBelow(prefix), { keysOnly: true, skip })) {
     if (folder === undefined || !hasPrefix(key, folder.name)) {
       if (folder !== undefined) yield folder;
       const at = binaryText(key).indexOf(separatorText, prefix.length);

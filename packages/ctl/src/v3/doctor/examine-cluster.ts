@@ -3,8 +3,9 @@
  * others over the peer port, so one endpoint is enough. Members that are missing from its report are probed at their
  * client URLs.
  */
+
 import { EtcdError, services } from "@etcd-ts/client";
-import { AlarmAction, doctorpb } from "@etcd-ts/proto";
+import { AlarmAction, doctorpb, wireErrors } from "@etcd-ts/proto";
 import { catchUpMsMax, type EndpointResult, examinationMsMax, quarantineOf, waitingProblem } from "@etcd-ts/server";
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "../contacts.ts";
 import type { Session } from "../session.ts";
@@ -208,9 +209,11 @@ async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | und
 
   try {
     await contact.call(services.Maintenance.Alarm, { action: AlarmAction.GET }, { timeoutMs: catchUpMsMax });
-    return { error: "" };
+    return { error: "", isPaused: false };
   } catch (error) {
-    return isCallersFault(error) ? undefined : { error: reasonOf(error) };
+    // gRPC has no code for a pause, so the table of wire errors identifies it.
+    const isPaused = (error as Error).message.startsWith(wireErrors.writesPaused.text);
+    return isCallersFault(error) ? undefined : { error: reasonOf(error), isPaused };
   }
 }
 

@@ -3,9 +3,11 @@
  * calls, so it works against any server. The whole difference is read before the first write, so a compaction cannot
  * interrupt the writes.
  */
+
 import { EtcdError, services } from "@etcd-ts/client";
 import { batchChanges, compareBytes, hasPrefix, type KeyChange, type KeyRecord } from "@etcd-ts/data";
 import type { quotapb } from "@etcd-ts/proto";
+import { keysBelow } from "@etcd-ts/proto";
 import { type Command, numberFlag, onlyArgument, switchFlag, textFlag } from "../../cli/index.ts";
 import { commandError, ExitError, exitCodes, usageError } from "../../ports/index.ts";
 import { bytesOf, goQuote, parseTime } from "../../text/index.ts";
@@ -16,7 +18,7 @@ import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { openCluster } from "../sources/cluster-source.ts";
 import { sourceOfFlags, withSource } from "../sources/open-source.ts";
-import { prefixRange, type Source } from "../sources/source.ts";
+import type { Source } from "../sources/source.ts";
 import { fromFlags, type SourceName, sourceHelp } from "../sources/source-name.ts";
 import { planRollback, type RollbackPlan } from "./plan-rollback.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
@@ -166,8 +168,8 @@ async function compareWithCluster(
 
   const current = await openCluster(session, { readableKey: prefix });
   const plan = await planRollback({
-    current: current.read(prefixRange(prefix)),
-    target: target.read(prefixRange(prefix)),
+    current: current.read(keysBelow(prefix)),
+    target: target.read(keysBelow(prefix)),
     toRevision: target.revision,
     leaseExists: async (id) => (await session.call(services.Lease.LeaseTimeToLive, { id })).ttl >= 0,
     restoresExpired: session.flags.isOn("restore-expired"),

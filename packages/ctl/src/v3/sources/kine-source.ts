@@ -4,11 +4,13 @@
  * is its TTL. Keys arrive in the order of the database's collation, which on MySQL ignores case, so they are sorted in
  * memory. Source: pkg/server of k3s-io/kine 0.13 and 0.17.
  */
+
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import type { KeyValue } from "@etcd-ts/proto";
+import { keysBelow } from "@etcd-ts/proto";
 import type { ReadPage } from "../../ports/index.ts";
 import { bytesOf, textOf } from "../../text/index.ts";
-import { isInRange, isOpenEnd, type KeyRange, prefixRange, type Source } from "./source.ts";
+import { isInRange, isOpenEnd, type KeyRange, type Source } from "./source.ts";
 
 /** The number of keys per Range request. It is the page size that kube-apiserver's clients use. */
 const pageKeys = 500;
@@ -49,7 +51,7 @@ function readWithinAscii(readPage: ReadPage, request: Parameters<ReadPage>[0]): 
 /** Returns ranges that every kine release can list, and that together cover `range`. */
 function listableRanges({ key, rangeEnd }: KeyRange): KeyRange[] {
   const folder = key.subarray(0, key.lastIndexOf(slash) + 1);
-  const enclosing = prefixRange(folder);
+  const enclosing = keysBelow(folder);
   if (folder.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(rangeEnd, enclosing.rangeEnd) <= 0) return [enclosing];
 
   // The bounds are valid UTF-8, which SQL databases require. Older kine releases find keys only in the second of these

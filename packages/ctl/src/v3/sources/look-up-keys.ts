@@ -2,6 +2,7 @@
  * Finds given keys in a source. If the source has an index, it reads few of the keys between them, and needs no
  * permission for those.
  */
+
 import {
   compareBytes,
   type KeyChange,
@@ -11,9 +12,10 @@ import {
   readAround,
   type SpanReader,
 } from "@etcd-ts/data";
+import { keysBelow } from "@etcd-ts/proto";
 import { isDenied } from "./cluster-source.ts";
 import { groupsOf } from "./record-groups.ts";
-import { prefixRange, type Source, successorOf } from "./source.ts";
+import { type Source, successorOf } from "./source.ts";
 
 const groupKeysMax = 1_024;
 
@@ -23,7 +25,7 @@ const groupKeysMax = 1_024;
  */
 export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyRecord>): AsyncGenerator<KeyChange> {
   if (source.count === undefined) {
-    for await (const pair of pairKeys(source.read(prefixRange(new Uint8Array())), targets)) if (pair.target) yield pair;
+    for await (const pair of pairKeys(source.read(keysBelow(new Uint8Array())), targets)) if (pair.target) yield pair;
     return;
   }
 
@@ -52,6 +54,6 @@ function spanReader(source: Source): SpanReader {
 
 /** Returns the first key that a source has with a prefix, or undefined if there is none. */
 export async function firstKeyOf(source: Source, prefix: Uint8Array): Promise<Uint8Array | undefined> {
-  for await (const { key } of source.read(prefixRange(prefix), { keysOnly: true })) return key;
+  for await (const { key } of source.read(keysBelow(prefix), { keysOnly: true })) return key;
   return undefined;
 }

@@ -1,17 +1,18 @@
 /** Tests paginated reads against fakes of etcd and kine. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
-import { KeyValue } from "@etcd-ts/proto";
+import { KeyValue, keysBelow } from "@etcd-ts/proto";
 import fc from "fast-check";
 import type { ReadPage } from "../../ports/index.ts";
 import { bytesOf, textOf } from "../../text/index.ts";
 import { listFolder } from "../data/ls.ts";
 import { kineSource } from "./kine-source.ts";
 import { readKeys } from "./read-keys.ts";
-import { isInRange, type KeyRange, prefixRange, type Source } from "./source.ts";
+import { isInRange, type KeyRange, type Source } from "./source.ts";
 
-const everything = prefixRange(new Uint8Array());
+const everything = keysBelow(new Uint8Array());
 /** A value so large that only one fits in a page. Even a few keys then need many pages. */
 const largeValue = new Uint8Array(4 * 1024 * 1024);
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i).padStart(4, "0"));
@@ -72,7 +73,7 @@ test("readKeys() returns every key under any prefix exactly once, in order", asy
       bytes(0, 1),
       async (keys, prefix) => {
         const { source, find } = fakeEtcd(keys);
-        const range = prefixRange(prefix);
+        const range = keysBelow(prefix);
         assert.deepEqual(keysOf(await collect(source.read(range))), keysOf(find(range)));
       },
     ),
@@ -111,7 +112,7 @@ test("kineSource() adds a version and a TTL to each key, omits kine's health key
     names.slice(0, -1),
   );
   assert.ok(records.every(({ version, ttl, createRevision }) => version === 1 && ttl === 60 && createRevision > 0));
-  assert.equal((await collect(source.read(prefixRange(bytesOf("/registry/events/10"))))).length, 100);
+  assert.equal((await collect(source.read(keysBelow(bytesOf("/registry/events/10"))))).length, 100);
 
   const lossy = kineSource(async (request) => ({ ...(await readPage(request)), more: false }), 2_000);
   await assert.rejects(collect(lossy.read(everything)), /kine counted 1102 keys, but listed only 500/);

@@ -3,7 +3,6 @@
  * keys.
  */
 import { compareBytes, type KeyFile, type KeyRecord } from "@etcd-ts/data";
-import { prefixEnd } from "../../text/index.ts";
 
 /**
  * A key range as in etcd's requests: an empty `rangeEnd` selects only `key`, and a single zero byte means no upper
@@ -45,11 +44,6 @@ export interface Source {
   heldKinds?(): Promise<readonly string[] | undefined>;
   /** Returns the granted TTL of a lease. A source that lacks this method sets `ttl` in its records instead. */
   ttlOf?(lease: bigint): Promise<number | undefined>;
-}
-
-/** Returns the range of the keys with a prefix. The empty prefix covers every key. */
-export function prefixRange(prefix: Uint8Array): KeyRange {
-  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
 }
 
 /** Returns whether a range end means that there is no upper bound. */

@@ -135,10 +135,6 @@ export interface ConnectionSettings extends Omit<PostgresOverrides, "keywords"> 
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-function invalid(problem: string): JournalError {
-  return new JournalError(`invalid --journal-url: ${problem}`);
-}
-
 /** Returns the settings for a `postgres://` URL. Throws a `JournalError` if they are invalid. */
 export function readConnectionSettings(
   url: string,
@@ -152,7 +148,7 @@ export function readConnectionSettings(
   const inService = service ? keywordsOfService(service, { env, home }) : new Map<string, string>();
   for (const keyword of [...inUrl.keys(), ...inService.keys()]) {
     if (Object.hasOwn(variables, keyword) || ignored.some((pattern) => pattern.test(keyword))) continue;
-    throw invalid(`unknown parameter ${/^[a-z_]+$/.test(keyword) ? `"${keyword}"` : "in the query"}`);
+    throw new JournalError(`unknown parameter ${/^[a-z_]+$/.test(keyword) ? `"${keyword}"` : "in the query"}`);
   }
 
   const given: Partial<Record<Keyword, string>> = {};
@@ -164,18 +160,20 @@ export function readConnectionSettings(
 
   // The name also appears inside SQL strings, where these characters would need escapes.
   const { schema = given.schema } = overrides;
-  if (/['$\\\0]/.test(schema ?? "")) throw invalid(`the schema "${schema}" must not contain ' $ or \\`);
+  if (/['$\\\0]/.test(schema ?? "")) throw new JournalError(`the schema "${schema}" must not contain ' $ or \\`);
 
   const sslMode = sslModeOf(given);
   if (given.sslnegotiation === "direct" && ["disable", "allow", "prefer"].includes(sslMode))
-    throw invalid("sslnegotiation=direct needs sslmode require, verify-ca or verify-full");
+    throw new JournalError("sslnegotiation=direct needs sslmode require, verify-ca or verify-full");
 
   const authMethods = allowedAuthMethods(given.require_auth);
   if (authMethods === undefined)
-    throw invalid(`require_auth "${given.require_auth}" is not a list such as scram-sha-256,md5 or !password,!none`);
+    throw new JournalError(
+      `require_auth "${given.require_auth}" is not a list such as scram-sha-256,md5 or !password,!none`,
+    );
 
   const timeoutSeconds = Number(given.connect_timeout ?? 0);
-  if (!Number.isInteger(timeoutSeconds)) throw invalid("connect_timeout is not a whole number of seconds");
+  if (!Number.isInteger(timeoutSeconds)) throw new JournalError("connect_timeout is not a whole number of seconds");
 
   const user = given.user ?? userInfo().username;
   const database = given.dbname ?? user;
@@ -203,7 +201,7 @@ export function readConnectionSettings(
 function sslModeOf(given: ConnectionSettings["given"]): ConnectionSettings["sslMode"] {
   const name = given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer");
   const sslMode = sslModes.find((mode) => mode === name);
-  if (sslMode === undefined) throw invalid(`sslmode "${name}" is not one of ${sslModes.join(", ")}`);
+  if (sslMode === undefined) throw new JournalError(`sslmode "${name}" is not one of ${sslModes.join(", ")}`);
 
   return given.sslaccept === "strict" && sslMode !== "disable" ? "verify-full" : sslMode;
 }
@@ -213,16 +211,19 @@ function checkSupported(given: ConnectionSettings["given"], hosts: readonly Post
   for (const [keyword, values] of Object.entries(choices)) {
     const value = given[keyword as Keyword];
     if (value !== undefined && !values.includes(value))
-      throw invalid(`${keyword} "${value}" is not one of ${values.join(", ")}`);
+      throw new JournalError(`${keyword} "${value}" is not one of ${values.join(", ")}`);
   }
 
-  if (given.gssencmode === "require") throw invalid("gssencmode is require, but GSSAPI is not supported: use sslmode");
+  if (given.gssencmode === "require")
+    throw new JournalError("gssencmode is require, but GSSAPI is not supported: use sslmode");
   if (!["any", "read-write", "primary"].includes(given.target_session_attrs ?? "any"))
-    throw invalid(`target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`);
+    throw new JournalError(
+      `target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`,
+    );
   if (given.requirepeer !== undefined && hosts.some(({ address }) => address.startsWith("/")))
-    throw invalid("requirepeer is not supported: protect the socket's directory with file permissions");
+    throw new JournalError("requirepeer is not supported: protect the socket's directory with file permissions");
   if ((given.scram_client_key ?? given.scram_server_key) !== undefined)
-    throw invalid("scram_client_key and scram_server_key are not supported: use a password");
+    throw new JournalError("scram_client_key and scram_server_key are not supported: use a password");
 }
 
 /** Formats a host and its port as in a URL. */
@@ -232,12 +233,13 @@ export function formatHost({ host, port }: PostgresHost): string {
 
 function keywordsOfUrl(url: string): Map<string, string> {
   const parts = /^postgres(?:ql)?:\/\/(?:([^/:?]*?)(?::([^/]*))?@)?([^/?@]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(url);
-  if (parts === null) throw invalid("it must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE");
+  if (parts === null) throw new JournalError("it must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE");
 
   const [, user = "", password = "", hostList = "", dbname = "", query = ""] = parts;
   const advice = "percent-encode the characters / ? @ % in a password, or use PGPASSWORD";
   const pairs = hostList.split(",").map((one) => /^(?:\[([^\]]+)\]|([^:]*))(?::(\d*))?$/.exec(one));
-  if (pairs.includes(null) || dbname.includes("@")) throw invalid(`the host, port or database is malformed; ${advice}`);
+  if (pairs.includes(null) || dbname.includes("@"))
+    throw new JournalError(`the host, port or database is malformed; ${advice}`);
 
   const hosts = pairs.map((pair) => pair?.[1] ?? pair?.[2] ?? "").join(",");
   const ports = pairs.some((pair) => pair?.[3]) ? pairs.map((pair) => pair?.[3] ?? "").join(",") : "";
@@ -245,7 +247,7 @@ function keywordsOfUrl(url: string): Map<string, string> {
   const keywords = Object.entries({ user, password, host: hosts, port: ports, dbname }).filter(([, value]) => value);
   for (const parameter of query.split("&").filter(Boolean).map(withSpaces)) {
     const at = parameter.indexOf("=");
-    if (at < 0) throw invalid(`a parameter in the query has no value; ${advice}`);
+    if (at < 0) throw new JournalError(`a parameter in the query has no value; ${advice}`);
     const sslMode = olderSslModes.get(parameter);
     keywords.push(sslMode === undefined ? [parameter.slice(0, at), parameter.slice(at + 1)] : ["sslmode", sslMode]);
   }
@@ -253,7 +255,7 @@ function keywordsOfUrl(url: string): Map<string, string> {
   try {
     return new Map(keywords.map(([keyword, value]) => [decodeURIComponent(keyword), decodeURIComponent(value)]));
   } catch {
-    throw invalid(`it has an invalid percent-encoding; ${advice}`);
+    throw new JournalError(`it has an invalid percent-encoding; ${advice}`);
   }
 }
 
@@ -281,7 +283,7 @@ function keywordsOfService(name: string, { env, home }: { env: Environment; home
     const settings = lines.slice(start + 1, end < 0 ? undefined : end).map((line) => /^(\w+)=(.*)$/.exec(line));
     return new Map(settings.flatMap((match) => (match === null ? [] : [[match[1]!, match[2]!]])));
   }
-  throw invalid(`the service "${name}" is not defined in ${paths.join(" or ")}`);
+  throw new JournalError(`the service "${name}" is not defined in ${paths.join(" or ")}`);
 }
 
 function hostsOf(given: ConnectionSettings["given"]): PostgresHost[] {
@@ -289,11 +291,12 @@ function hostsOf(given: ConnectionSettings["given"]): PostgresHost[] {
   const names = given.host?.split(",") ?? (addresses.length > 0 ? addresses : [""]);
   const ports = (given.port ?? "").split(",");
   if (ports.length !== 1 && ports.length !== names.length)
-    throw invalid(`there are ${ports.length} ports for ${names.length} hosts`);
+    throw new JournalError(`there are ${ports.length} ports for ${names.length} hosts`);
 
   return names.map((name, at) => {
     const port = Number((ports[at] ?? ports[0]) || 5432);
-    if (!Number.isInteger(port) || port < 1 || port > 65_535) throw invalid("a port is not a number from 1 to 65535");
+    if (!Number.isInteger(port) || port < 1 || port > 65_535)
+      throw new JournalError("a port is not a number from 1 to 65535");
     const host = name || (socketDirectories.find((path) => existsSync(`${path}/.s.PGSQL.${port}`)) ?? "localhost");
     return { host, address: addresses[at] || host, port };
   });

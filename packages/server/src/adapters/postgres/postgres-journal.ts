@@ -30,7 +30,7 @@ import { compress, decompress } from "./compression.ts";
 import type { OpenConnection } from "./connect.ts";
 import { ConnectBackoff } from "./connect-backoff.ts";
 import { Connection, hasState, type Primary, type Statement, StatementError, sqlStates } from "./connection.ts";
-import { type PostgresOverrides, readConnectionSettings } from "./connection-settings.ts";
+import { type ConnectionSettings, type PostgresOverrides, readConnectionSettings } from "./connection-settings.ts";
 import {
   type BatchRow,
   batchOf,
@@ -68,6 +68,8 @@ function hasForeignBatches(head: JournalHead, batches: readonly StoredBatch[]): 
 }
 
 interface PostgresJournalOptions {
+  /** See `JournalDatabase.setting`. Default: `--journal-url`. */
+  readonly setting?: string;
   readonly log: Logger;
   readonly env?: NodeJS.ProcessEnv;
   readonly overrides?: PostgresOverrides | undefined;
@@ -79,6 +81,7 @@ interface PostgresJournalOptions {
 export class PostgresJournal implements JournalDatabase {
   readonly #clockSteps = new ClockSteps();
   readonly location: string;
+  readonly setting: string;
   readonly #log: Logger;
   readonly #writer: Connection;
   readonly #reader: Connection;
@@ -99,10 +102,18 @@ export class PostgresJournal implements JournalDatabase {
   #onHint: Parameters<JournalDatabase["onHint"]>[0] = () => {};
 
   /** Does not connect yet. Throws a `JournalError` if the URL or a `PG*` variable is invalid. */
-  constructor(url: string, { log, env = process.env, overrides, warn }: PostgresJournalOptions) {
-    const settings = readConnectionSettings(url, env, overrides);
+  constructor(url: string, options: PostgresJournalOptions) {
+    const { log, env = process.env, overrides, warn, setting = "--journal-url" } = options;
+    let settings: ConnectionSettings;
+    try {
+      settings = readConnectionSettings(url, env, overrides);
+    } catch (error) {
+      throw error instanceof JournalError ? new JournalError(`${setting} is invalid: ${error.message}`) : error;
+    }
+
     const primary: Primary = { settings, host: undefined, backoff: new ConnectBackoff() };
     this.location = settings.location;
+    this.setting = setting;
     this.#options = settings.given.options;
     this.#schema = settings.schema;
     this.#log = log;

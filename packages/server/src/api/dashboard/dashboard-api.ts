@@ -3,11 +3,10 @@
  * `member=ID`, which forwards the request to that member.
  */
 
-import { decodeDocument, grpcCodes, KeyValue } from "@etcd-ts/proto";
+import { decodeDocument, grpcCodes, KeyValue, keysBelow } from "@etcd-ts/proto";
 import { encodeBase64 } from "@etcd-ts/wire";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
-import { keysBelow } from "../../lib/prefix.ts";
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 import { bytesFromBase64 } from "./base64.ts";

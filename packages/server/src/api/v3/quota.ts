@@ -1,7 +1,6 @@
 /** The Quota service, an extension to etcd's API: usage reports, client statistics, prefix quotas and rate limits. */
-import { EtcdError, etcdError, quotapb } from "@etcd-ts/proto";
+import { EtcdError, etcdError, keysBelow, quotapb } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { keysBelow } from "../../lib/prefix.ts";
 import { encodeExtension } from "../../state/apply/index.ts";
 import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../state/quota/index.ts";
 import { refusalIn } from "./callers.ts";

@@ -1,6 +1,5 @@
-/** Connects an embedded member to its journal, and words the journal's errors in terms of the embedded options. */
+/** Connects an embedded member to its journal. */
 import { PostgresJournal, type PostgresOverrides } from "../../adapters/index.ts";
-import { JournalError } from "../../features/journal/index.ts";
 import { type Logger, silentLogger } from "../../ports/index.ts";
 import type { JournalPlace } from "../process/journal-server.ts";
 
@@ -21,13 +20,5 @@ export interface EmbeddedJournalOptions {
 export function journalPlaceOf(url: string, options: EmbeddedJournalOptions): JournalPlace {
   const { postgres: overrides, acceptsLoss = false, log = silentLogger, warn = (text) => log.warn(text) } = options;
   const embedded = { acceptsLoss, earlierRevision: options.earlierRevision, warn };
-  return { database: new PostgresJournal(url, { log, overrides, warn }), embedded };
-}
-
-/** Returns an error that names the option `postgres` in place of the flag that it stands for. */
-export function inEmbeddedTerms(error: Error): Error {
-  if (!(error instanceof JournalError)) return error;
-
-  const message = error.message.replace("invalid --journal-url", "invalid option postgres");
-  return new JournalError(message.replaceAll("--journal-url", "the option postgres"));
+  return { database: new PostgresJournal(url, { log, overrides, warn, setting: "the option postgres" }), embedded };
 }

@@ -29,7 +29,7 @@ import { noPeers } from "../process/journal-server.ts";
 import { endingTexts } from "../process/run-server.ts";
 import { startServer } from "../process/start-server.ts";
 import { withDefaultCompaction } from "./default-compaction.ts";
-import { type EmbeddedJournalOptions, inEmbeddedTerms, journalPlaceOf } from "./embedded-journal.ts";
+import { type EmbeddedJournalOptions, journalPlaceOf } from "./embedded-journal.ts";
 import { LockTimeoutDisk } from "./lock-timeout-disk.ts";
 
 /** Polling interval while waiting for leases that expired in a `leap` to be revoked through the Raft log. */
@@ -121,11 +121,6 @@ const segmentSizeBytes = 250_000;
 export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
   checkNativeLibraries();
 
-  const onFatal = (error: Error) => options.onFatal?.(inEmbeddedTerms(error));
-  return start(world, { ...options, onFatal }).catch((error) => Promise.reject(inEmbeddedTerms(error)));
-}
-
-async function start(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
   const { dataDir, warn, flags = {}, log = silentLogger } = options;
   const { clock, random } = world;
   const config = configOf(options);
@@ -156,7 +151,7 @@ async function start(world: EmbeddedWorld, options: EmbeddedOptions): Promise<Em
   });
   if ("ending" in server) {
     if (config.journal === undefined) throw new Error(endingTexts[server.ending]);
-    return start(world, { ...options, data: memory.copyData() });
+    return startEmbedded(world, { ...options, data: memory.copyData() });
   }
   if (config.journal === undefined) void server.ended.then(() => server.stop(0));
 

@@ -123,7 +123,7 @@ const healthy = [member(1), member(2), member(3)];
 
 /** Returns the `EndpointResult` of member `id`, whose examination lists `members`. */
 function resultAt(id: number, members: Member[], commitError = "") {
-  const examination = { members, finishedMs: 0, commit: { error: commitError } };
+  const examination = { members, finishedMs: 0, commit: { error: commitError, isPaused: false } };
   return { endpoint: `given${id}:2379`, clusterId: 1n, memberId: BigInt(id), examination };
 }
 

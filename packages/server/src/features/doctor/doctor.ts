@@ -3,7 +3,7 @@
  * data, needs no quorum, and every wait is bounded. Only `examine`, which requires the role root, writes to the log; a
  * peer's request does not.
  */
-import { AlarmType, doctorpb } from "@etcd-ts/proto";
+import { AlarmType, doctorpb, EtcdError } from "@etcd-ts/proto";
 import { waitMs, within } from "../../lib/wait.ts";
 import { checkAuthor, commitNoOp, type Member, memberPaths } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
@@ -73,14 +73,17 @@ export class Doctor {
 
   async #probeCommit(): Promise<doctorpb.CommitProbe> {
     const member = this.#member;
-    if (member.cluster.leaders.isMissing && member.leaderId === 0n) return { error: "no leader" };
+    if (member.cluster.leaders.isMissing && member.leaderId === 0n) return { error: "no leader", isPaused: false };
 
     const outcome = commitNoOp(member).then(
-      () => "",
-      (error: Error) => error.message,
+      () => null,
+      (error: Error) => error,
     );
     const error = await within(member.ports.clock, catchUpMsMax, outcome);
-    return { error: error ?? `no commit within ${catchUpMsMax / 1_000} s` };
+    if (error === null) return { error: "", isPaused: false };
+
+    const isPaused = error instanceof EtcdError && error.code === "writesPaused";
+    return { error: error?.message ?? `no commit within ${catchUpMsMax / 1_000} s`, isPaused };
   }
 
   async #examineMember({

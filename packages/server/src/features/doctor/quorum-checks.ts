@@ -1,6 +1,5 @@
 /** The checks of the quorum and of the witness. They never assume that an unresponsive member is down. */
 
-import { etcdError } from "@etcd-ts/proto";
 import { shellWord } from "../../lib/shell-word.ts";
 import { memberPaths } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -17,7 +16,6 @@ const fencedRisk =
   "A quorum recovery has fenced the witness, so a recovered cluster may have writes that this one lacks. " +
   "Choose between the two timelines (docs/disaster-recovery.md)";
 const restoreLoss = "any write that the members have and the backup lacks";
-const pausedText = etcdError("writesPaused").text;
 
 /** Reports a cluster that cannot commit entries, and warns about a two-voter cluster without a witness. */
 export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault> {
@@ -32,7 +30,7 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   } else if (usesJournal) {
     const message = "No member can serve writes. Check the PostgreSQL database; the servers' logs have the error.";
     yield { ...critical, message, steps: saveSteps(view, access) };
-  } else if (hasLeader && view.results.some(({ examination }) => examination?.commit?.error.startsWith(pausedText))) {
+  } else if (hasLeader && view.results.some(({ examination }) => examination?.commit?.isPaused)) {
     const message = "The cluster has a leader, but its writes are paused.";
     yield { ...critical, message, steps: [inspect("doctor")] };
   } else if (hasLeader && isCutOffFromLeader(view)) {

@@ -1,7 +1,7 @@
 /** Tests that `--skip` cannot hide a cluster that commits no write, or a fault that a remaining check covers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { doctorpb, etcdError } from "@etcd-ts/proto";
+import { doctorpb } from "@etcd-ts/proto";
 import type { EndpointResult } from "./cluster-view.ts";
 import { diagnoseEndpoints } from "./diagnose.ts";
 import { type CheckName, checkNames } from "./finding.ts";
@@ -20,9 +20,9 @@ function member(id: number, report: Partial<doctorpb.MemberReport> = {}): Member
 }
 
 /** Returns the result at the endpoint of the first of `members`. */
-function resultOf(members: Member[], commitError = ""): EndpointResult {
+function resultOf(members: Member[], commitError = "", isPaused = false): EndpointResult {
   const { id, name } = members[0]!;
-  const examination = { members, finishedMs: 0, commit: { error: commitError } };
+  const examination = { members, finishedMs: 0, commit: { error: commitError, isPaused } };
   return { endpoint: `${name}:2379`, memberId: id, examination };
 }
 
@@ -40,7 +40,7 @@ const outages = {
   "the quorum is lost": resultOf([member(1, leaderless), unreachable(2), unreachable(3)], "no leader"),
   "the member is cut off from its leader": resultOf([member(3, leaderless), member(1), member(2)], "no leader"),
   "the disks hang": resultOf(healthy, "no commit within 3 s"),
-  "writes are paused": resultOf(healthy, etcdError("writesPaused").text),
+  "writes are paused": resultOf(healthy, "writes are paused", true),
   "the journal is down": resultOf([{ ...member(1), peerUrls: [] }], "no commit within 3 s"),
   "the CORRUPT alarm is active": resultOf([member(1, { alarms: [{ name: "CORRUPT", memberId: 1n }] })]),
   "every running voter rejects requests": resultOf([member(1, refusing), member(2, refusing), unreachable(3)]),

@@ -86,7 +86,7 @@ export const leaderTimer = "leader";
 /** Maps the name of a timer to the value with which it restarts, or to undefined if it is to be deleted. */
 export type TimerChanges = Map<string, string | undefined>;
 
-/** `request` says that a batch has only messages between two servers. Releases up to 1.5 ignore such a hint. */
+/** `request` says that a batch has only messages between two servers. */
 export type HintKind = "change" | "request";
 
 /** A notice that a writer has appended up to an index. */
@@ -191,6 +191,8 @@ export interface CheckpointPublication {
 export interface JournalDatabase {
   /** The name of the database for use in messages. It contains no password. */
   readonly location: string;
+  /** The flag or option that names the database, for use in messages. */
+  readonly setting: string;
   /**
    * Whether the database is delivering change hints to this server. Without them, the server must poll the journal more
    * often.

@@ -1,13 +1,17 @@
 /** Checks that a journal is the one that this server belongs to, and that it may be used. */
 import { formatId } from "../../state/membership/index.ts";
-import { JournalError, type JournalHead, journalFormat } from "./database.ts";
+import { type JournalDatabase, JournalError, type JournalHead, journalFormat } from "./database.ts";
 
 /** The stop reason of a journal while `etcdutl snapshot restore` fills it. */
 export const restoringReason = "a snapshot restore has not finished";
 
 /** Throws a `JournalError` unless a server of this cluster may use the journal. */
-export function checkHead(head: JournalHead, own: { readonly clusterId: bigint; readonly location: string }): void {
-  const { clusterId, location } = own;
+export function checkHead(
+  head: JournalHead,
+  own: { readonly clusterId: bigint; readonly database: JournalDatabase },
+): void {
+  const { clusterId, database } = own;
+  const { location, setting } = database;
   if (head.format !== journalFormat) {
     throw new JournalError(
       `the journal at ${location} has format ${head.format}, ` +
@@ -18,7 +22,7 @@ export function checkHead(head: JournalHead, own: { readonly clusterId: bigint; 
   if (head.clusterId !== clusterId) {
     throw new JournalError(
       `the journal at ${location} belongs to cluster ${formatId(head.clusterId)}, ` +
-        `but this server's data directory belongs to cluster ${formatId(clusterId)}. Check --journal-url. ` +
+        `but this server's data directory belongs to cluster ${formatId(clusterId)}. Check ${setting}. ` +
         "To join that journal, start with an empty data directory",
     );
   }

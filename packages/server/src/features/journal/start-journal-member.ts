@@ -146,7 +146,7 @@ async function whenAvailable<T>({ ports: { clock, log }, options, database }: St
     } catch (error) {
       if (!(error instanceof JournalUnavailableError)) throw error;
       if (clock.nowMs() >= deadlineMs) {
-        const advice = "Check --journal-url, and that the database is running";
+        const advice = `Check ${database.setting}, and that the database is running`;
         throw new JournalError(`cannot open the journal at ${database.location}: ${error.message}. ${advice}`);
       }
       if (isFirst) log.warn("waiting for the journal", { journal: database.location, error: error.message });
@@ -158,13 +158,13 @@ async function whenAvailable<T>({ ports: { clock, log }, options, database }: St
 /** Returns the journal's head. Only a server of a new cluster, with an empty data directory, creates a journal. */
 async function openJournal(starting: Starting, kept: Identity | undefined): Promise<JournalHead> {
   const { database, openDigest, ports, options } = starting;
-  const { location } = database;
+  const { location, setting } = database;
   let head = await database.open();
   if (head === undefined && kept === undefined) {
     if (options.initialClusterState === "existing") {
       throw new JournalError(
         `there is no journal at ${location}, but --initial-cluster-state is "existing". ` +
-          'Check --journal-url, or restore the database. To bootstrap a new cluster there, use "new"',
+          `Check ${setting}, or restore the database. To bootstrap a new cluster there, use "new"`,
       );
     }
 
@@ -178,13 +178,13 @@ async function openJournal(starting: Starting, kept: Identity | undefined): Prom
   if (head === undefined) {
     throw new JournalError(
       `there is no journal at ${location}, but the data directory ${options.dataDir} has been used with one. ` +
-        "Check --journal-url. If the database is lost, keep this directory: it may be the only copy of the data",
+        `Check ${setting}. If the database is lost, keep this directory: it may be the only copy of the data`,
     );
   }
 
   const { clusterId } = kept ?? head;
   if (survivedLossesOf(starting) === "all" && clusterId === head.clusterId) head = await acceptLoss(database, head);
-  checkHead(head, { clusterId, location });
+  checkHead(head, { clusterId, database });
   return head;
 }
 

@@ -199,7 +199,7 @@ export class Tail {
     const isReplaced = historyOf(origin) !== historyOf(this.#origin ?? origin);
     if (this.#parts.survivedLosses === "all" && (isReplaced || isStoppedByLoss(head))) throw new StaleStoreError();
 
-    checkHead(head, { clusterId, location: database.location });
+    checkHead(head, { clusterId, database });
     this.#knownIndex = head.index;
 
     if (head.trimmedIndex <= from.index) {
@@ -310,8 +310,9 @@ export class Tail {
     if (isProven) return stoppedError(database.location, reason);
     return new JournalError(
       `this server ${loss.message}. Its data may come from another copy of the database than ` +
-        `${database.location}, so only this server stops. Check --journal-url. If this database was restored, ` +
-        'keep any data directory, which has newer data, and follow "Recover from lost entries" in docs/journal.md',
+        `${database.location}, so only this server stops. Check ${database.setting}. If this database was ` +
+        'restored, keep any data directory, which has newer data, and follow "Recover from lost entries" in ' +
+        "docs/journal.md",
     );
   }
 

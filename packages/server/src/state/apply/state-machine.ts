@@ -17,6 +17,7 @@ import {
   etcdError,
   type InternalRequestField,
   type InternalRequestView,
+  keysBelow,
   LeaseCheckpointRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -27,7 +28,6 @@ import {
 } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
 import { keyBytes } from "../../lib/key-string.ts";
-import { keysBelow } from "../../lib/prefix.ts";
 import { atOnce, type Slices } from "../../lib/slices.ts";
 import { alarmName } from "../alarm/index.ts";
 import type { AuthRefusal } from "../auth/index.ts";

@@ -85,7 +85,7 @@ export function keepingRequestFiles(): ProcessMutation {
 export function judgingByReads(): ProcessMutation {
   return changingExaminations((examination) => {
     for (const link of examination.members.flatMap(({ report }) => report?.links ?? [])) link.missingEntries = 0;
-    return { ...examination, commit: { error: "" } };
+    return { ...examination, commit: { error: "", isPaused: false } };
   });
 }
 

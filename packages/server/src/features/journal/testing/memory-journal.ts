@@ -70,6 +70,7 @@ export class MemoryJournal {
     let listener = (_hint: Hint): void => {};
     return {
       location: "memory",
+      setting: "--journal-url",
       hasHints: carryHint !== undefined,
       onHint: (receive) => {
         listener = (hint) => carryHint?.(() => receive(hint));
