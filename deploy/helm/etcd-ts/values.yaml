@@ -78,9 +78,8 @@ witness:
 
 backup:
   # s3://bucket/prefix. Empty turns continuous backup off.
+  # The members restore it whenever all volumes are empty, as after the loss of the namespace.
   url: ""
-  # Restores this backup whenever all volumes are empty, as after the loss of the namespace. Recommended.
-  bootstrap: false
   snapshotInterval: 6h
   retention: 7d
   # A secret with environment variables such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.
@@ -88,7 +87,7 @@ backup:
   # A secret with the encryption key under the key "key".
   keySecret: ""
 
-# Bootstraps a new cluster from any backup, in place of backup.bootstrap. Ignored when any member has data.
+# Bootstraps a new cluster from any backup, in place of backup.url. Ignored when any member has data.
 # Remove it after the restore: see "Restore into a new release" in docs/deploy.md.
 # The revision is raised and marked compacted, unless extraArgs has --bump-revision.
 restore:

@@ -66,7 +66,7 @@ spec:
         - {{ print "--backup-url=" .url | quote }}
         - --backup-snapshot-interval={{ .snapshotInterval }}
         - --backup-retention={{ ternary "off" .retention (kindIs "bool" .retention) }}
-        {{- if .bootstrap }}
+        {{- if not (contains "ETCD_BOOTSTRAP_FROM_BACKUP" (toJson $.Values.extraEnv)) }}
         - --bootstrap-from-backup
         {{- end }}
         {{- if .keySecret }}

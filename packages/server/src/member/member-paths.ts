@@ -68,7 +68,7 @@ export function pathsInMember(member: string) {
     revisionBump: `${member}/revision-bump.json`,
     /** Marks a start with `--force-new-cluster`. */
     forcedMarker: `${member}/FORCED`,
-    /** Marks the copy of a drill, and holds its original's backup URL. */
+    /** Marks the copy of a drill, and holds its original's backup URL and, on a second line, any WAL directory. */
     drillMarker: `${member}/DRILL`,
 
     /** The member's token in the witness store. */

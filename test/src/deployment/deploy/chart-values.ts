@@ -21,7 +21,16 @@ export async function checkRendering(): Promise<void> {
   ])
     assert.doesNotMatch(await render(`--set=${value}`), /ETCD_EARLY_COMPACTION/);
 
+  // `--reuse-values` passes the former default of backup.bootstrap.
+  assert.match(await render("--set=backup.url=s3://b/p,backup.bootstrap=false"), /- --bootstrap-from-backup\n/);
+  for (const values of ["replicas=3", "backup.url=s3://b/p,extraEnv[0].name=ETCD_BOOTSTRAP_FROM_BACKUP"])
+    assert.doesNotMatch(await render(`--set=${values}`), /--bootstrap-from-backup/);
+
   const refused = {
+    "backups.url=s3://b/p": /backups/,
+    "backup.keysecret=k": /keysecret/,
+    "networkPolicy.enable=true": /enable/,
+    "auth.rbac.rootPassword=p": /rbac/,
     "backup.retention=7": /retention/,
     "backup.url=bucket/prefix": /url/,
     "fullnameOverride=a.b": /cannot name a Service/,

@@ -131,7 +131,7 @@ async function checkDeletedNamespace(cluster: Cluster, resources: Resources): Pr
   const applications = ["shop", "report"];
   const roles = Object.fromEntries(applications.map((name) => [name, [{ access: "readwrite", prefix: name }]]));
   const users = Object.fromEntries(applications.map((name) => [name, { roles: [name] }]));
-  const backup = { url: "s3://bucket/namespace", credentialsSecret: "s3", bootstrap: true };
+  const backup = { url: "s3://bucket/namespace", credentialsSecret: "s3" };
   const values = { backup, auth: { prune: true, roles, users } };
   const run = async (name: string, ...args: string[]) => cluster.run(...(await etcdctlOf(release, name)), ...args);
   const status = () => release.etcdctl(0, "snapshot", "backup-status");

@@ -113,7 +113,8 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and --
 
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
-  assert.match(await etcdutl.output("recover --keep this --data-dir", first.dataDir), /goes on with this data/);
+  for (const { dataDir } of [first, second])
+    assert.match(await etcdutl.output("recover --keep this --data-dir", dataDir), /goes on with this data/);
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
   assert.equal(await ctl.at(first.clientUrl).output("--user=root:secret", "get", "key"), "key\nkept\n");
@@ -219,3 +220,28 @@ for (const usesJoin of [true, false]) {
     await Promise.all([restored, ...returned].map((one) => one.kill("SIGKILL")));
   });
 }
+
+test("a practice copy refuses the WAL directory of its original, also after a start on its own", async (t) => {
+  const directory = freshDirectory(t);
+  const [original, copy] = (await nodesIn(directory, 2)) as [Node, Node];
+  const walDir = join(directory, "wal");
+  const serve = async (process: EtcdProcess) => {
+    await process.serving();
+    await process.stop();
+  };
+  const expectRefusal = async (path: string) => {
+    const refused = copy.start("--wal-dir", path);
+    await mentions([refused], "must not write to the original cluster's WAL");
+    assert.equal((await refused.exited).code, 1);
+  };
+
+  await serve(original.start("--wal-dir", walDir));
+  cpSync(original.dataDir, copy.dataDir, { recursive: true });
+  cpSync(walDir, `${walDir}-copy`, { recursive: true });
+  await runProgram(bin("etcdutl"), ["recover", "--data-dir", copy.dataDir, "--as-copy"]);
+
+  await expectRefusal(walDir);
+  await serve(copy.start("--wal-dir", `${walDir}-copy`));
+  await expectRefusal(`${directory}/./wal/`);
+  await serve(original.start("--wal-dir", walDir));
+});

@@ -20,6 +20,7 @@ export interface FolderCalls extends OwnerCalls {
    */
   list(path: string): Promise<string[]>;
   readFile(path: string): Promise<Uint8Array>;
+  realPath(path: string): Promise<string>;
   /** Writes and fsyncs a file, with the permissions `mode` regardless of the umask. */
   writeFile(path: string, file: { bytes: Uint8Array; mode: number }): Promise<void>;
   /** Creates a folder with the permissions `fileMode`, plus an execute bit for each read bit. The parent must exist. */
@@ -66,6 +67,7 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: O
   return {
     ...ownerCalls,
     readFile: fs.readFile,
+    realPath: fs.realpath,
     rename: fs.rename,
     unlink: fs.unlink,
     removeEmptyFolder: fs.rmdir,

@@ -4,6 +4,7 @@
  * Operations other than `folders` run one at a time, because a deletion removes empty folders. An operation that has
  * timed out makes no further file system calls.
  */
+
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
 import { type FolderLocation, isHeartbeatName } from "../../features/backup/archive/index.ts";
@@ -12,6 +13,7 @@ import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError }
 import { freeBytesAt } from "../os/free-space.ts";
 import { folderCallsUntil, unlessMissing } from "./folder-access.ts";
 import { TimedOperations } from "./timed-operations.ts";
+import { requireMounted } from "./unmounted-share.ts";
 
 const timeoutMs = 60_000;
 /**
@@ -92,10 +94,12 @@ export class FolderStore implements ObjectStore {
 
   folders(folder: string): Promise<string[]> {
     const listFolders = async (signal: AbortSignal) => {
-      const names = (await unlessMissing(folderCallsUntil(signal).list(`${this.#root}/${folder}`))) ?? [];
+      const files = folderCallsUntil(signal);
+      await requireMounted(this.#root, files);
+      const names = (await unlessMissing(files.list(`${this.#root}/${folder}`))) ?? [];
       return names.flatMap((name) => (name.endsWith("/") ? [name.slice(0, -1)] : [])).sort();
     };
-    // This listing bypasses the operation queue, because it is only a single `FolderCalls` call.
+    // This listing bypasses the operation queue, because it changes nothing and lists only one folder.
     return this.#operations.run(`list ${folder || "the folder"}`, listFolders, { timeoutMs: foldersTimeoutMs });
   }
 
@@ -189,8 +193,9 @@ export class FolderStore implements ObjectStore {
   /** Runs an operation after all earlier ones have finished. */
   #run<Result>(action: string, operation: () => Promise<Result>): Promise<Result> {
     return this.#operations.run(action, (signal) =>
-      this.#turns.run(() => {
+      this.#turns.run(async () => {
         this.#files = folderCallsUntil(signal);
+        await requireMounted(this.#root, this.#files);
         return operation();
       }),
     );

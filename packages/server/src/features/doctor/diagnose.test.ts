@@ -417,7 +417,7 @@ test("members that report the lack of --bootstrap-from-backup get a note, which 
   const mixed = [member(1, lacking), member(2, { backupUrl: "s3://older/release" }), member(3, lacking)];
   assert.match(noteOf(...mixed)!, /not set on m1, m3\. .*"bootstrap-from-backup: true"/);
   assert.equal(examine(...mixed).status, "ok");
-  assert.match(noteOf(member(1, { ...lacking, podNamespace: "default" }))!, /backup\.bootstrap=true/);
+  assert.match(noteOf(member(1, { ...lacking, podNamespace: "default" }))!, /upgrade the chart/);
 
   assert.equal(noteOf(member(1, { backupUrl: "s3://older/release" })), undefined);
   assert.equal(noteOf(member(1, { ...lacking, isReadOnly: true })), undefined);

@@ -308,7 +308,7 @@ function bootstrapNotes(members: ClusterView["members"]): string[] {
   if (lacking.length === 0) return [];
 
   const advice = lacking.some(({ report }) => report.podNamespace !== "")
-    ? "set backup.bootstrap=true in the chart's values"
+    ? "upgrade the chart, and remove any such setting from its extraArgs and extraEnv"
     : 'add the flag, or "bootstrap-from-backup: true" to each etcd.yaml, also in the folder of etcdutl init';
   return [
     `--bootstrap-from-backup is not set on ${namesOf(lacking)}. If all disks are lost, the cluster starts empty ` +

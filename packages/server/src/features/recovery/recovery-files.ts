@@ -4,7 +4,7 @@
  *   member/RECOVER_QUORUM    the request, which the next start carries out or cancels, and removes before it serves
  *                            anyone
  *   member/locations.json    the `--wal-dir`, `--backup-url` and key files of the last start, for `etcdutl recover`
- *   member/DRILL             on the copy of a drill: the backup URL of its original, which it must never use
+ *   member/DRILL             on the copy of a drill: its original's backup URL and WAL path, which it must never use
  *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the
  *                            volume
  */
@@ -123,14 +123,16 @@ export async function recordLocations(disk: Disk, dataDir: string, locations: Lo
   if (text !== ((await readTextFile(disk, path)) ?? "{}\n")) await replaceTextFile(disk, { path, text });
 }
 
-/** Records durably that the data directory is a drill's copy of a member that has this backup URL. */
-export function markDrill(disk: Disk, dataDir: string, backupUrl: string): Promise<void> {
-  return replaceTextFile(disk, { path: memberPaths({ dataDir }).drillMarker, text: backupUrl });
+/** Records durably that the data directory is a drill's copy of a member that has these locations. */
+export function markDrill(disk: Disk, dataDir: string, { backupUrl = "", walDir }: Locations): Promise<void> {
+  const text = walDir === undefined ? backupUrl : `${backupUrl}\n${walDir}`;
+  return replaceTextFile(disk, { path: memberPaths({ dataDir }).drillMarker, text });
 }
 
-/** Returns the backup URL that `markDrill` has recorded, if any. */
-export function readDrillMark(disk: Disk, dataDir: string): Promise<string | undefined> {
-  return readTextFile(disk, memberPaths({ dataDir }).drillMarker);
+/** Returns the locations that `markDrill` has recorded, if any. */
+export async function readDrillMark(disk: Disk, dataDir: string): Promise<Locations> {
+  const [backupUrl, walDir] = (await readTextFile(disk, memberPaths({ dataDir }).drillMarker))?.split("\n") ?? [];
+  return { backupUrl, walDir };
 }
 
 function requestPath(dataDir: string): string {

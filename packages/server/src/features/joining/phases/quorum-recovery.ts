@@ -55,7 +55,7 @@ const peerSearchMs = 3_000;
 /** The settings and interfaces of the starting server. */
 export interface RecoveryParts {
   readonly ports: MemberPorts & ForcedStartPorts;
-  readonly options: MemberOptions & { readonly join: JoinConfig | undefined };
+  readonly options: MemberOptions & { readonly join: JoinConfig | undefined; readonly absoluteWalDir?: string };
   /** The client for status requests. It must have a short timeout. */
   readonly client: PeerClient;
   record(action: Pick<AutomaticAction, "action" | "reason">): void;
@@ -74,7 +74,7 @@ export async function prepareRecovery(parts: RecoveryParts, onRequest: () => voi
   const { ports, options } = parts;
   const { disk } = ports;
   const { dataDir } = options;
-  await protectOriginalBackup(parts);
+  await protectOriginal(parts);
 
   const unchecked: Forcing = options.forceNewCluster === true ? { forcedBy: "flag" } : {};
   const hasFlag = options.forceNewCluster === true && (await disk.stat(dataDir)) !== undefined;
@@ -179,8 +179,7 @@ async function check(
   if ("refusal" in clearance) return clearance.refusal;
   const { knownRevision = 0, ...terms } = clearance;
 
-  const { backupUrl } = await readLocations(disk, dataDir);
-  if (request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
+  if (request?.isDrill === true) await markDrill(disk, dataDir, await readLocations(disk, dataDir));
 
   // An interrupted recovery has made its request already.
   if (decision.kind === "begin" && raisesRevision(clearance.loss, request ?? {}))
@@ -207,17 +206,24 @@ async function findPeers({ ports, options, client }: RecoveryParts, recovery: Fo
   return { running, responses: responses.filter((response) => !isSelf(response)) };
 }
 
-/** Rejects if the copy of a drill would write to its original's backup, where it could become the default. */
-async function protectOriginalBackup({ ports, options: { dataDir } }: RecoveryParts): Promise<void> {
+/** Rejects if the copy of a drill would write to its original's WAL, or to its backup. */
+async function protectOriginal({ ports, options }: RecoveryParts): Promise<void> {
   const { disk } = ports;
-
-  const isNewDrill = (await readRequest(disk, dataDir))?.isDrill === true;
-  const original = isNewDrill ? (await readLocations(disk, dataDir)).backupUrl : await readDrillMark(disk, dataDir);
-  if (original !== undefined && folderOf(original) === folderOf(backupUrlOf(ports) ?? ""))
-    throw new Error(
-      "a recovery drill must not write to the original cluster's backup: remove or change --backup-url; " +
+  const { dataDir, walDir, absoluteWalDir } = options;
+  const refusal = (what: string, advice: string) =>
+    new Error(
+      `a recovery drill must not write to the original cluster's ${what}: ${advice}; ` +
         `if this is no drill, run ${recoverCommand(dataDir)} --cancel, and delete any file member/DRILL`,
     );
+
+  const isNewDrill = (await readRequest(disk, dataDir))?.isDrill === true;
+  const original = await (isNewDrill ? readLocations : readDrillMark)(disk, dataDir);
+  if (original.backupUrl && folderOf(original.backupUrl) === folderOf(backupUrlOf(ports) ?? ""))
+    throw refusal("backup", "remove or change --backup-url");
+
+  // The original has recorded the path as it was given, which may be relative.
+  if (original.walDir && [absoluteWalDir, walDir].some((path) => folderOf(path ?? "") === folderOf(original.walDir!)))
+    throw refusal("WAL", `copy ${original.walDir} to another path, and pass that as --wal-dir`);
 }
 
 function backupUrlOf({ backup }: ForcedStartPorts): string | undefined {
