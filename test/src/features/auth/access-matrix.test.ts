@@ -33,7 +33,7 @@ interface Client extends Credential {
   readonly v2?: "root" | "user";
 }
 
-/** The authentication state of the member. `guest` is true while the v2 guest role has its default permissions. */
+/** The authentication state of the member. `guest` is true while the v2 guest role has full access. */
 interface State {
   readonly v3: boolean;
   readonly v2: boolean;

@@ -76,7 +76,9 @@ for (const [kind, flag] of Object.entries(tokenKinds)) {
     t.after(() => proxy.stop());
     const asRoot = async (path: string, body: object) =>
       httpCall(member.address, `POST /v3/${path}`, { ...(await member.token("root")), body });
-    const put = (value: string) => asRoot("kv/put", { key: btoa("app/db"), value: btoa(value) });
+    // The key also leads an election, so it needs a lease.
+    await asRoot("lease/grant", { ID: 1, TTL: 3_600 });
+    const put = (value: string) => asRoot("kv/put", { key: btoa("app/db"), value: btoa(value), lease: 1 });
 
     for (const [requests, survivors] of changes) {
       await asRoot("auth/user/changepw", { name: "alice", password: "alice-v3" });

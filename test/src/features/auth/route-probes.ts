@@ -59,9 +59,17 @@ export const plainDashboardProbes: readonly Probe[] = [["GET /mod/dashboard/", "
 
 /** The test requests for the peer listener of a 0.4 member. */
 export const peerProbes: readonly Probe[] = [
-  ...["raft/probing", "members", "downgrade/enabled", "v2/held", "version", "name", "etcdURL", "log"].map(
-    (name): Probe => [`GET /${name}`, "everybody"],
-  ),
+  ...[
+    "raft/probing",
+    "members",
+    "downgrade/enabled",
+    "v2/held",
+    "dashboard/history/",
+    "version",
+    "name",
+    "etcdURL",
+    "log",
+  ].map((name): Probe => [`GET /${name}`, "everybody"]),
   ["POST /leases", "everybody", "no lease"],
   ["GET /v2/admin/config", "everybody"],
   ["GET /v2/admin/machines", "everybody"],

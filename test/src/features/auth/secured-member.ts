@@ -117,11 +117,13 @@ export class SecuredMember {
     return { authorization: token };
   }
 
-  /** Adds the v2 users `root` and `bob`, and enables v2 authentication. `bob` has no role. */
+  /** Adds the v2 users `root` and `bob`, and enables v2 authentication. `bob` has no role, and `guest` full access. */
   async enableV2Auth(): Promise<void> {
     const root = basic("root", "root-v3");
     for (const user of ["root", "bob"])
       await this.v2(`PUT /v2/auth/users/${user}`, root, { user, password: `${user}-v2` });
+    const permissions = { kv: { read: ["/*"], write: ["/*"] } };
+    await this.v2("PUT /v2/auth/roles/guest", root, { role: "guest", permissions });
     await this.v2("PUT /v2/auth/enable", root);
   }
 }
