@@ -6,6 +6,7 @@
 // The `write` and `sizeOf` functions assemble messages from encoded parts. They write backward: each value ends at
 // `end`, and its start offset is returned.
 export { allMethods } from "./all-methods.ts";
+export { joined, successor } from "./bytes.ts";
 export {
   allocateBytes,
   DecodeError,

@@ -3,7 +3,7 @@
  * prefix covers the whole keyspace.
  */
 
-import { prefixEnd } from "@etcd-ts/proto";
+import { keysBelow, prefixEnd } from "@etcd-ts/proto";
 import { borrowBytes, type Check, copyBytes, isBytes, isRecord, unusedOptions, wrongType } from "../arguments/index.ts";
 
 /** A string, which is stored as UTF-8, or raw bytes. */
@@ -54,7 +54,7 @@ export class KeySpace {
   intervalOf(given: KeyTarget): Interval {
     if (typeof given === "string" || isBytes(given)) return { key: this.keyOf(given), rangeEnd: new Uint8Array() };
     const target = checkRange(given, "range");
-    if ("prefix" in target) return intervalOfPrefix(this.keyOf(target.prefix));
+    if ("prefix" in target) return keysBelow(this.keyOf(target.prefix));
     // A range without an upper bound stops at the end of the namespace.
     const rangeEnd = target.to === undefined ? prefixEnd(this.prefix) : this.keyOf(target.to);
     const key = this.keyOf(target.from);
@@ -92,10 +92,6 @@ function checkRange(value: unknown, name: string): KeyRange {
 /** Returns a warning for each unknown property of a range object, such as an option in the wrong argument. */
 export function unusedInRange(target: unknown): string[] {
   return unusedOptions(target, { call: "a range", uses: ["prefix", "from", "to"] });
-}
-
-function intervalOfPrefix(prefix: Uint8Array): Interval {
-  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
 }
 
 function join(one: Uint8Array, two: Uint8Array): Uint8Array {

@@ -1,5 +1,5 @@
 /** The key-value API of a key space: reads, writes, transactions and compaction. */
-import { CompactionRequest, type RangeRequest, SortOrder, services } from "@etcd-ts/proto";
+import { CompactionRequest, type RangeRequest, SortOrder, services, successor } from "@etcd-ts/proto";
 import { borrowBytes, checkBoolean, checkCount, checkFunction, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Caller, type CallOptions, callUsage, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
@@ -231,7 +231,7 @@ export class KeyValues {
       const page = readPage(response, this.#keys);
       const last = response.kvs.at(-1);
       // Compute the next start key before yielding the page, because the consumer may modify the page's bytes.
-      const next = response.more && last !== undefined ? successorOf(last.key) : undefined;
+      const next = response.more && last !== undefined ? successor(last.key) : undefined;
       yield page;
       if (next === undefined) return;
       request = { ...request, key: next, revision: request.revision || page.revision };
@@ -261,10 +261,4 @@ async function* entriesOf(pages: AsyncIterable<Page>, limit: number): AsyncGener
       if (++count === limit) return;
     }
   }
-}
-
-function successorOf(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

@@ -15,7 +15,7 @@ export type Arguments =
     }
   | ({ readonly ok: false } & UsageProblem);
 
-/** What is wrong with a command line. */
+/** The reason why a command line is refused. */
 export interface UsageProblem {
   readonly error: string;
   /** The name of the flag, if the problem is that the command has no such flag. */

@@ -2,10 +2,11 @@
  * Runs `etcdctl` inside the calling process, for tests of many command lines. Input is parsed by the same code as in a
  * real process.
  */
+import { joined } from "@etcd-ts/proto";
 import { Input, NodeShell } from "../adapters/index.ts";
 import { ExitError, type Piece } from "../ports/index.ts";
 import { runEtcdctl } from "../run-etcdctl.ts";
-import { bytesOf, joinBytes, textOf } from "../text/index.ts";
+import { bytesOf, textOf } from "../text/index.ts";
 
 /**
  * The arguments, environment variables and standard input of one `etcdctl` run. Each is given as bytes or as a string.
@@ -65,5 +66,5 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
     code = error.exitCode;
   }
 
-  return { code, stdout: joinBytes(stdout), stderr };
+  return { code, stdout: joined(stdout), stderr };
 }

@@ -65,14 +65,3 @@ function decodeOne(bytes: Uint8Array): string | undefined {
     return undefined;
   }
 }
-
-/** Concatenates byte arrays of any length into a new one. */
-export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
-}

@@ -2,7 +2,8 @@
  * Quotes strings as Go's `%q` does, and unquotes them as `strconv.Unquote` does. Source: the documentation of
  * `strconv`.
  */
-import { bytesOf, joinBytes, runesOf, textOf } from "./bytes-text.ts";
+import { joined } from "@etcd-ts/proto";
+import { bytesOf, runesOf, textOf } from "./bytes-text.ts";
 
 const named: Readonly<Record<string, string>> = {
   "\u0007": "\\a",
@@ -96,5 +97,5 @@ export function readQuoted(input: string): Unquoted | undefined {
     at += whole.length;
   }
 
-  return { text: textOf(joinBytes(parts)), rest: input.slice(at + 1) };
+  return { text: textOf(joined(parts)), rest: input.slice(at + 1) };
 }

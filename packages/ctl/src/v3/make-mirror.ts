@@ -7,6 +7,7 @@ import { compareBytes } from "@etcd-ts/data";
 import {
   Compare,
   CompareTarget,
+  joined,
   type KeyValue,
   keysBelow,
   type MethodInfo,
@@ -19,7 +20,7 @@ import {
 } from "@etcd-ts/proto";
 import { type Command, countFlag, numberFlag, onlyArgument, switchFlag, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
-import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts";
+import { bytesOf, goQuote, prefixEnd, textOf } from "../text/index.ts";
 import { fetchIdentity } from "./connect.ts";
 import { helpTitles } from "./help-titles.ts";
 import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
@@ -157,7 +158,7 @@ class Mirror {
       line.update({ done: this.#copied, total: this.#copied - page.kvs.length + page.count });
       const last = page.kvs.at(-1)?.key;
       more = page.more && last !== undefined;
-      if (last !== undefined) key = joinBytes([last, new Uint8Array(1)]);
+      if (last !== undefined) key = joined([last, new Uint8Array(1)]);
     }
 
     line.clear();
@@ -211,7 +212,7 @@ class Mirror {
         bytes += kv.key.length + kv.value.length + 200;
       }
       if (!page.more) return;
-      page = await this.#readTarget({ limit: pageKeys, key: joinBytes([page.kvs.at(-1)!.key, new Uint8Array(1)]) });
+      page = await this.#readTarget({ limit: pageKeys, key: joined([page.kvs.at(-1)!.key, new Uint8Array(1)]) });
     }
     this.#warnOfLeftovers();
   }
@@ -305,7 +306,7 @@ class Mirror {
 
   #renamed(key: Uint8Array): Uint8Array {
     const { from, to } = this.#options;
-    return joinBytes([to, key.subarray(from.length)]);
+    return joined([to, key.subarray(from.length)]);
   }
 
   /** Prints the number of mirrored puts and deletions every 30 seconds. Scripts parse this output. */

@@ -2,12 +2,14 @@
  * `etcdctl top`: request rates per member and per client, and keys, watchers and writes per key prefix, refreshed every
  * few seconds. Go's etcdctl has no such command.
  */
+
 import { services } from "@etcd-ts/client";
 import type { inspectpb, WatchResponse } from "@etcd-ts/proto";
+import { joined } from "@etcd-ts/proto";
 import { type Command, countFlag, durationFlag, numberFlag, switchFlag } from "../cli/index.ts";
 import { commandError, type ExitError, usageError } from "../ports/index.ts";
 import { formatTable } from "../print/index.ts";
-import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts";
+import { bytesOf, goQuote, prefixEnd, textOf } from "../text/index.ts";
 import { clientTable, readClientReports } from "./busiest-clients.ts";
 import { helpTitles } from "./help-titles.ts";
 import { type MemberFigures, readMemberFigures } from "./member-figures.ts";
@@ -146,7 +148,7 @@ class KeySpace {
       if (found === undefined) break;
 
       const part = this.#partOf(found);
-      const rangeEnd = part.at(-1) === slash ? prefixEnd(part) : joinBytes([part, new Uint8Array(1)]);
+      const rangeEnd = part.at(-1) === slash ? prefixEnd(part) : joined([part, new Uint8Array(1)]);
       const { count } = await this.#session.call(services.KV.Range, { key: part, rangeEnd, countOnly: true, revision });
       this.#parts.set(textOf(part), { keys: count, puts: 0, deletes: 0 });
       if (rangeEnd.length === 1 && rangeEnd[0] === 0) break;

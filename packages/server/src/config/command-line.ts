@@ -71,6 +71,11 @@ export function notDefined(name: string): Refusal {
   return { ...mistyped(`flag provided but not defined: -${redactDatabaseUrl(name)}`), unknownFlag: name };
 }
 
+/** Returns the value of a flag. As in Go, the last one wins. */
+export function lastValue(flags: readonly TypedFlag[], name: string): string | undefined {
+  return flags.findLast((flag) => flag.name === name)?.text;
+}
+
 function isFlag(word: string): boolean {
   return word.length >= 2 && word.startsWith("-");
 }

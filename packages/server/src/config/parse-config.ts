@@ -9,7 +9,7 @@ import { suggestFlags } from "../lib/similar-names.ts";
 import { type Parsed, quote } from "../state/membership/index.ts";
 import { buildConfig } from "./build-config.ts";
 import { checkSettings } from "./checks.ts";
-import { namesOf, parseCommandLine, type Refusal, type TypedFlag } from "./command-line.ts";
+import { lastValue, namesOf, parseCommandLine, type Refusal, type TypedFlag } from "./command-line.ts";
 import { compats, findCompat, isLegacy, type LegacyCompat, reportedVersions } from "./compat.ts";
 import { type ParseYaml, parseConfigFile } from "./config-file.ts";
 import { type Environment, environmentName, readEnvironment } from "./environment.ts";
@@ -60,7 +60,7 @@ export function parseConfig(input: ConfigInput): ConfigResult {
   const compat = findCompat(requestedCompat(input) ?? "");
   if (words.value.kind === "help") return { help: helpText(compat ?? legacy ?? "3.7") };
   const typed = words.value.flags;
-  const version = lastOf(typed, "version");
+  const version = lastValue(typed, "version");
   const wantsVersion = parseSwitch(version ?? "false");
   if (!wantsVersion.ok)
     return refused(`invalid boolean value ${quote(version!)} for -version: ${wantsVersion.error}`, {
@@ -70,7 +70,7 @@ export function parseConfig(input: ConfigInput): ConfigResult {
     const named = compat === undefined ? input.build.version : reportedVersions[compat];
     return { version: versionText({ ...input.build, version: named }) };
   }
-  const path = lastOf(typed, "config-file") || input.env["ETCD_CONFIG_FILE"];
+  const path = lastValue(typed, "config-file") || input.env["ETCD_CONFIG_FILE"];
   return path ? fromFile(path, typed, input) : fromFlags(typed, { ...input, legacy });
 }
 
@@ -120,8 +120,8 @@ function lostRootSetting(
   env: Environment,
 ): string | undefined {
   const names = ["initial-root-password-file", "initial-root-auth"];
-  if (names.some((name) => lastOf(filed, name))) return undefined;
-  return names.find((name) => lastOf(typed, name) ?? env[environmentName(name)]);
+  if (names.some((name) => lastValue(filed, name))) return undefined;
+  return names.find((name) => lastValue(typed, name) ?? env[environmentName(name)]);
 }
 
 function fromFlags(
@@ -177,10 +177,6 @@ function greets(given: readonly SourcedFlag[], input: ConfigInput): boolean {
 
 function isUnconfigured(given: readonly SourcedFlag[], { argv }: ConfigInput): boolean {
   return argv.length === 0 && given.length === 0;
-}
-
-function lastOf(typed: readonly TypedFlag[], name: string): string | undefined {
-  return typed.findLast((flag) => flag.name === name)?.text;
 }
 
 function refused(reason: string, { isMistyped, unknownFlag }: Partial<Refusal> = {}): ConfigResult {

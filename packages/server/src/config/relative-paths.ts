@@ -2,8 +2,10 @@
  * `paths-relative-to-config-file`, which lets a folder with a config file and its certificates be moved as a whole.
  * Without it, relative paths start at the working directory, as in etcd.
  */
+
 import type { Parsed } from "../state/membership/index.ts";
 import type { TypedFlag } from "./command-line.ts";
+import { lastValue } from "./command-line.ts";
 import { flagRows } from "./flag-table.ts";
 import { parseSwitch } from "./flag-value.ts";
 
@@ -47,8 +49,4 @@ function withDataDir(flags: readonly TypedFlag[]): readonly TypedFlag[] {
 
   const text = `${lastValue(flags, "name") ?? "default"}.etcd`;
   return [...flags, { name: "data-dir", row: flagRows.get("data-dir"), text }];
-}
-
-function lastValue(flags: readonly TypedFlag[], name: string): string | undefined {
-  return flags.findLast((flag) => flag.name === name)?.text;
 }

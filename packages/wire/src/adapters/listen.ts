@@ -1,6 +1,8 @@
 /** A listener that serves HTTP/2 and HTTP/1.1 on one port, in cleartext or over TLS. */
+
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
+import { addressOf } from "./net/socket-address.ts";
 import { type PortMuxTargets, routeSocket } from "./port-mux.ts";
 
 /** Options of `listen`: the address and the connection handlers. */
@@ -85,7 +87,7 @@ function listenerOf(server: Server, pending: Set<Socket>): WireListener {
   const bound = server.address() as AddressInfo | string;
   return {
     port: typeof bound === "string" ? 0 : bound.port,
-    address: typeof bound === "string" ? bound : hostPort(bound),
+    address: typeof bound === "string" ? bound : addressOf({ host: bound.address, port: bound.port }),
     server,
     close: () =>
       new Promise((resolve) => {
@@ -94,8 +96,4 @@ function listenerOf(server: Server, pending: Set<Socket>): WireListener {
         resolve();
       }),
   };
-}
-
-function hostPort({ address, port }: AddressInfo): string {
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }

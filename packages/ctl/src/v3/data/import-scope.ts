@@ -9,10 +9,10 @@ import {
   type PrefixMove,
   pruneProblem,
 } from "@etcd-ts/data";
-import { keysBelow } from "@etcd-ts/proto";
+import { joined, keysBelow } from "@etcd-ts/proto";
 import type { FlagValues } from "../../cli/index.ts";
 import { commandError, usageError } from "../../ports/index.ts";
-import { bytesOf, goQuote, joinBytes, prefixEnd } from "../../text/index.ts";
+import { bytesOf, goQuote, prefixEnd } from "../../text/index.ts";
 import { firstKeyOf } from "../sources/look-up-keys.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
 import type { Source } from "../sources/source.ts";
@@ -76,9 +76,9 @@ export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValue
 export async function checkNeighbors(source: Source, cluster: Source, { from, to }: PrefixMove): Promise<void> {
   if (to.length === 0 || to.at(-1) === slash) return;
 
-  const folderOf = (prefix: Uint8Array) => joinBytes([prefix, Uint8Array.of(slash)]);
+  const folderOf = (prefix: Uint8Array) => joined([prefix, Uint8Array.of(slash)]);
   const neighborIn = async (keys: Source, prefix: Uint8Array) => {
-    const before = { key: joinBytes([prefix, Uint8Array.of(0)]), rangeEnd: folderOf(prefix) };
+    const before = { key: joined([prefix, Uint8Array.of(0)]), rangeEnd: folderOf(prefix) };
     const after = { key: prefixEnd(folderOf(prefix)), rangeEnd: prefixEnd(prefix) };
     for (const range of [before, after]) for await (const { key } of keys.read(range, { keysOnly: true })) return key;
     return undefined;

@@ -59,9 +59,7 @@ ${sourceHelp}`,
       const cluster = await openCluster(session, { readableKey });
       if (policy.prunes) await checkNeighbors(source, cluster, move);
 
-      const pairs = policy.prunes
-        ? pairKeys(cluster.read(keysBelow(move.to)), targets)
-        : lookUpKeys(cluster, targets);
+      const pairs = policy.prunes ? pairKeys(cluster.read(keysBelow(move.to)), targets) : lookUpKeys(cluster, targets);
 
       const run = new ImportRun(session, { client: await session.client(), policy, keyCount, largest });
       await run.apply(pairs);

@@ -4,11 +4,11 @@
  */
 
 import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
-import { keysBelow } from "@etcd-ts/proto";
+import { joined, keysBelow } from "@etcd-ts/proto";
 import { type Command, numberFlag, switchFlag, textFlag } from "../../cli/index.ts";
 import { usageError } from "../../ports/index.ts";
 import { hexText } from "../../print/index.ts";
-import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
+import { bytesOf, terminalText } from "../../text/index.ts";
 import type { Session } from "../session.ts";
 import { sourceOfFlags, warnIfNotExported, withSource } from "../sources/open-source.ts";
 import type { ReadOptions, Source } from "../sources/source.ts";
@@ -82,7 +82,7 @@ export async function* listFolder(source: Source, { prefix, separator }: Level):
   const second = (await entries.next()).value;
   if (first === undefined) return;
 
-  const isOwnFolder = compareBytes(first.name, joinBytes([prefix, separator])) === 0;
+  const isOwnFolder = compareBytes(first.name, joined([prefix, separator])) === 0;
   if (isOwnFolder && second === undefined) return yield* listLevel(source, { prefix: first.name, separator });
 
   yield first;

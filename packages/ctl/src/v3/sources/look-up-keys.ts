@@ -12,10 +12,10 @@ import {
   readAround,
   type SpanReader,
 } from "@etcd-ts/data";
-import { keysBelow } from "@etcd-ts/proto";
+import { keysBelow, successor } from "@etcd-ts/proto";
 import { isDenied } from "./cluster-source.ts";
 import { groupsOf } from "./record-groups.ts";
-import { type Source, successorOf } from "./source.ts";
+import type { Source } from "./source.ts";
 
 const groupKeysMax = 1_024;
 
@@ -39,7 +39,7 @@ function spanReader(source: Source): SpanReader {
   // A single key is requested without a range end, so that a permission for just that key covers it.
   const rangeOf = ({ first, last }: KeySpan) => ({
     key: first,
-    rangeEnd: compareBytes(first, last) === 0 ? new Uint8Array() : successorOf(last),
+    rangeEnd: compareBytes(first, last) === 0 ? new Uint8Array() : successor(last),
   });
 
   return {

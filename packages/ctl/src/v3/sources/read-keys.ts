@@ -1,9 +1,11 @@
 /** Reads the keys of a range at one revision, in pages whose size adapts to the size of the values. */
+
 import { EtcdError } from "@etcd-ts/client";
 import type { KeyValue, RangeRequest } from "@etcd-ts/proto";
+import { successor } from "@etcd-ts/proto";
 import type { ReadPage } from "../../ports/index.ts";
 import { prefixEnd } from "../../text/index.ts";
-import { isAfter, isOpenEnd, type KeyRange, type ReadOptions, successorOf } from "./source.ts";
+import { isAfter, isOpenEnd, type KeyRange, type ReadOptions } from "./source.ts";
 
 /** The number of keys in the first page. It is small, because the size of the values is not known yet. */
 const firstPageKeys = 16;
@@ -58,7 +60,7 @@ export async function* readKeys(
     const pageBytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
     const fullLimit = Math.min(pageKeysMax, Math.ceil((limit * pageBytesTarget) / pageBytes));
     limit = Math.min(fullLimit, 4 * limit);
-    key = successorOf(last.key);
+    key = successor(last.key);
 
     const inner = (page.count ?? 0) > windowPagesMax * fullLimit ? narrowed(window, last.key) : undefined;
     if (inner !== undefined) windows.push(inner);

@@ -61,10 +61,3 @@ export function isAfter(key: Uint8Array, range: KeyRange): boolean {
 export function isInRange(key: Uint8Array, range: KeyRange): boolean {
   return compareBytes(key, range.key) >= 0 && !isAfter(key, range);
 }
-
-/** Returns the first possible key after a key. */
-export function successorOf(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
-}

@@ -68,7 +68,7 @@ function hasForeignBatches(head: JournalHead, batches: readonly StoredBatch[]): 
 }
 
 interface PostgresJournalOptions {
-  /** See `JournalDatabase.setting`. Default: `--journal-url`. */
+  /** The flag or option that errors name. Default: `--journal-url`. */
   readonly setting?: string;
   readonly log: Logger;
   readonly env?: NodeJS.ProcessEnv;

@@ -2,10 +2,11 @@
  * Builds the dashboard's view of the cluster from this member's own state, the other members' reports, and Raft's view
  * of the members that send no report.
  */
+
 import { AlarmType } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
-import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
+import { compareText, formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
@@ -49,7 +50,7 @@ export function clusterReport(parts: ClusterReportParts): ClusterReport {
     authRevision: member.auth.store.revision,
     replica: member.replica.status(),
     members: membership.members
-      .toSorted((left, right) => (left.name < right.name ? -1 : left.name > right.name ? 1 : 0))
+      .toSorted((left, right) => compareText(left.name, right.name))
       .map((one) => memberSummary(one, reportBy(one.id), view)),
     alarms: alarms.map((one) => ({ memberId: formatId(one.memberId), kind: alarmName(one.alarm) })),
     events: watch.events,

@@ -8,7 +8,7 @@ import type { MemberResources, WitnessHealth } from "./reports.ts";
 /** A member's report about itself. */
 export interface MemberReport {
   readonly version: string;
-  /** The etcd-ts version. */
+  /** The etcd-ts version that the member runs. */
   readonly ownVersion?: string | undefined;
   readonly raftIndex: number;
   readonly appliedIndex: number;

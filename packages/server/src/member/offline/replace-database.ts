@@ -1,7 +1,7 @@
 /** Writes the bbolt file of an export, so that its path never has a partial one. */
+import { parentOf } from "../../lib/parent-of.ts";
 import type { Disk, DiskFile } from "../../ports/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
-import { parentOf } from "../start/sync-upward.ts";
 
 interface Target {
   readonly path: string;

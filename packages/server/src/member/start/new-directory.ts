@@ -6,10 +6,11 @@
  */
 
 import { decodeText } from "@etcd-ts/proto";
+import { parentOf } from "../../lib/parent-of.ts";
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
-import { parentOf, syncUpward } from "./sync-upward.ts";
+import { syncUpward } from "./sync-upward.ts";
 
 /** A data directory, and its WAL directory if that is elsewhere. */
 export type DirectoryPaths = Pick<MemberOptions, "dataDir" | "walDir">;

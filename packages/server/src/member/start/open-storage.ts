@@ -8,13 +8,14 @@
 
 import { etcdserverpb } from "@etcd-ts/proto";
 import { MemoryStorage } from "@etcd-ts/raft";
+import { parentOf } from "../../lib/parent-of.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type DirectoryLock, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { type Identity, openLog, type StoragePorts, type StoredLog } from "./stored-log.ts";
-import { parentOf, syncUpward } from "./sync-upward.ts";
+import { syncUpward } from "./sync-upward.ts";
 
 /** The settings needed to open a member's storage. */
 export type StorageOptions = Pick<

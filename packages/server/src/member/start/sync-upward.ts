@@ -1,4 +1,5 @@
 /** Makes new directories durable: a name survives a power cut only once its parent is synced. */
+import { parentOf } from "../../lib/parent-of.ts";
 import { type Disk, DiskError, diskErrorCodes } from "../../ports/index.ts";
 
 /** Syncs these directories and their ancestors, up to the root or the working directory. */
@@ -9,12 +10,6 @@ export async function syncUpward(disk: Disk, ...paths: string[]): Promise<void> 
       if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
     });
   await Promise.all([...new Set(paths.flatMap(withAncestors))].map(sync));
-}
-
-/** Returns the directory that contains a path. */
-export function parentOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash < 0 ? "." : path.slice(0, slash) || "/";
 }
 
 function withAncestors(path: string): string[] {

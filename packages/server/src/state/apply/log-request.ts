@@ -68,14 +68,6 @@ export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
   return wrapInternalRequest({ headerId, field: "range", raw });
 }
 
-/**
- * Unwraps the data that `carry` wrapped in a Range request. Call it only for an entry for which `readLogRequest` sets
- * `isCarried`.
- */
-export function carriedData(data: Uint8Array): Uint8Array {
-  return RangeRequest.decode(peekInternalRequest(data).raw).key;
-}
-
 function carriedIn(raw: Uint8Array): LogRequest | undefined {
   const { key, rangeEnd } = RangeRequest.decode(raw);
   return equalBytes(rangeEnd, carrierEnd) ? { ...readLogRequest(key), isCarried: true } : undefined;

@@ -9,6 +9,7 @@
 
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert, required } from "../../lib/assert.ts";
+import { parentOf } from "../../lib/parent-of.ts";
 import { type Clock, type Disk, DiskError, diskErrorCodes, type Logger, type Metrics } from "../../ports/index.ts";
 import { LogCollector, SnapshotCollector, type SnapshotPoint } from "./log-collector.ts";
 import { LogWriter, type LogWriterDeps, type LogWriterState } from "./log-writer.ts";
@@ -308,9 +309,4 @@ async function syncParent(disk: Disk, dir: string): Promise<void> {
     // If access to the parent is denied, this process cannot have created the WAL directory, so no fsync is needed.
     if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
   }
-}
-
-function parentOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash < 0 ? "." : path.slice(0, slash) || "/";
 }

@@ -163,12 +163,6 @@ export class Leaf {
     return this.arena.slice(start, start + this.words[slot * 4 + 1]!);
   }
 
-  /** Returns a view of the key in a slot, valid until the leaf changes. */
-  lendKey(slot: number): Uint8Array {
-    const start = this.words[slot * 4]!;
-    return this.arena.subarray(start, start + this.words[slot * 4 + 1]!);
-  }
-
   modRevision(slot: number): number {
     return this.numbers[slot * 3 + 1]!;
   }
