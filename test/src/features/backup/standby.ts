@@ -99,7 +99,7 @@ async function checkRestore(url: string, dataDir: string): Promise<void> {
 }
 
 async function checkPolicies(endpoint: string): Promise<void> {
-  await printed(endpoint, `${alice} put /team/a 2 -w json`, /"revision":1000000015/);
+  await printed(endpoint, `${alice} put /team/a 2 -w json`, /"revision":\d{13},/);
   await printed(endpoint, `${alice} put /team/b 2`, /quota exceeded/);
   await printed(endpoint, `${alice} get large0`, /permission denied/);
   await printed(endpoint, `${root} rate-limit list`, /alice.*77/);

@@ -24,11 +24,12 @@ test("after quorum loss, --force-new-cluster restarts one member with its data a
     [list.header.clusterId, list.members.map(({ ID }: { ID: string }) => ID)],
     [header.clusterId, [header.memberId]],
   );
-  const { count } = await survivor!.client.call("KV.Range", {
+  const { count, header: raised } = await survivor!.client.call("KV.Range", {
     key: Buffer.from("key-"),
     rangeEnd: Buffer.from("key."),
   });
   assert.equal(Number(count), 20);
+  assert.ok(Number(raised.revision) > 1e12, "the revisions of lost writes are not used again");
 
   await survivor!.process!.kill("SIGTERM");
   await cluster.run(survivor!);

@@ -171,8 +171,8 @@ test("a rollback takes a time, and so does --keep backup, even on a corrupt stor
   await cluster.run(member);
   assert.deepEqual([await has(member, "old"), await has(member, "new")], [true, false]);
 
-  await put(member, "restored");
-  await uploaded(url, 1_000_000_004);
+  const restoredRevision = Number((await put(member, "restored")).header.revision);
+  await uploaded(url, restoredRevision);
   assert.match((await runProgram(bin("etcdctl"), rollback)).stdout, /^- "restored"/);
 
   // A second recovery to the same point must not reuse the revisions of the first.
@@ -180,11 +180,9 @@ test("a rollback takes a time, and so does --keep backup, even on a corrupt stor
   const stopTime = new Date().toISOString();
   assert.doesNotMatch(await recover(member, "--keep", "backup", "--to-time", time), /reuses revisions/);
   await cluster.run(member);
-  const get = ["--endpoints", member.process!.endpoint, "get", "old", "--write-out=json"];
-  assert.match((await runProgram(bin("etcdctl"), get)).stdout, /"revision":20000000\d\d,/);
-
-  await put(member, "again");
-  await uploaded(url, 2_000_000_005);
+  const revision = Number((await put(member, "again")).header.revision);
+  assert.ok(revision > restoredRevision + 1e9);
+  await uploaded(url, revision);
   const undo = [...rollback.slice(0, -1), stopTime, "--from", url, "--allow-unrelated"];
   // A recovery needs a few seconds to record its choice. Without that, its timeline is only named.
   const { stderr } = await runProgram(bin("etcdctl"), undo);

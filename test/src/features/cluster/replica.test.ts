@@ -58,12 +58,13 @@ test("the runbooks for rollback and failover print the documented output, and a 
   const nextEvent = async () => Buffer.from((await events.read()).value!).toString();
   assert.match(await nextEvent(), /"created":true/);
   await runPage("replicas.md", { heading: "Fail over", ...at(replica) });
-  assert.match(await nextEvent(), /"compact_revision":"1000000007"/);
+  const raised = Number(/"compact_revision":"(\d+)"/.exec(await nextEvent())?.[1]);
+  assert.ok(raised > 1e12);
   await events.cancel();
 
   // A replica of the promoted cluster follows the new timeline, and a rollback can reach a revision of the parent
   // timeline.
-  await printed(replica.endpoint, `rollback /app/ --to-revision 1000000008 --from ${url}`, /Nothing to roll back/);
+  await printed(replica.endpoint, `rollback /app/ --to-revision ${raised + 1} --from ${url}`, /Nothing to roll back/);
   const next = await start(t, ["--replica-of", url]);
   await printed(next.endpoint, "get /app/color", /green/);
   assert.match(await ctl.at(next.endpoint).text("put k v"), readOnly);
@@ -72,8 +73,8 @@ test("the runbooks for rollback and failover print the documented output, and a 
     /1 updated, 1 deleted/,
   );
   const restore = ["snapshot", "restore", url, "--to-revision", "2", "--data-dir", join(cwd, "restored")];
-  const { stderr } = await promisify(execFile)(`${binary}utl`, restore);
-  assert.match(stderr, /warning: the archive reaches revision 10000000\d\d, so the restored cluster reuses revisions/);
+  const { stderr } = await promisify(execFile)(`${binary}utl`, [...restore, "--bump-revision=1000000000"]);
+  assert.match(stderr, /warning: the archive reaches revision \d{13}, so the restored cluster reuses revisions/);
 });
 
 test("a three-member replica follows an encrypted archive, refuses gRPC, JSON and v2 writes, and accepts puts once promoted", async (t) => {

@@ -87,13 +87,18 @@ export const serverChecks: ChecksOn<PostgresProcess> = {
       /already holds the journal/,
     );
     const target = await newJournal(postgres);
-    await run("etcdutl", "snapshot", "restore", snapshot, "--journal-url", target);
+    await run("etcdutl", "snapshot", "restore", snapshot, "--journal-url", target, "--bump-revision=0");
     const restored = await serve(t, { url: target });
     assert.equal((await restored.client.call("Maintenance.HashKV", {})).hash, hash);
     assert.equal((await restored.put("key", "next")).header.revision, "62");
 
+    const raisedUrl = await newJournal(postgres);
+    await run("etcdutl", "snapshot", "restore", snapshot, "--journal-url", raisedUrl);
+    const { header } = await (await serve(t, { url: raisedUrl })).put("key", "next");
+    assert.ok(Number(header.revision) > 1e15, "by default, a restore raises the revision to the time in microseconds");
+
     const dataDir = join(scratch(t), "raft");
-    await run("etcdutl", "snapshot", "restore", snapshot, "--data-dir", dataDir);
+    await run("etcdutl", "snapshot", "restore", snapshot, "--data-dir", dataDir, "--bump-revision=0");
     assert.match(await refusal(t, { url, dataDir }), /belongs to a Raft member/);
     const raft = await ServerProcess.start({ binary: bin("etcd"), dataDir });
     const client = new EtcdClient(raft.endpoint);

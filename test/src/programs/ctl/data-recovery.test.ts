@@ -18,14 +18,16 @@ const exported = `{"etcd_export":1,"prefix":"","revision":90}
 {"etcd_export_end":true,"keys":3}
 `;
 
-function restore(dir: string, content: string) {
+function restore(dir: string, content: string, ...flags: string[]) {
   writeFileSync(join(dir, "keys.jsonl"), content);
-  return runProgram(bin("etcdutl"), ["snapshot", "restore", "keys.jsonl", "--data-dir", "data"], { cwd: dir });
+  return runProgram(bin("etcdutl"), ["snapshot", "restore", "keys.jsonl", "--data-dir", "data", ...flags], {
+    cwd: dir,
+  });
 }
 
-test("a restored export keeps its revisions and leases, and has no earlier history", async (t) => {
+test("without a bump, a restored export keeps its revisions and leases, and has no earlier history", async (t) => {
   const dir = freshDirectory(t);
-  assert.match((await restore(dir, exported)).stderr, /restored 3 keys at revision 90/);
+  assert.match((await restore(dir, exported, "--bump-revision=0")).stderr, /restored 3 keys at revision 90/);
 
   const etcd = await startDataServer({ binary, name: "default", dataDir: join(dir, "data") });
   try {

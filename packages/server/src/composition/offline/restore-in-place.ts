@@ -47,8 +47,8 @@ export interface BackupChoice
 }
 
 const unknownRevisionWarning =
-  "Warning: the last revision of this member is unknown. If the cluster was recovered or restored after this " +
-  "snapshot was saved, revisions can repeat: then restart all clients that watch or cache keys.";
+  "Warning: the last revision of this member is unknown. If the cluster was recovered or restored in the last few " +
+  "hours, revisions can repeat: then restart all clients that watch or cache keys.";
 
 const listingMsMax = 30_000;
 
