@@ -49,7 +49,7 @@ async function recover({ dataDir }: Pick<ClusterMember, "dataDir">, ...flags: st
 /** Asserts that a recovery shows in a snapshot file, and to a v2 watcher that has seen lost writes. */
 async function expectRaised(member: ClusterMember, folder: string): Promise<void> {
   await etcdctl.at(member).output("snapshot save", `${folder}/raised`);
-  assert.match((await runProgram(bin("etcdutl"), ["snapshot", "status", `${folder}/raised`])).stdout, /^\w+, \d{10},/);
+  assert.match((await runProgram(bin("etcdutl"), ["snapshot", "status", `${folder}/raised`])).stdout, /^\w+, \d{13},/);
 
   const poll = await fetch(`http://${member.process!.endpoint}/v2/keys/a?wait=true&waitIndex=500`);
   assert.ok(Number(poll.headers.get("x-etcd-index")) > 1e9);
