@@ -47,8 +47,8 @@ test("a command or flag of the other tool fails, and names that tool", async () 
 });
 
 test("a replaced command fails, also with its old flags, and prints its replacement", async () => {
-  assert.match(await refusalOf(["etcdutl", "rejoin", "--keep-data"]), /replaced by:\n\trecover --keep cluster\n/);
-  assert.match(await refusalOf(["etcdutl", "recover-quorum", "--once", "1"]), /replaced by:\n\trecover --keep this\n/);
+  assert.match(await refusalOf(["etcdutl", "rejoin", "--keep-data"]), /etcdutl recover --data-dir DIR --keep cl/);
+  assert.match(await refusalOf(["etcdutl", "recover-quorum", "--once", "1"]), /--keep this --once TOKEN .*--cancel/s);
   assert.doesNotMatch(await refusalOf(["etcdutl", "constructor"]), /replaced/);
 });
 

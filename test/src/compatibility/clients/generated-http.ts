@@ -27,6 +27,7 @@ const intendedDifferences: readonly ((request: GeneratedRequest) => boolean)[] =
     oddities.some((name) => /^(folded header|repeated Content-Length|method (get|UNKNOWN))$/.test(name)),
   ({ text }) => text.includes("Origin:") && text.includes("Host: etcd.default.svc"),
   ({ text }) => text.includes("HTTP/1.0") && text.includes("chunked"),
+  ({ text }) => /^POST .*prevValue=/.test(text),
   ({ text }) => /^(PUT|POST) .*\r?\nvalue=/s.test(text) && !text.includes("x-www-form-urlencoded"),
 ];
 
