@@ -9,7 +9,11 @@ import { type Release, workingTree } from "./releases.ts";
 export type Surface = readonly string[];
 
 /** The names that the changelog lists as removed since the last release, each with an upgrade step. */
-const removed = [/^etcdutl (rejoin|recover-quorum)\b/, /^etcd-ts\/proto (type )?EMPTY_BYTES$/];
+const removed = [
+  /^etcdutl (rejoin|recover-quorum)\b/,
+  /^etcd-ts\/proto (type )?EMPTY_BYTES$/,
+  /^etcd-ts\/wire\/node (type )?(ProxyFallback|isUnreachable)\b/,
+];
 
 /** Throws unless `now` contains every name in `before`. Returns the number of distinct names in `before`. */
 export function expectKept(before: Surface, now: Surface): number {
