@@ -26,7 +26,7 @@ test("a defragmentation aborts before its copy uses the space that commits need"
   // Simulate a disk that has room when the copy starts, but afterwards too little for both the copy and the next
   // commit.
   const freeMebibytes = () => (readdirSync(path).includes("partial.2") ? 23 : 1024);
-  t.mock.method(promises, "statfs", async () => ({ bavail: freeMebibytes(), bsize: mebibyte }));
+  t.mock.method(promises, "statfs", async () => ({ bavail: freeMebibytes() * 256, bsize: 4096 }));
   syncBuiltinESMExports();
   await assert.rejects(backend.defragment(), { code: "ENOSPC" });
   assert.ok(!readdirSync(path).includes("partial.2"));
