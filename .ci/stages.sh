@@ -61,6 +61,7 @@ stage_simulation() {
   step when_idle suite sim --joining --seeds 60
   step when_idle suite sim --operations --seeds 100
   step when_idle suite sim --lives --seeds 30
+  step when_idle suite sim --production --quick
   step when_idle suite sim --witness-model --quick
 }
 

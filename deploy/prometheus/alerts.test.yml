@@ -205,6 +205,15 @@ tests:
       - expr: 'count by (job) (ALERTS{alertname="EtcdBackupGap", alertstate="firing"})'
         eval_time: 30m
         exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdRestored
+    interval: 1m
+    input_series:
+      - { series: 'etcd_backup_restore_timestamp_seconds{job="etcd", instance="a"}', values: 0x10 600x20 }
+      - { series: 'etcd_backup_restore_timestamp_seconds{job="etcd-healthy", instance="a"}', values: 0x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdRestored", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
   - name: EtcdReplicaBehind
     interval: 1m
     input_series:

@@ -134,6 +134,12 @@ groups:
         annotations:
           summary: The etcd backup has a gap, within which no point can be restored.
           description: See the gap with etcdutl snapshot list. Raise --max-wals to bridge longer outages of the destination.
+      - alert: EtcdRestored
+        expr: 'time() - max by (job) (etcd_backup_restore_timestamp_seconds > 0) < 3600'
+        labels: { severity: warning }
+        annotations:
+          summary: The etcd cluster began from a restore or a promotion within the last hour.
+          description: Writes may be lost. etcd_backup_restore_data_age_seconds shows how old the restored data was.
       - alert: EtcdReplicaBehind
         expr: 'min by (job) (etcd_replica_lag_seconds and etcd_replica_read_only == 1) > 120'
         for: 5m

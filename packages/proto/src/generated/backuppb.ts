@@ -104,6 +104,9 @@ export interface BackupStatusResponse {
   lastSnapshot: BackupPoint | undefined;
   lagMs: number;
   error: string;
+  needsChoice: boolean;
+  restoreTimeline: string;
+  restoreEnd: string;
 }
 
 export function createBackupStatusResponse(init: Partial<BackupStatusResponse> = {}): BackupStatusResponse {
@@ -116,6 +119,9 @@ export function createBackupStatusResponse(init: Partial<BackupStatusResponse> =
     lastSnapshot: init.lastSnapshot,
     lagMs: init.lagMs ?? 0,
     error: init.error ?? "",
+    needsChoice: init.needsChoice ?? false,
+    restoreTimeline: init.restoreTimeline ?? "",
+    restoreEnd: init.restoreEnd ?? "",
   };
 }
 
@@ -129,11 +135,17 @@ export function sizeBackupStatusResponse(message: BackupStatusResponse): number 
   { const v = message.lastSnapshot; if (v !== undefined) { const n = sizeBackupPoint(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.lagMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.error; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.needsChoice; if (v) { size += 1 + 1; } }
+  { const v = message.restoreTimeline; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.restoreEnd; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeBackupStatusResponse(message: BackupStatusResponse, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.restoreEnd; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 90; } }
+  { const v = message.restoreTimeline; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 82; } }
+  { const v = message.needsChoice; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 72; } }
   { const v = message.error; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
   { const v = message.lagMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 56; } }
   { const v = message.lastSnapshot; if (v !== undefined) { const q = p; p = writeBackupPoint(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
@@ -154,6 +166,9 @@ export function readBackupStatusResponse(r: Reader, end: number, base?: BackupSt
   let lastSnapshot: BackupPoint | undefined = base?.lastSnapshot;
   let lagMs: number = base === undefined ? 0 : base.lagMs;
   let error: string = base === undefined ? "" : base.error;
+  let needsChoice: boolean = base === undefined ? false : base.needsChoice;
+  let restoreTimeline: string = base === undefined ? "" : base.restoreTimeline;
+  let restoreEnd: string = base === undefined ? "" : base.restoreEnd;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -165,10 +180,13 @@ export function readBackupStatusResponse(r: Reader, end: number, base?: BackupSt
       case 50: lastSnapshot = readBackupPoint(r, enter(r, end), lastSnapshot); leave(r); break;
       case 56: lagMs = readInt64(r, end); break;
       case 66: error = readString(r, end); break;
+      case 72: needsChoice = readBool(r, end); break;
+      case 82: restoreTimeline = readString(r, end); break;
+      case 90: restoreEnd = readString(r, end); break;
       default: skipField(r, tag, { end, type: BackupStatusResponse });
     }
   }
-  return { url, timeline, uploading, newestRestorable, oldestRestorable, lastSnapshot, lagMs, error, };
+  return { url, timeline, uploading, newestRestorable, oldestRestorable, lastSnapshot, lagMs, error, needsChoice, restoreTimeline, restoreEnd, };
 }
 
 /** Codec of backuppb.BackupStatusResponse. */
@@ -181,4 +199,7 @@ export const BackupStatusResponse: Codec<BackupStatusResponse> = defineMessage<B
   { number: 6, protoName: "last_snapshot", localName: "lastSnapshot", goName: "LastSnapshot", type: "message", repeated: false, packed: false, presence: "implicit", message: () => BackupPoint },
   { number: 7, protoName: "lag_ms", localName: "lagMs", goName: "LagMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 8, protoName: "error", localName: "error", goName: "Error", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 9, protoName: "needs_choice", localName: "needsChoice", goName: "NeedsChoice", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 10, protoName: "restore_timeline", localName: "restoreTimeline", goName: "RestoreTimeline", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 11, protoName: "restore_end", localName: "restoreEnd", goName: "RestoreEnd", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createBackupStatusResponse, size: sizeBackupStatusResponse, write: writeBackupStatusResponse, read: readBackupStatusResponse });

@@ -12,6 +12,7 @@ import {
   snapshotPrefixesOf,
 } from "../state/apply/index.ts";
 import { nobody } from "../state/auth/index.ts";
+import { locateTarget } from "./backup/archive/index.ts";
 import { detachFromCluster } from "./backup/index.ts";
 import { extensionKinds, extensions as released } from "./extensions.ts";
 import { FakeCluster, MemoryArchive } from "./testing/index.ts";
@@ -90,7 +91,7 @@ test("a restored cluster and a replica inherit data-scoped settings, but not clu
   await primary.until(() => source.backupStatus()!.lastSnapshot!.index >= appliedIndex);
 
   const replay = await archive.restore();
-  detachFromCluster(replay, source.backupStatus()!.timeline);
+  detachFromCluster(replay, await locateTarget(archive.connect(), {}));
   replay.state.extensions.reload();
   assert.deepEqual(valuesOf(replay), ["in a checkpoint", undefined]);
   replay.close();

@@ -14,21 +14,35 @@ export {
   ArchiveError,
   ArchiveGapError,
   chooseTimeline,
+  currentTimelines,
   deleteTimeline,
+  type Ends,
+  emptyFacts,
+  endsOf,
+  findSuccessor,
   type Heartbeat,
   isArchiveDamage,
   isHeartbeatName,
+  isPlainName,
+  type Line,
   locateTarget,
+  type Mandate,
   makeDefault,
+  nextRecord,
   obsoleteTimelines,
+  openQuestions,
+  type ProductionRecord,
   parseCheckpointName,
   parseSegmentName,
   partsFolder,
+  questionsOfRunning,
+  recordFor,
   restorableRanges,
-  setDefaultTimeline,
+  standingIn,
   standingOf,
+  type TimelineReason,
 } from "../features/backup/archive/index.ts";
-export { detachFromCluster } from "../features/backup/index.ts";
+export { detachFromCluster, mandateOf } from "../features/backup/index.ts";
 export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "../features/backup/testing/index.ts";
 export { extensionKinds } from "../features/index.ts";
 export {
@@ -49,7 +63,7 @@ export {
   JournalUnavailableError,
 } from "../features/journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../features/journal/testing/index.ts";
-export { onlyOnce, RecoveryTrigger } from "../features/recovery/index.ts";
+export { onlyOnce, RecoveryTrigger, revisionAbove } from "../features/recovery/index.ts";
 export {
   type ClusterHost,
   FakeCluster,

@@ -111,7 +111,8 @@ function exportBackup({ archive }: History): Promise<Uint8Array> {
   return inFolder(async (folder) => {
     const url = pathToFileURL(folder).href;
     const store = await openArchive({ url });
-    await Promise.all([...archive.objects].map(([name, bytes]) => store.put(name, bytes))).finally(() => store.close());
+    for (const [name, bytes] of archive.objects) await store.put(name, bytes);
+    store.close();
 
     const pieces: Buffer[] = [];
     await exportArchive({ url }, async (piece) => void pieces.push(Buffer.from(piece)));

@@ -1,7 +1,9 @@
 /** `npm run suite -- sim`: runs the seeds of a model, and prints a summary or the way to reproduce a failure. */
+
 import { Excuses } from "../checks/excuses.ts";
 import { missingPairs, seedsForAllPairs } from "../faults/pairs.ts";
 import { models } from "../models/models.ts";
+import { checkProduction } from "../models/production/check-production.ts";
 import type { Plan } from "../models/schedule/step.ts";
 import { checkWitnessModel } from "../models/spin/witness-model.ts";
 import { type Command, commandLineOf, parseCommand, type SeedsCommand, usage } from "./parse-command.ts";
@@ -29,6 +31,7 @@ export async function main(args: readonly string[], print: Print): Promise<numbe
   }
 
   if (command.kind === "spin") return checkWitnessModel(command, print);
+  if (command.kind === "production") return checkProduction(command, print);
   if (command.kind === "seeds") return (await runModel(command, print)) ? 0 : 1;
   print(usage());
   return 0;

@@ -17,7 +17,11 @@ export interface SeedsCommand extends SeedOptions {
 }
 
 /** A parsed command line of the simulator. */
-export type Command = SeedsCommand | { readonly kind: "help" } | { readonly kind: "spin"; readonly isQuick: boolean };
+export type Command =
+  | SeedsCommand
+  | { readonly kind: "help" }
+  | { readonly kind: "production"; readonly depth: number }
+  | { readonly kind: "spin"; readonly isQuick: boolean };
 
 const options: Readonly<Record<string, { readonly value?: string; readonly help: string }>> = {
   seed: { value: "N", help: "The first seed (default 1). A single seed also prints its log." },
@@ -29,7 +33,8 @@ const options: Readonly<Record<string, { readonly value?: string; readonly help:
   bug: { value: "NAME", help: "Plant a deliberate bug, such as unsynced-vote." },
   coverage: { value: "FILE", help: "Add the executed code to FILE, and list what no run has reached." },
   "witness-model": { help: "Check the formal models of the witness with Spin, in place of a simulation." },
-  quick: { help: "With --witness-model, run only the short searches." },
+  production: { help: "Check the production record against every sequence of six events, in place of a simulation." },
+  quick: { help: "With --witness-model or --production, run only the short searches." },
   help: { help: "Print this text." },
 };
 
@@ -46,6 +51,10 @@ export function parseCommand(args: readonly string[]): Command {
   };
 
   if ("help" in values) return { kind: "help" };
+  if ("production" in values) {
+    refuse(Object.keys(values).filter((name) => name !== "production" && name !== "quick"));
+    return { kind: "production", depth: "quick" in values ? 4 : 6 };
+  }
   if ("witness-model" in values) {
     refuse(Object.keys(values).filter((name) => name !== "witness-model" && name !== "quick"));
     return { kind: "spin", isQuick: "quick" in values };

@@ -7,7 +7,7 @@
 
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
-import { type FolderLocation, isHeartbeatName } from "../../features/backup/archive/index.ts";
+import { type FolderLocation, isPlainName } from "../../features/backup/archive/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
@@ -58,7 +58,7 @@ export class FolderStore implements ObjectStore {
     return this.#run(`write ${name}`, async () => {
       const path = `${this.#root}/${name}`;
       const folder = dirname(path);
-      const keepsOwner = isHeartbeatName(name);
+      const keepsOwner = isPlainName(name);
       await this.#makeFolder(folder, { keepsOwner });
       await this.#requireRoom(bytes.length);
 

@@ -14,7 +14,7 @@ import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } f
 // Use the synchronous functions, because the asynchronous ones of lz4-napi 2.10 never free their native copy of the
 // data.
 import { compressSync, uncompressSync } from "lz4-napi";
-import { isHeartbeatName } from "../../features/backup/archive/index.ts";
+import { isPlainName } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 
 const magic = Buffer.from("etcdarc");
@@ -63,7 +63,7 @@ export class SealedStore implements ObjectStore {
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
     const block = compressSync(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
-    const [key] = isHeartbeatName(name) ? [] : this.#keys.values();
+    const [key] = isPlainName(name) ? [] : this.#keys.values();
     const pieces = key === undefined ? [magic, Uint8Array.of(plainKind), block] : encrypt(block, { name, key });
     await this.#inner.put(name, Buffer.concat([...pieces, checksumOf(name, pieces)]));
   }
@@ -96,7 +96,7 @@ export class SealedStore implements ObjectStore {
   #blockOf(name: string, sealed: Uint8Array): Uint8Array {
     const kind = magic.equals(sealed.subarray(0, magic.length)) ? sealed[magic.length] : undefined;
     if (kind === plainKind) {
-      if (this.#keys.size > 0 && !isHeartbeatName(name))
+      if (this.#keys.size > 0 && !isPlainName(name))
         throw wrongKey(name, "is not encrypted, but a key was given: omit --backup-key-file");
       return sealed.subarray(kindEnd);
     }

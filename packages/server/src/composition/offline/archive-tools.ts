@@ -111,7 +111,6 @@ export function verifyArchive(source: ArchiveSource): Promise<Verified> {
 export function restoreArchive(source: ArchiveSource, options: RestoreSettings): Promise<RestoredPoint> {
   return withArchive(source, async (store) => {
     const plan = await locateTarget(store, source);
-    const { path: timeline } = plan.timeline;
     const parts = partsOf(source);
     const { revisionBump, recovery, raise } = options;
     const historyMax = revisionBump > 0 ? restoredHistoryMax : undefined;
@@ -121,7 +120,7 @@ export function restoreArchive(source: ArchiveSource, options: RestoreSettings):
       replay.close();
       warnOfLeftOut(source, "backup", replay.state);
       recovery?.noteSource?.(replay.state.membership.members, plan.timeline.clusterId);
-      detachFromCluster(replay, timeline);
+      detachFromCluster(replay, plan);
       await replay.commit();
       point = replay.point;
       return point.revision;

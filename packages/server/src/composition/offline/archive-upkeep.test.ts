@@ -29,7 +29,7 @@ test("prune deletes a drill, but keeps a timeline with later writes until set-de
   await archive.write(restored, 40);
 
   const first = await prune(archive);
-  assert.deepEqual(first.deleted, [drill.path]);
+  assert.deepEqual(first.deleted, [retired.path, drill.path]);
   assert.match(
     first.warnings.join(),
     new RegExp(`^timeline ${moved.path} has writes .* --timeline ${restored.path}"$`),
@@ -37,5 +37,5 @@ test("prune deletes a drill, but keeps a timeline with later writes until set-de
   assert.deepEqual(await prune(archive), { ...first, deleted: [] });
 
   await archive.choose(restored);
-  assert.deepEqual(await prune(archive), { deleted: [retired.path, moved.path], warnings: [] });
+  assert.deepEqual(await prune(archive), { deleted: [moved.path], warnings: [] });
 });

@@ -3,13 +3,14 @@ import {
   ArchiveError,
   chooseTimeline,
   deleteTimeline,
-  describeLaterWrites,
-  findLaterWrites,
+  describeQuestion,
   listTimelines,
   makeDefault,
   obsoleteTimelines,
-  productionLine,
+  openQuestions,
+  recordFor,
   setDefaultCommand,
+  writeRecord,
 } from "../../features/backup/archive/index.ts";
 import { required } from "../../lib/assert.ts";
 import { type ArchiveSource, withArchive } from "./archive-tools.ts";
@@ -47,7 +48,7 @@ export function setArchiveDefault(source: ArchiveSource): Promise<string> {
 
 /**
  * Reports to `onPruned` the superseded timelines and side branches that ended over `ageMs` ago, and deletes them unless
- * `isDryRun`. It keeps those with later writes than the default, and warns of them.
+ * `isDryRun`. It keeps the open questions, and warns of them.
  */
 export function pruneArchive(
   source: ArchiveSource,
@@ -62,18 +63,21 @@ export function pruneArchive(
     const chosen = chooseTimeline(all, undefined);
     if (chosen.checkpoints.length === 0) throw new ArchiveError("the default timeline has no complete snapshot yet");
 
-    const later = await findLaterWrites(chosen, all);
-    for (const one of later) {
+    for (const one of openQuestions(chosen, all)) {
       source.warn?.(
-        `${describeLaterWrites(one)}. It is kept until you choose: if it is production's, run ` +
+        `${describeQuestion(one)}. It is kept until you choose: if it is production's, run ` +
           `"${setDefaultCommand(one)}". To give it up, run "${setDefaultCommand(chosen)}"`,
       );
     }
 
-    // The default's predecessors show when production was not running, so the open choice depends on them.
-    const keeps = later.length === 0 ? [] : [...later, ...productionLine(chosen, all)];
     const nowMs = (source.ports ?? offlinePorts()).clock.wallMs();
-    for (const { timeline, completeAtMs } of obsoleteTimelines(all, { nowMs, ageMs, keeps })) {
+    const obsolete = obsoleteTimelines(chosen, all, { nowMs, ageMs });
+
+    // Without a record, the default depends on the timelines that are to be deleted.
+    if (!isDryRun && obsolete.length > 0 && chosen.record?.number === 0)
+      await writeRecord(store, recordFor(chosen, all, { origin: "renewal" }), all);
+
+    for (const { timeline, completeAtMs } of obsolete) {
       if (!isDryRun) await deleteTimeline(timeline);
       onPruned({ timeline: timeline.path, completeAtMs });
     }

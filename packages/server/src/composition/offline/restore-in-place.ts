@@ -30,7 +30,7 @@ import {
 import { within } from "../../lib/wait.ts";
 import { memberPaths, type RestoreOptions } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
-import { addressHash, formatId } from "../../state/membership/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { type ArchiveSource, restoreArchive, withArchive } from "./archive-tools.ts";
 import type { OfflinePorts } from "./offline-ports.ts";
@@ -78,7 +78,13 @@ export async function planRestore(ports: OfflinePorts, choice: Restoring): Promi
   return async () => {
     const source = url === undefined ? undefined : { ...choice, ports, url, keyFile };
     const timelines = source === undefined ? [] : await timelinesAt(source, { isNeeded: !restoreFile });
-    const recovery = new Replacement({ wallMs: ports.clock.wallMs(), peerUrls, survivor, timelines });
+    const recovery = new Replacement({
+      wallMs: ports.clock.wallMs(),
+      peerUrls,
+      survivor,
+      timelines,
+      isAutomatic: choice.isFirstStart,
+    });
     const member = {
       name,
       advertisePeerUrls: peerUrls,
@@ -159,7 +165,7 @@ function defaultTarget(
 ): Promise<Pick<ArchiveSource, "timeline" | "toIndex">> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
-    const undecided = await whyUndecided(all, [formatId(addressHash(member.advertisePeerUrls))]);
+    const undecided = whyUndecided(all, { peerUrls: member.advertisePeerUrls });
     if (undecided !== undefined)
       throw new ArchiveError(`${undecided}. Then repeat this command, or add --timeline to it`);
 

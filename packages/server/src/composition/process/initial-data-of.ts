@@ -33,11 +33,11 @@ export function initialDataOf(
   }
 
   const source = sourceOf(config, ports);
-  const watch = new BackupWatch(ports.clock, ports.backup.store, source);
+  const watch = new BackupWatch(ports.clock, ports.backup, source);
   return {
     examine: (peerUrls) => watch.examine(peerUrls),
     // A replica starts empty beside a backup with data.
-    ...(source.kind !== "primary" && { isBackupEmpty: () => watch.isEmpty() }),
+    ...(source.kind !== "primary" && { readEnd: () => watch.readEnd() }),
     restore() {
       const { allowed } = watch;
       return allowed.from === "backup" ? restoreBackup(restorer) : restoreNamed(restorer, allowed);

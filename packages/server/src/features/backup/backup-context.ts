@@ -6,6 +6,7 @@ import type { Member } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { TimelineParent } from "./archive/checkpoint.ts";
 import type { BackupCounters } from "./backup-status.ts";
+import type { LastWrite } from "./last-write.ts";
 import type { RecentEntries, RecentLimits } from "./recent-entries.ts";
 
 /** The destination and the schedule of continuous backup. The member closes `store` when it stops. */
@@ -32,6 +33,7 @@ export interface BackupContext {
   readonly member: Member;
   readonly options: BackupOptions;
   readonly recent: RecentEntries;
+  readonly lastWrite: LastWrite;
   readonly counters: BackupCounters;
   /** Returns whether this cluster is a former replica that was promoted at the point that `parent` names. */
   isPromotedFrom(parent: TimelineParent): boolean;

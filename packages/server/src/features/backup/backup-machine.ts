@@ -13,7 +13,7 @@
 import { assert } from "../../lib/assert.ts";
 import { formatId } from "../../state/membership/index.ts";
 import {
-  type Heartbeat,
+  type BackupAdvice,
   HeartbeatWatcher,
   newTimelineId,
   Timeline,
@@ -25,6 +25,7 @@ import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts
 import { BackupLag } from "./backup-lag.ts";
 import { MountGuard } from "./mount-guard.ts";
 import { SegmentWriter } from "./segment-writer.ts";
+import { keyProblemOf, standbyProblem } from "./standby-problems.ts";
 import { readTimelineRecord, recordTimeline, swapTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
 
@@ -131,9 +132,17 @@ export class BackupMachine {
     if (this.#keys.error !== undefined) return this.#keys.error;
     if (state.name === "choosing")
       return this.#lacksRequiredKey() ? missingKeyProblem : "the cluster has no backup timeline yet";
-    const problem = state.name === "uploading" ? state.uploader.problem : standbyProblem(state);
+    const problem =
+      state.name === "uploading" ? state.uploader.problem : standbyProblem(state.target, state.keyProblem);
     if (problem !== undefined || this.#context.member.leader.id !== 0n) return problem;
     return "this member has no leader, so it cannot tell whether the archive is complete";
+  }
+
+  /** The remedy for `problem`, if that is another timeline. */
+  get advice(): BackupAdvice | undefined {
+    const state = this.#state;
+    if (state.name === "choosing") return undefined;
+    return state.name === "uploading" ? state.uploader.advice : state.target.heartbeats.newest?.advice;
   }
 
   /** Runs one round. Rejects if the destination or the cluster is unavailable. */
@@ -280,14 +289,22 @@ export class BackupMachine {
     const parent = from === undefined ? recorded.parent : { timeline: from, index, revision };
     const isNew = parent === undefined && recorded.replaces === undefined;
     const origin = isNew ? "bootstrap" : parent && isPromotedFrom(parent) ? "promotion" : "restore";
-    const timeline = `${formatId(clusterId)}/${newTimelineId(ports.clock.wallMs(), ports.random.below(2 ** 32))}`;
+    const nowMs = Math.floor(ports.clock.wallMs());
+    const timeline = `${formatId(clusterId)}/${newTimelineId(nowMs, ports.random.below(2 ** 32))}`;
+    const reason = from === undefined ? origin : (why ?? origin);
+
+    // A recovery that was interrupted, and so names its branch point, may have been chosen long ago.
+    const isCommand = reason === "promotion" || (reason === "forced" && shared === undefined);
     const { isChosen, isRequested } = member.options.terms ?? {};
-    const replaces = why === "forced" && (isChosen || isRequested) ? [formatId(clusterId)] : undefined;
-    const cause =
-      from === undefined
-        ? ({ reason: origin, replaces: recorded.replaces } as const)
-        : ({ reason: why ?? origin, replaces } as const);
-    const to = { timeline, parent, ...cause };
+    const to: TimelineRecord = {
+      ...(from === undefined ? recorded : { restore: recorded.restore }),
+      ...(from === undefined && !isNew && { restore: { ...recorded.restore, startMs: nowMs } }),
+      ...(isCommand && { givesUpMs: nowMs }),
+      ...(reason === "forced" && (isChosen || isRequested) && { replaces: [formatId(clusterId)] }),
+      timeline,
+      parent,
+      reason,
+    };
     this.#choose({ from, to });
     return to;
   }
@@ -469,22 +486,4 @@ export class BackupMachine {
       target.ownPoint = restorable ?? target.ownPoint;
     if (tail !== undefined) this.#context.recent.dropBefore(tail.index);
   }
-}
-
-function keyProblemOf(timelineKey: NonNullable<Heartbeat["keyId"]>, ids: readonly string[]): string | undefined {
-  if (timelineKey === "" || ids.includes(timelineKey)) return undefined;
-  if (ids.length === 0) return missingKeyProblem;
-  return (
-    `the archive is encrypted with key ${timelineKey}, ` +
-    `which is not in this member's --backup-key-file (${ids.join(", ")})`
-  );
-}
-
-function standbyProblem({ target: { heartbeats, progress }, keyProblem }: Standby): string | undefined {
-  const { newest, isOverdue } = heartbeats;
-  if (keyProblem !== undefined) return keyProblem;
-  if (newest === undefined || isOverdue) return "no member has written a heartbeat to the archive recently";
-  if (newest.notice !== undefined)
-    return "another cluster or an operator has changed the archive, and the uploader has not checked it yet";
-  return newest.problem || progress.problem;
 }

@@ -2,7 +2,8 @@
 
 import { backuppb } from "@etcd-ts/proto";
 import type { Clock, Counter, Metrics } from "../../ports/index.ts";
-import type { ArchivePoint } from "./archive/index.ts";
+import type { ArchivePoint, BackupAdvice } from "./archive/index.ts";
+import type { TimelineRecord } from "./timeline-record.ts";
 
 /** The state of the archive, as one member sees it. A member on standby learns it from listings, a few seconds late. */
 export interface BackupStatus {
@@ -18,6 +19,8 @@ export interface BackupStatus {
   readonly lagMs: number;
   /** The reason why a default restore may lose more changes than `lagMs` implies; undefined if there is none. */
   readonly error: string | undefined;
+  readonly advice?: BackupAdvice | undefined;
+  readonly restore?: TimelineRecord["restore"];
   /**
    * The ID of the encryption key, which objects carry in plaintext. Undefined without a key, or until the key file is
    * read.
@@ -31,7 +34,10 @@ export interface BackupStatus {
  */
 export function backupStatusResponse(status: BackupStatus | undefined): backuppb.BackupStatusResponse {
   if (status === undefined) return backuppb.BackupStatusResponse.create({});
-  return { ...status, uploading: status.isUploading, lagMs: Math.round(status.lagMs), error: status.error ?? "" };
+
+  const { isUploading: uploading, lagMs, error = "", advice: { needsChoice = false, restore } = {} } = status;
+  const remedy = { needsChoice, restoreTimeline: restore?.timeline ?? "", restoreEnd: restore?.end ?? "" };
+  return { ...status, ...remedy, uploading, lagMs: Math.round(lagMs), error };
 }
 
 /** The counters of continuous backup. */
@@ -69,6 +75,16 @@ export function declareBackupMetrics(
     "last_snapshot_timestamp_seconds",
     "Unix time of the newest full snapshot; 0 if there is none.",
     (now) => (now.lastSnapshot?.timeMs ?? 0) / 1000,
+  );
+  gauge(
+    "restore_timestamp_seconds",
+    "Unix time at which the cluster began from a restore or a promotion; 0 if it never did.",
+    ({ restore }) => (restore?.startMs ?? 0) / 1000,
+  );
+  gauge(
+    "restore_data_age_seconds",
+    "Age that the restored data had at that time; NaN if it is unknown.",
+    ({ restore }) => Math.max(0, (restore?.startMs ?? Number.NaN) - (restore?.dataMs ?? Number.NaN)) / 1000,
   );
   gauge("uploading", "1 if this member uploads, 0 if it is on standby.", ({ isUploading }) => Number(isUploading));
   gauge("failing", "1 unless a default restore would give the cluster's state as of the lag.", ({ error }) =>

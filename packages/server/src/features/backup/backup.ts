@@ -11,7 +11,9 @@ import type { BackupContext, BackupOptions } from "./backup-context.ts";
 import { BackupMachine } from "./backup-machine.ts";
 import { type BackupStatus, declareBackupMetrics } from "./backup-status.ts";
 import { FailureLog } from "./failure-log.ts";
+import { LastWrite } from "./last-write.ts";
 import { RecentEntries } from "./recent-entries.ts";
+import { readTimelineRecord } from "./timeline-record.ts";
 
 /** The lifecycle state of the backup. `waiting` and `inRound` alternate while the member runs. */
 type Phase =
@@ -31,6 +33,7 @@ export class Backup implements Service {
   readonly #member: Member;
   readonly #options: BackupOptions;
   readonly #recent: RecentEntries;
+  readonly #lastWrite: LastWrite;
   readonly #failures: FailureLog;
   readonly #machine: BackupMachine;
   #phase: Phase = { name: "catchingUp" };
@@ -42,7 +45,9 @@ export class Backup implements Service {
     this.#options = options;
     this.#recent = new RecentEntries(options.recentLimits ?? recentLimits);
     this.#failures = new FailureLog({ ...ports, failures: counters.failures }, "backup");
-    this.#machine = new BackupMachine({ member, options, isPromotedFrom, recent: this.#recent, counters });
+    this.#lastWrite = new LastWrite({ applied: member.store.appliedIndex, term: member.raftStatus().term });
+    const shared = { recent: this.#recent, lastWrite: this.#lastWrite, counters };
+    this.#machine = new BackupMachine({ member, options, isPromotedFrom, ...shared });
     events.entriesApplied.subscribe((entries) => this.#applied(entries));
   }
 
@@ -56,6 +61,7 @@ export class Backup implements Service {
     const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
     const timeMs = Math.floor(ports.clock.wallMs());
     this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
+    this.#lastWrite.applied(entries, timeMs);
     if (!this.#member.isReadOnly) this.#machine.lag.applied(index + 1 - entries.length, index);
 
     // Start an upload early if the buffer is half full. Entries that the buffer drops have to be read from the log,
@@ -98,7 +104,7 @@ export class Backup implements Service {
 
   /** Returns what this member knows about the archive. */
   status(): BackupStatus {
-    const { progress, isUploading, lag, problem, keyId } = this.#machine;
+    const { progress, isUploading, lag, problem, advice, keyId } = this.#machine;
     const isSuspended = this.#member.isReadOnly;
     return {
       url: this.#options.store.url,
@@ -109,7 +115,9 @@ export class Backup implements Service {
       lastSnapshot: progress?.checkpoints.at(-1),
       lagMs: isSuspended ? 0 : lag.ms,
       error: isSuspended ? undefined : (this.#failures.error ?? problem),
+      advice: isSuspended ? undefined : advice,
       keyId,
+      restore: readTimelineRecord(this.#member.v2).restore,
     };
   }
 

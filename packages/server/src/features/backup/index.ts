@@ -4,6 +4,13 @@ export { type BackupStatus, backupStatusResponse } from "./backup-status.ts";
 export { provenEntriesAfter } from "./proven-entries.ts";
 export type { Replay, ReplayProgress } from "./replay.ts";
 export { detachFromCluster, restorePoint } from "./restore-point.ts";
-export { readTimelineRecord, recordBranch, recordTimeline } from "./timeline-record.ts";
+export {
+  mandateOf,
+  readTimelineRecord,
+  recordBranch,
+  recordTimeline,
+  type TimelineRecord,
+  timelinesIn,
+} from "./timeline-record.ts";
 export { type Verified, verifyTimeline } from "./verify-timeline.ts";
 export { withoutSecrets } from "./without-secrets.ts";

@@ -13,8 +13,10 @@ import {
   type ArchiveTarget,
   assessPoint,
   type CheckpointInfo,
+  currentTimelines,
   type Doubt,
   describePoint,
+  endsOf,
   isArchiveDamage,
   isPruned,
   loadFirstUsable,
@@ -242,9 +244,10 @@ async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded
 
 /**
  * Stages the removal of the archived cluster's members, settings and log position from a restored state, and a record
- * that makes the new cluster start a timeline of its own.
+ * that makes the new cluster start a timeline of its own. The restore gives up what the default has beyond its point,
+ * and if it has named a timeline, what any other has.
  */
-export function detachFromCluster({ state: { backend, v2, extensions }, point }: Replay, timeline: string): void {
+export function detachFromCluster({ state: { backend, v2, extensions }, point }: Replay, plan: RestorePlan): void {
   for (const bucket of [buckets.members, buckets.membersRemoved]) {
     for (const { key } of backend.slice(bucket, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY }))
       backend.delete(bucket, key);
@@ -265,7 +268,11 @@ export function detachFromCluster({ state: { backend, v2, extensions }, point }:
       v2.apply(Request.create({ method: v2Methods.delete, path, dir: true, recursive: true }));
   }
 
-  v2.apply(recordBranch({ timeline, index: point.index, revision: point.revision }));
+  const { chosen, all, isNamed } = plan;
+  const givesUp = endsOf(isNamed ? all : currentTimelines(all));
+  const dataMs = point.index >= chosen.end.index ? Math.max(point.timeMs, chosen.completeAtMs) : point.timeMs;
+  const parent = { timeline: chosen.path, index: point.index, revision: point.revision };
+  v2.apply(recordBranch(parent, { givesUp, restore: { dataMs } }));
   v2.stage();
 }
 

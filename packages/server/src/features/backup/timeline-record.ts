@@ -3,15 +3,18 @@
  * every release of etcd can replicate a write to it. Snapshot files do not include that tree, so a cluster restored
  * from one has no record.
  */
+
 import { Request } from "@etcd-ts/proto";
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { tryReadLogRequest } from "../../state/apply/index.ts";
 import { namespaces, type V2Store } from "../../state/v2/index.ts";
-import type { TimelineParent, TimelineReason } from "./archive/index.ts";
+import type { Mandate, TimelineParent, TimelineReason } from "./archive/index.ts";
 
 /** The path of the timeline record in the v2 tree. */
 export const timelineRecordPath: string = `${namespaces.members}/backup`;
 
 /** The timeline that the cluster writes to, and where it came from. */
-export interface TimelineRecord {
+export interface TimelineRecord extends Mandate {
   /**
    * The timeline, as `<cluster ID>/<timeline ID>`. Undefined until a member with a backup URL has chosen a timeline.
    */
@@ -19,8 +22,8 @@ export interface TimelineRecord {
   readonly parent?: TimelineParent | undefined;
   /** Why the timeline was started. Undefined if a release before 1.0 chose the timeline. */
   readonly reason?: TimelineReason | undefined;
-  /** The IDs of the clusters whose histories this one was chosen over. Undefined unless a recovery began it. */
-  readonly replaces?: readonly string[] | undefined;
+  /** When the cluster last began from a restore or a promotion, and up to when that data was complete, if known. */
+  readonly restore?: { readonly startMs?: number | undefined; readonly dataMs?: number | undefined } | undefined;
   /**
    * The log index of the last quorum recovery before this timeline began. Undefined if there was none, or if release
    * 1.1 or earlier wrote the record.
@@ -54,6 +57,26 @@ export function recordTimeline(record: TimelineRecord): Request {
 }
 
 /** Returns the request that makes the cluster start a new timeline, which continues `parent`. */
-export function recordBranch(parent: TimelineParent): Request {
-  return recordTimeline({ parent });
+export function recordBranch(parent: TimelineParent, terms?: Pick<TimelineRecord, "givesUp" | "restore">): Request {
+  return recordTimeline({ parent, ...terms });
+}
+
+/**
+ * Returns the mandate of a timeline whose cluster has reached `index`. A change of the key keeps the whole log. A
+ * command is only for the URLs at which it was run, so that the disk of a drill cannot replace production.
+ */
+export function mandateOf(record: TimelineRecord, { index, hasMoved }: { index: number; hasMoved: boolean }): Mandate {
+  const { reason, parent } = record;
+  if (reason === "key change" && parent !== undefined) return { givesUp: { [parent.timeline]: index } };
+  return hasMoved && reason !== "forced" && reason !== "promotion" ? {} : record;
+}
+
+/** Returns the timeline in the v2 tree, and those that the entries which it has not applied may set. */
+export function timelinesIn(v2: V2Store, unapplied: readonly Entry[]): string[] {
+  const proposed = unapplied.flatMap(({ type, data }) => {
+    const read = type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data) : undefined;
+    const request = read !== undefined && "request" in read ? read.request : undefined;
+    return request?.path === timelineRecordPath ? (JSON.parse(request.val) as TimelineRecord) : [];
+  });
+  return [readTimelineRecord(v2), ...proposed].flatMap(({ timeline }) => timeline ?? []);
 }

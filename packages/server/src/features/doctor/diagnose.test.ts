@@ -215,12 +215,11 @@ test("the command that verifies a failing backup has the options of its URL, and
   assert.match(finding!.commands[1]!, /^etcdutl snapshot verify 's3:\/\/b\?endpoint=http:\/\/h' --timeline 1\/2 /);
 });
 
-/** Returns a member whose backup fails as `whyNotDefault` words it for a cluster that began empty. */
+/** Returns a member of a cluster that began empty beside its backup. */
 function begunEmpty(id: number, report: Partial<doctorpb.MemberReport> = { dataDir: "/data" }): Member {
-  const error =
-    "This timeline began empty, and 1/2 has data up to revision 7 (2026-01-31T09:30:00.000Z). " +
-    `Restore the data: "etcdutl snapshot restore 's3://b?host=${id}' --timeline 1/2 --data-dir NEW-DIR".`;
-  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/3", error });
+  const error = `Restore the data: "etcdutl snapshot restore 's3://b?host=${id}' --timeline 1/2 --data-dir NEW-DIR".`;
+  const remedy = { restoreTimeline: "1/2", restoreEnd: "revision 7 (2026-01-31T09:30:00.000Z)" };
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/3", error, ...remedy });
   return member(id, { backup, ...report });
 }
 
@@ -268,7 +267,7 @@ test("a surviving pod is told to recover through its trigger file, because etcdu
 
 test("a backup without a default timeline is named in the summary, and set-default is among the commands", () => {
   const error = `the archive holds more than one history. If this timeline is production's, run "..."`;
-  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/2", error });
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/2", error, needsChoice: true });
   const { summary, findings } = examine(member(1, { backup }));
 
   assert.match(summary, /^The backup fails\. /);

@@ -4,7 +4,6 @@ import { type doctorpb, formatGoDuration } from "@etcd-ts/proto";
 import { shellWord } from "../../lib/shell-word.ts";
 import { largestPart, type SpaceCause } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { advisesDefault, timelineToRestore } from "../backup/archive/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { isLeaderless } from "./availability.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
@@ -124,7 +123,7 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
 
   const failing = backups.filter(({ error }) => error !== "");
   const severity = isWorking ? "warning" : "critical";
-  const begunEmpty = failing.filter(({ error, member }) => member.report.dataDir && timelineToRestore(error));
+  const begunEmpty = failing.filter(({ restoreTimeline, member }) => member.report.dataDir && restoreTimeline);
   if (begunEmpty.length > 0)
     yield {
       ...emptyStartFault(
@@ -148,7 +147,7 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
       check: "backup",
       severity,
       message: `The backup ${state} on ${namesOf(affected.map((backup) => backup.member))}${hint}: ${error}`,
-      steps: [...backupSteps(view, member, url), ...defaultSteps(member, error)],
+      steps: [...backupSteps(view, member, url), ...defaultSteps(member)],
       ...(!isWorking && { headline: `The backup ${state}.` }),
     };
   }
@@ -187,7 +186,7 @@ function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] 
 function emptyStartFault(view: ClusterView, members: readonly Reporting[]): Omit<Fault, "severity"> {
   const member = members[0]!;
   const { backup, dataDir, backupKeyFile, podNamespace } = member.report;
-  const { timeline, end } = timelineToRestore(backup!.error)!;
+  const { restoreTimeline: timeline, restoreEnd: end } = backup!;
 
   const fault = { check: "backup", headline: "The cluster began empty, but its backup has data." } as const;
   const situation =
@@ -214,9 +213,9 @@ function emptyStartFault(view: ClusterView, members: readonly Reporting[]): Omit
 }
 
 /** Returns the step that makes a cluster's timeline the default, if another one is in the way. */
-function defaultSteps(member: Reporting, error: string): Step[] {
+function defaultSteps(member: Reporting): Step[] {
   const { backup, backupUrl } = member.report;
-  if (!advisesDefault(error) || !backup?.timeline) return [];
+  if (!backup?.needsChoice) return [];
 
   const words = ["etcdutl", "snapshot", "set-default", backupUrl || backup.url, "--timeline", backup.timeline];
   const loses = "the other timelines in the backup, once it is pruned";

@@ -12,11 +12,12 @@ const usedMark = { digest: "x", isInherited: false };
 /** Returns a gate, and a function that examines it before and after the time of a watch. */
 function gateOf({ store }: ScriptedArchive, source: EmptyStartSource) {
   const clock = new FakeClock();
-  const watch = new BackupWatch(clock, store, source);
+  const watch = new BackupWatch(clock, { store }, source);
   const verdict = async () => {
     await watch.examine([[ownUrl]]);
     clock.advance(100_000);
-    return await watch.examine([[ownUrl]]);
+    const state = await watch.examine([[ownUrl]]);
+    return state.kind === "restorable" ? { kind: state.kind } : state;
   };
   return { watch, verdict };
 }

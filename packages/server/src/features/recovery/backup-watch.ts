@@ -3,18 +3,21 @@
  * cluster's own backup. It only reads, so it cannot disturb a cluster that writes there. Such a cluster shows by its
  * heartbeats, which takes watching for a while.
  */
+
 import { AssertionError } from "../../lib/assert.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";
-import { addressHash, formatId } from "../../state/membership/index.ts";
 import {
   chooseTimeline,
+  currentTimelines,
   findTimelines,
+  hostOf,
   isArchiveDamage,
   overdueMsOf,
-  seemsStopped,
+  type Place,
   type TimelineOverview,
   whyUndecided,
 } from "../backup/archive/index.ts";
+import type { BackupOptions } from "../backup/index.ts";
 import { highestRevisionIn, revisionAbove } from "./recovery-record.ts";
 import { timelinesRestoredBy, whyReplicaIsSpent, whyRestoreIsSpent } from "./standing-sources.ts";
 
@@ -35,7 +38,9 @@ export type AllowedRestore =
  * the default timeline. The detail of `undecided` is a whole reason, with the commands that decide.
  */
 export type BackupState =
-  | { readonly kind: "empty" | "restorable" }
+  | { readonly kind: "empty" }
+  /** `end` is the result of `describeEnd`, on which all members must agree. */
+  | { readonly kind: "restorable"; readonly end?: string }
   | { readonly kind: "watched" | "written" | "undecided" | "unreachable" | "damaged"; readonly detail: string };
 
 /** The shortest watch, which outlasts a handover between two uploaders. */
@@ -49,6 +54,7 @@ export class BackupWatch {
   allowed: AllowedRestore = { from: "backup" };
   readonly #clock: Clock;
   readonly #store: ObjectStore;
+  readonly #host: string | undefined;
   readonly #source: EmptyStartSource;
   /** The default timeline and its end, and since when every read has found them. */
   #last: { readonly path: string; readonly end: string; readonly sinceMs: number } | undefined;
@@ -56,17 +62,19 @@ export class BackupWatch {
   #writtenPath: string | undefined;
   #hadOutage = false;
 
-  constructor(clock: Clock, store: ObjectStore, source: EmptyStartSource) {
+  constructor(clock: Clock, { store, uploader }: Pick<BackupOptions, "store" | "uploader">, source: EmptyStartSource) {
     this.#clock = clock;
     this.#store = store;
+    this.#host = hostOf(uploader);
     this.#source = source;
   }
 
   /** Reads the archive, and returns the verdict for members with these peer URLs. A failure of a store is one too. */
   async examine(peerUrls: readonly (readonly string[])[]): Promise<BackupState> {
     try {
-      const addresses = peerUrls.map((urls) => formatId(addressHash(urls)));
-      return await this.#judge(await findTimelines(this.#store), addresses);
+      const all = await findTimelines(this.#store);
+      const state = await this.#judge({ all, askers: { peerUrls: peerUrls.flat(), host: this.#host } });
+      return state.kind === "restorable" ? { ...state, end: describeEnd(all) } : state;
     } catch (error) {
       if (error instanceof AssertionError) throw error;
 
@@ -77,27 +85,27 @@ export class BackupWatch {
     }
   }
 
-  /** Returns whether the archive has no data. Rejects if the store fails. */
-  async isEmpty(): Promise<boolean> {
-    return (await findTimelines(this.#store)).every(isUnused);
+  /** Returns a text that members compare to see whether they read the same archive. Rejects if the store fails. */
+  async readEnd(): Promise<string> {
+    return describeEnd(await findTimelines(this.#store));
   }
 
-  #judge(all: readonly TimelineOverview[], addresses: readonly string[]): Promise<BackupState> {
+  #judge(archive: Archive): BackupState | Promise<BackupState> {
     const source = this.#source;
     switch (source.kind) {
       case "backup":
-        return this.#judgeBackup(all, addresses);
+        return this.#judgeBackup(archive);
       case "named":
-        return this.#judgeNamed(source, { all, addresses });
+        return this.#judgeNamed(source, archive);
       case "primary":
-        return judgeReplica(source, { all, addresses });
+        return judgeReplica(source, archive);
     }
   }
 
-  async #judgeBackup(all: readonly TimelineOverview[], addresses: readonly string[]): Promise<BackupState> {
-    if (all.length === 0) return { kind: "empty" };
+  #judgeBackup({ all, askers }: Archive): BackupState {
+    if (all.length === 0 || (all.every(isUnused) && currentTimelines(all).length === 0)) return { kind: "empty" };
 
-    const undecided = await whyUndecided(all, addresses);
+    const undecided = whyUndecided(all, askers);
     if (undecided !== undefined) return { kind: "undecided", detail: undecided };
 
     const chosen = chooseTimeline(all, undefined);
@@ -109,12 +117,12 @@ export class BackupWatch {
   }
 
   /** An operator has named this source, so it is not watched: it may be that of a running cluster. */
-  async #judgeNamed(source: EmptyStartSource & { kind: "named" }, archive: Archive): Promise<BackupState> {
-    const restored = await timelinesRestoredBy(source.digest, archive);
-    if (restored.length > 0 && source.isOwnBackup) return await this.#judgeBackup(archive.all, archive.addresses);
+  #judgeNamed(source: EmptyStartSource & { kind: "named" }, archive: Archive): BackupState {
+    const restored = timelinesRestoredBy(source.digest, archive);
+    if (restored.length > 0 && source.isOwnBackup) return this.#judgeBackup(archive);
 
     const revisionBump = revisionAbove(this.#clock.wallMs(), highestRevisionIn(archive.all));
-    const spent = await whyRestoreIsSpent(restored, { revisionBump });
+    const spent = whyRestoreIsSpent(restored, { revisionBump });
     if (spent !== undefined) return { kind: "undecided", detail: spent };
 
     this.allowed = { from: "named", knownRevision: highestRevisionIn(archive.all), isRepeated: restored.length > 0 };
@@ -130,7 +138,8 @@ export class BackupWatch {
       this.#last = { path, end, sinceMs: nowMs };
     }
 
-    const overdueMs = !this.#hadOutage && seemsStopped(one, this.#clock.wallMs()) ? 0 : overdueMsOf(one.heartbeat);
+    const seemsStopped = one.isStopped || this.#clock.wallMs() - one.ranMs > overdueMsOf(one.heartbeat);
+    const overdueMs = !this.#hadOutage && seemsStopped ? 0 : overdueMsOf(one.heartbeat);
     return nowMs - this.#last.sinceMs >= Math.max(overdueMs, this.#writtenPath === path ? outageMsMax : watchMsMin);
   }
 }
@@ -138,19 +147,27 @@ export class BackupWatch {
 /** The timelines of the cluster's own backup, and the addresses of the empty members. */
 interface Archive {
   readonly all: readonly TimelineOverview[];
-  readonly addresses: readonly string[];
+  readonly askers: Place;
 }
 
 /** A replica starts empty, and loads its primary's backup while it runs. */
 async function judgeReplica(source: EmptyStartSource & { kind: "primary" }, archive: Archive): Promise<BackupState> {
-  const { all: own, addresses } = archive;
+  const { all: own, askers } = archive;
   if (own.every(isUnused)) return { kind: "empty" };
 
   const store = await source.open();
   const spent = await findTimelines(store)
-    .then((primary) => whyReplicaIsSpent({ own, primary, timeline: source.timeline, addresses }))
+    .then((primary) => whyReplicaIsSpent({ own, primary, timeline: source.timeline, askers }))
     .finally(() => store.close());
   return spent === undefined ? { kind: "empty" } : { kind: "undecided", detail: spent };
+}
+
+/** Returns the newest records and the ends of their timelines; empty if the archive has no data. */
+function describeEnd(all: readonly TimelineOverview[]): string {
+  const ends = currentTimelines(all).map(
+    ({ path, record, end }) => `timeline ${path} (record ${record?.number}) up to entry ${end.index}`,
+  );
+  return all.every(isUnused) ? "" : ends.join(" and ") || "no default timeline";
 }
 
 /** A cluster that was lost before its first entry was uploaded has not even its root user in the backup. */

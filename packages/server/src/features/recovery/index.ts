@@ -5,8 +5,13 @@ export {
   type BackupFinding,
   consultBackup,
   isBackupAhead,
+  isComparable,
+  isUndisturbed,
   type LastUpload,
   readLastUpload,
+  type Successor,
+  successorOf,
+  takeBack,
 } from "./consult-backup.ts";
 export {
   consultWitness,
@@ -51,7 +56,6 @@ export {
   revisionExtension,
 } from "./revision-bump.ts";
 export { type Rivals, rivalsOfRequest, rivalsOfStart } from "./rivals.ts";
-export { findSuccessor, type Successor } from "./successor.ts";
 export { findSupersessions, firstInForce, oldWitnessesOf, type Superseded } from "./supersession.ts";
 export { currentTimelineIn, readSurvivor, type Survivor, stateOf, survivorIn } from "./survivor.ts";
 export { WritePause } from "./write-pause.ts";

@@ -4,9 +4,10 @@
  */
 
 import type { RestoreRecovery } from "../../member/index.ts";
-import { addressHash, formatId, parseId, type ReadonlyMember } from "../../state/membership/index.ts";
+import { formatId, parseId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { V2Store } from "../../state/v2/index.ts";
 import type { TimelineOverview } from "../backup/archive/index.ts";
+import { clusterOf, currentTimelines, endsOf, ranAt } from "../backup/archive/index.ts";
 import { readTimelineRecord, recordTimeline } from "../backup/index.ts";
 import { highestRevisionIn, recordRecovery, replacedIdsOf, revisionAbove } from "./recovery-record.ts";
 import type { Survivor } from "./survivor.ts";
@@ -18,6 +19,8 @@ interface Place {
   readonly survivor: Survivor | undefined;
   /** The timelines of the continuous backup; none if that is unknown. */
   readonly timelines: readonly TimelineOverview[];
+  /** Whether empty members restore their own backup, and so replace its cluster wherever that has run. */
+  readonly isAutomatic?: boolean | undefined;
 }
 
 /** The recovery of one restore in place. */
@@ -46,9 +49,9 @@ export class Replacement implements RestoreRecovery {
     const source = clusterId === undefined ? others.map(({ id }) => formatId(id)) : [clusterId];
 
     // The backup also knows the clusters that have run at these addresses since, and the cluster of a snapshot file.
-    const addresses = members.map(({ peerUrls }) => formatId(addressHash(peerUrls)));
-    const uploaded = this.#place.timelines.filter(({ heartbeat }) => addresses.includes(heartbeat?.address ?? ""));
-    this.#add([...uploaded.map(({ timeline }) => timeline.clusterId), ...source], others);
+    const peerUrls = members.flatMap((one) => one.peerUrls);
+    const uploaded = this.#place.timelines.filter((one) => ranAt(one, { peerUrls }));
+    this.#add([...uploaded.map(clusterOf), ...source], others);
   }
 
   revisionAfter(from: number): number {
@@ -60,7 +63,12 @@ export class Replacement implements RestoreRecovery {
     this.#ids.unshift(...replacedIdsOf({ v2, clusterId: parseId(this.#sourceId ?? "") ?? 0n }));
 
     recordRecovery(v2, { ...revisions, restored: { clusterId: formatId(clusterId), replacedIds: this.#ids } });
-    v2.apply(recordTimeline({ parent: readTimelineRecord(v2).parent, replaces: this.#ids }));
+
+    // A cluster that is only at the same peer URL is left to `nextRecord`, which knows the host of a loopback URL.
+    const { survivor, timelines, isAutomatic } = this.#place;
+    const onDisk = survivor === undefined ? [] : [...(survivor.replacedIds ?? []), formatId(survivor.clusterId)];
+    const replaces = isAutomatic ? currentTimelines(timelines).map(clusterOf) : onDisk;
+    v2.apply(recordTimeline({ givesUp: endsOf(timelines), ...readTimelineRecord(v2), replaces }));
   }
 
   #add(ids: readonly string[], others: readonly ReadonlyMember[]): void {

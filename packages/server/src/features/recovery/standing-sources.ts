@@ -8,29 +8,29 @@ import {
   chooseTimeline,
   currentTimelines,
   describePoint,
-  findLaterWrites,
   hasOwnWrites,
+  openQuestions,
+  type Place,
+  ranAt,
   type TimelineOverview,
 } from "../backup/archive/index.ts";
 
 /** Returns the timelines that began with the restore that `digest` identifies, and that production may be on. */
-export async function timelinesRestoredBy(
+export function timelinesRestoredBy(
   digest: string,
-  { all, addresses }: { readonly all: readonly TimelineOverview[]; readonly addresses: readonly string[] },
-): Promise<TimelineOverview[]> {
-  const candidates = new Set(currentTimelines(all));
-  for (const one of [...candidates])
-    for (const later of await findLaterWrites(one, all, addresses)) candidates.add(later);
-  return [...candidates].filter(({ heartbeat }) => heartbeat?.header.restoredBy?.digest === digest);
+  { all, askers }: { readonly all: readonly TimelineOverview[]; readonly askers: Place },
+): TimelineOverview[] {
+  const candidates = currentTimelines(all).flatMap((one) => [one, ...openQuestions(one, all, askers)]);
+  return candidates.filter(({ heartbeat }) => heartbeat?.header.restoredBy?.digest === digest);
 }
 
 /** Returns why `restore.url` must not be restored again, given the timelines that it began; undefined if it may be. */
-export async function whyRestoreIsSpent(
+export function whyRestoreIsSpent(
   restored: readonly TimelineOverview[],
   { revisionBump }: { readonly revisionBump: number },
-): Promise<string | undefined> {
+): string | undefined {
   for (const one of restored) {
-    if (one.heartbeat?.header.restoredBy?.isInherited !== true && !(await hasOwnWrites(one))) continue;
+    if (one.heartbeat?.header.restoredBy?.isInherited !== true && !(one.hasSnapshot && hasOwnWrites(one, []))) continue;
 
     return (
       `restore.url has been restored before, and ${describeWrites(one)}. To restore those writes, remove restore.url ` +
@@ -48,12 +48,12 @@ export interface ReplicaEvidence {
   readonly primary: readonly TimelineOverview[];
   /** The timeline that `--replica-timeline` names, if it is set. */
   readonly timeline: string | undefined;
-  readonly addresses: readonly string[];
+  readonly askers: Place;
 }
 
 /** Returns why empty members must not become a replica; undefined if they may. */
-export async function whyReplicaIsSpent(evidence: ReplicaEvidence): Promise<string | undefined> {
-  const written = await findUnfollowedWrites(evidence);
+export function whyReplicaIsSpent(evidence: ReplicaEvidence): string | undefined {
+  const written = findUnfollowedWrites(evidence);
   if (written === undefined) return undefined;
 
   return (
@@ -63,7 +63,7 @@ export async function whyReplicaIsSpent(evidence: ReplicaEvidence): Promise<stri
   );
 }
 
-async function findUnfollowedWrites({ own, primary, timeline, addresses }: ReplicaEvidence) {
+function findUnfollowedWrites({ own, primary, timeline, askers }: ReplicaEvidence) {
   const isIn = (some: readonly TimelineOverview[], path: string | undefined) =>
     some.some((one) => one.timeline.path === path);
   const all = [...primary, ...own.filter((one) => !isIn(primary, one.timeline.path))];
@@ -73,21 +73,20 @@ async function findUnfollowedWrites({ own, primary, timeline, addresses }: Repli
   if (source === undefined) return ownCurrent.at(-1);
 
   // A replica uploads nothing, so a timeline from one of these addresses is that of a cluster that took writes.
-  if (timeline === undefined && addresses.includes(source.heartbeat?.address ?? "") && isIn(own, source.timeline.path))
-    return source;
+  if (timeline === undefined && ranAt(source, askers) && isIn(own, source.timeline.path)) return source;
 
   // In a fail-back, the primary continues this cluster's timeline. A named one is chosen over the others beside it.
-  const isUnfollowed = ({ timeline: { path } }: TimelineOverview) =>
-    isIn(own, path) && !ancestryOf(source, all).includes(path) && (timeline === undefined || !isIn(primary, path));
+  const isUnfollowed = ({ path }: TimelineOverview) =>
+    isIn(own, path) && !isIn(ancestryOf(source, all), path) && (timeline === undefined || !isIn(primary, path));
   const isPromotion = ({ heartbeat, parent }: TimelineOverview) =>
     heartbeat?.header.reason === "promotion" && isIn(primary, parent?.timeline);
-  const wasPromoted = (one: TimelineOverview) =>
-    all.some((other) => isPromotion(other) && ancestryOf(one, all).includes(other.timeline.path));
+  const wasPromoted = (one: TimelineOverview) => ancestryOf(one, all).some(isPromotion);
 
   // The timeline of the promotion may have been pruned.
-  const beganLater = ({ checkpoints: [first] }: TimelineOverview) => (first?.timeMs ?? 0) > source.completeAtMs;
-  const spent = ownCurrent.filter((one) => wasPromoted(one) || beganLater(one));
-  return [...(await findLaterWrites(source, all)), ...spent].findLast(isUnfollowed);
+  const isLater = ({ checkpoints: [first], lastWrite }: TimelineOverview) =>
+    (first?.timeMs ?? 0) > source.completeAtMs || lastWrite.timeMs > source.mayHaveRunMs;
+  const spent = ownCurrent.filter((one) => wasPromoted(one) || isLater(one));
+  return [...openQuestions(source, primary, askers), ...spent].findLast(isUnfollowed);
 }
 
 function describeWrites({ timeline, end }: TimelineOverview): string {

@@ -18,7 +18,7 @@ import { formatId, Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex, readAppliedTerm, readRevision } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { readTimelineRecord } from "../backup/index.ts";
+import { readTimelineRecord, type TimelineRecord, timelinesIn } from "../backup/index.ts";
 import { replacedIdsOf } from "./recovery-record.ts";
 
 /** The data directory of a member, and its WAL directory if that is separate. */
@@ -42,6 +42,11 @@ export interface Survivor extends Identity, Directories, LogEnd {
   readonly isWaiting: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
+  /** The record of that timeline in the store, and all timelines that the store or the log names. */
+  readonly branch?: TimelineRecord | undefined;
+  readonly timelines?: readonly string[] | undefined;
+  /** The peer URLs of the server that starts on the data, if there is one. */
+  readonly advertisedUrls?: readonly string[];
   /** The clusters that restores have replaced with this one. Only `readSurvivor` reads them. */
   readonly replacedIds?: readonly string[];
 }
@@ -64,7 +69,7 @@ export async function readSurvivor(
   try {
     const found = survivorIn(backend, { raftLog, identity, directories: { dataDir, walDir } });
     const v2 = V2Store.open({ backend });
-    const records = { timeline: readTimelineRecord(v2).timeline, replacedIds: replacedIdsOf({ ...identity, v2 }) };
+    const records = { ...timelineFacts(v2, found), replacedIds: replacedIdsOf({ ...identity, v2 }) };
     return { ...found, ...records, isWaiting, isInEveryMajority: found.isInEveryMajority && loss === undefined };
   } finally {
     await backend.close();
@@ -98,10 +103,15 @@ export function survivorIn(
   };
 }
 
-/** Returns the timeline that a member has last written or followed, unless a quorum recovery has ended it since. */
-export function currentTimelineIn(backend: Backend, { membership }: Survivor): string | undefined {
-  const { timeline, generationIndex = 0 } = readTimelineRecord(V2Store.open({ backend }));
-  return generationIndex < (membership.generations.at(-1)?.index ?? 0) ? undefined : timeline;
+/** Returns what a member's data says of its timeline, unless a quorum recovery has ended that since. */
+export function currentTimelineIn(backend: Backend, survivor: Survivor): Partial<Survivor> {
+  const facts = timelineFacts(V2Store.open({ backend }), survivor);
+  return (facts.branch.generationIndex ?? 0) < (survivor.membership.generations.at(-1)?.index ?? 0) ? {} : facts;
+}
+
+function timelineFacts(v2: V2Store, { history: { raftLog, appliedIndex } }: Survivor) {
+  const branch = readTimelineRecord(v2);
+  return { branch, timeline: branch.timeline, timelines: timelinesIn(v2, entriesAfter(raftLog, appliedIndex)) };
 }
 
 /** Returns the text that identifies a survivor's state, in a request and in messages. */

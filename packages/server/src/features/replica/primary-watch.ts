@@ -7,17 +7,17 @@ import type { Clock } from "../../ports/index.ts";
 import {
   ArchiveError,
   assessPoint,
-  currentTimelines,
+  describeQuestion,
   type Heartbeat,
   HeartbeatWatcher,
   heartbeatPeriodMs,
   listTimelines,
+  problemOf,
   quietIntervals,
   standingOf,
   type Timeline,
   type TimelineOverview,
   warningsAbout,
-  whyNotDefault,
 } from "../backup/archive/index.ts";
 
 /** The maximum time by which a primary's timestamp may be ahead of the local clock. A later timestamp is ignored. */
@@ -31,11 +31,6 @@ const lineageMsMax = 600_000;
  * default.
  */
 const doubtMsMax = 60_000;
-/**
- * Number of upload intervals after a `notice` heartbeat within which the primary must respond. After that, it counts as
- * having left the timeline.
- */
-const responseIntervals = 3;
 
 /** The result of comparing the timeline that the replica follows with the archive's other timelines. */
 interface Verdict {
@@ -57,7 +52,6 @@ export class PrimaryWatch {
   readonly #heartbeats: HeartbeatWatcher;
   #verdict: Verdict = {};
   #comparison = { dueMs: 0, pauseMs: 500 };
-  #noticedMs = Number.NEGATIVE_INFINITY;
   #wroteMs: number;
   #listedMs = Number.NEGATIVE_INFINITY;
   #needsListing = true;
@@ -102,8 +96,7 @@ export class PrimaryWatch {
     const news = await this.#heartbeats.poll();
     const nowMs = this.#clock.nowMs();
     if (news.some(({ activity }) => activity === "writing")) this.wrote();
-    if (news.some(({ notice }) => notice !== undefined)) this.#noticedMs = nowMs;
-    if (news.some((one) => one.notice !== undefined || standingKeyOf(one) !== standingKeyOf(before))) this.refresh();
+    if (news.some((one) => one.notice !== undefined || one.problem !== before?.problem)) this.refresh();
 
     const isBlind = this.#heartbeats.newest === undefined || this.#heartbeats.isOverdue;
     this.#needsListing ||= news.length > 0 || (isBlind && nowMs - this.#listedMs >= blindListMs);
@@ -198,36 +191,20 @@ export class PrimaryWatch {
   }
 
   #verdictOn(own: TimelineOverview, all: readonly TimelineOverview[]): Verdict {
-    const { path } = own.timeline;
     const standing = standingOf(own, all);
+    const children = all.filter(({ parent }) => parent?.timeline === own.path);
+    const fork = children.find(({ reason, settledIndex }) => reason === "fork" && settledIndex === undefined);
+    const isForked = fork !== undefined;
 
-    const current = currentTimelines(all);
-    const childOf = (reason: string) =>
-      current.find(({ parent, heartbeat }) => parent?.timeline === path && heartbeat?.header.reason === reason);
-    const advice = "start the replica's members on empty data directories";
     if (standing === "superseded") {
-      const isFinal =
-        this.#clock.nowMs() - this.#noticedMs >= responseIntervals * this.intervalMs && current.length === 1;
       const problem =
-        `timeline ${path} has ended, because the primary continues on another one: ` + `to follow it, ${advice}`;
-      return {
-        problem,
-        successor: isFinal ? childOf("key change") : undefined,
-        isForked: childOf("fork") !== undefined,
-      };
+        `timeline ${own.path} has ended, because the primary continues on another one: ` +
+        "to follow it, start the replica's members on empty data directories";
+      const successor = children.find((one) => one.reason === "key change" && standingOf(one, all) === "default");
+      return { problem, successor, isForked };
     }
 
-    const isForked = childOf("fork") !== undefined;
-    if (!isForked && this.#isChosen) return {};
-    return { problem: whyNotDefault(own, all), isForked };
+    if (fork !== undefined) return { problem: `${describeQuestion(fork)}. Choose with snapshot set-default`, isForked };
+    return standing === "default" || this.#isChosen ? {} : { problem: problemOf(own, all)?.text };
   }
-}
-
-/**
- * Returns a string built from the heartbeat fields that affect which timeline is the default. Comparing two such
- * strings detects a change in those fields.
- */
-function standingKeyOf(heartbeat: Heartbeat | undefined): string {
-  const { header, problem, notice } = heartbeat ?? {};
-  return [header?.outlived.at(-1), header?.choice?.number, problem, notice].join();
 }

@@ -8,7 +8,7 @@ import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { text } from "../../member/testing/index.ts";
 import { SeededRandom } from "../../ports/testing/index.ts";
 import { isFailure, type MvccStore } from "../../state/mvcc/index.ts";
-import { ArchiveError, setDefaultTimeline, type TimelineOverview } from "../backup/archive/index.ts";
+import { ArchiveError, makeDefault, type TimelineOverview } from "../backup/archive/index.ts";
 import type { FullMember } from "../index.ts";
 import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
@@ -130,7 +130,7 @@ async function checkEarlierTimes(archive: MemoryArchive, { member }: Side): Prom
   const own = all.find(({ timeline }) => timeline.path === member.backupStatus()!.timeline)!;
   if (own.parent === undefined) return;
 
-  await setDefaultTimeline(own, all);
+  await makeDefault(own.timeline.store, own.path);
   const ownKeys = keysOf(member.store);
   const endMs = own.checkpoints[0]!.timeMs;
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuthRoleAddRequest, Request } from "@etcd-ts/proto";
 import { put } from "../../member/testing/index.ts";
-import { setDefaultTimeline, standingOf } from "../backup/archive/index.ts";
+import { standingOf } from "../backup/archive/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
 import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
@@ -79,17 +79,6 @@ test("a replaced timeline that has only the cluster's first role is not offered 
   assert.match(error()!, /If this timeline is production's/);
 });
 
-test("a timeline whose writes are all in a longer one is no history", async () => {
-  const archive = new MemoryArchive();
-  const { write } = await bootstrap(archive);
-  await write.key();
-  const earlier = [...archive.objects];
-  await write.key();
-
-  for (const [name, bytes] of earlier) archive.objects.set(name.replace(/Z-[0-9a-f]{8}/, "Z-00000000"), bytes);
-  assert.deepEqual(await standingsIn(archive), ["superseded", "default"]);
-});
-
 test("a new cluster replaces a stopped one that never had a write", async () => {
   const archive = new MemoryArchive();
   await bootstrap(archive);
@@ -98,42 +87,21 @@ test("a new cluster replaces a stopped one that never had a write", async () => 
 });
 
 for (const kind of ["key", "v2 key", "role"] as const) {
-  test(`a timeline with one ${kind} is the default beside an empty cluster, until that has a write too`, async () => {
+  test(`a timeline with one ${kind} is the default beside a cluster that began empty, whose first write is an open question`, async () => {
     const archive = new MemoryArchive();
     const first = await bootstrap(archive);
     await first.write[kind]();
 
     const second = await bootstrap(archive, 60_000);
-    assert.deepEqual(await standingsIn(archive), ["default", "superseded"]);
+    assert.deepEqual(await standingsIn(archive), ["default", "side branch"]);
     assert.match(second.error()!, /began empty.*snapshot restore/);
     await archive.verify();
 
     await second.write[kind]();
-    assert.deepEqual(await standingsIn(archive), ["undecided", "undecided"]);
-    assert.match(second.error()!, /more than one history/);
+    assert.deepEqual(await standingsIn(archive), ["default", "side branch"]);
+    await assert.rejects(archive.verify(), /has writes that the default timeline lacks/);
   });
 }
-
-test("a choice that has overwritten the running cluster's last heartbeat lasts, if the backup reports it as made", async () => {
-  const archive = new MemoryArchive();
-  await (await bootstrap(archive)).write.key();
-  const { write, settle, error } = await bootstrap(archive, 60_000);
-  await write.key();
-
-  // The names of heartbeats count down.
-  const all = await archive.timelines();
-  const heartbeats = () => archive.names(".heartbeat").filter((name) => name.startsWith(all[1]!.timeline.path));
-  const [last] = heartbeats().sort();
-  await setDefaultTimeline(all[1]!, all);
-  for (const name of heartbeats().filter((one) => one < last!)) {
-    archive.objects.set(last!, archive.objects.get(name)!);
-    archive.objects.delete(name);
-  }
-
-  for (let round = 0; round < 15 && error() !== undefined; round++) await settle();
-  await settle();
-  assert.deepEqual([error(), await standingsIn(archive)], [undefined, ["superseded", "default"]]);
-});
 
 test("a timeline whose writes cannot be read still counts as a history", async () => {
   const archive = new MemoryArchive();
@@ -142,5 +110,5 @@ test("a timeline whose writes cannot be read still counts as a history", async (
   archive.objects.delete(archive.names(".segment")[0]!);
 
   await (await bootstrap(archive, 60_000)).write.key();
-  assert.deepEqual(await standingsIn(archive), ["undecided", "undecided"]);
+  assert.deepEqual(await standingsIn(archive), ["default", "side branch"]);
 });

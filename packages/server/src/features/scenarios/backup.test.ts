@@ -238,7 +238,7 @@ for (const history of ["another", "the same"]) {
   });
 }
 
-test("two clusters with the same ID write separate timelines, and a restore requires choosing one", async () => {
+test("two clusters with the same ID write separate timelines, and a restore takes the first, with a warning", async () => {
   const first = await fixture();
   const host = new FakeHost();
   // Another time gives the second cluster its own request IDs.
@@ -251,7 +251,8 @@ test("two clusters with the same ID write separate timelines, and a restore requ
     await write(at + 1).then(settle);
     timelines.push(member.backupStatus()!.timeline);
   }
-  await assert.rejects(first.archive.restore(), /more than one history. Choose one with --timeline/);
+  assert.equal((await first.archive.restore()).state.store.keyCount, 1);
+  assert.match(first.archive.warnings.join(), /has writes that the default timeline lacks/);
   for (const [at, timeline] of timelines.entries())
     assert.equal((await first.archive.restore({ timeline })).state.store.keyCount, at + 1);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { locateTarget } from "../backup/archive/index.ts";
 import { detachFromCluster } from "../backup/index.ts";
 import { FakeCluster, MemoryArchive } from "../testing/index.ts";
 import { witnessExtension } from "../witness/index.ts";
@@ -26,7 +27,7 @@ test("a restored cluster and a replica do not inherit the primary's witness, and
   const replay = await archive.restore();
   const { membership } = replay.state;
   assert.equal(membership.witness?.id, 2n);
-  detachFromCluster(replay, source.backupStatus()!.timeline);
+  detachFromCluster(replay, await locateTarget(archive.connect(), {}));
   membership.reload();
   assert.equal(membership.hadWitness, false);
   replay.close();

@@ -1,4 +1,5 @@
 /** The offline operations of `etcdutl` on a stopped host of a `FakeCluster`. */
+
 import { BoltFile } from "@etcd-ts/bbolt";
 import {
   backUpV2,
@@ -13,7 +14,7 @@ import { type Bucket, silentLogger } from "../../ports/index.ts";
 import { openSha256, RecordedMetrics } from "../../ports/testing/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
-import { chooseTimeline } from "../backup/archive/index.ts";
+import { locateTarget } from "../backup/archive/index.ts";
 import { detachFromCluster } from "../backup/index.ts";
 import { extensions, kindsWithoutV2, snapshotPrefixes } from "../index.ts";
 import { type JournalDatabase, restoreJournal } from "../journal/index.ts";
@@ -66,11 +67,10 @@ export class OfflineHost {
 
   /** Creates the data directory from the newest point of an archive. */
   async restoreArchive(archive: MemoryArchive): Promise<void> {
-    const { timeline } = chooseTimeline(await archive.timelines(), undefined);
     await this.#restore(async (backend) => {
       const replay = await archive.restoreInto(backend, {});
       replay.close();
-      detachFromCluster(replay, timeline.path);
+      detachFromCluster(replay, await locateTarget(archive.connect(), {}));
       await replay.commit();
       return replay.point.revision;
     });

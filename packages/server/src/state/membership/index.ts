@@ -1,3 +1,4 @@
+export { hasMoved, sharesAddress } from "./addresses.ts";
 export {
   addressHash,
   compareLineage,

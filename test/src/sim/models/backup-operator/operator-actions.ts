@@ -6,14 +6,14 @@
 import { EtcdError } from "@etcd-ts/proto";
 import { buckets } from "@etcd-ts/server";
 import {
-  chooseTimeline,
+  currentTimelines,
   deleteTimeline,
   detachFromCluster,
   isArchiveDamage,
   locateTarget,
+  makeDefault,
   nobody,
   obsoleteTimelines,
-  setDefaultTimeline,
 } from "@etcd-ts/server/testing";
 import { isBug } from "../../checks/bugs.ts";
 import type { Excuse } from "../../checks/excuses.ts";
@@ -39,12 +39,13 @@ async function restoreArchive(world: OperatorWorld, role: string): Promise<Site 
   const site = world.addSite(role);
   world.archive.keys = world.keys;
   try {
-    const { timeline } = await locateTarget(world.archive.connect(), {});
+    const plan = await locateTarget(world.archive.connect(), {});
+    const { timeline } = plan;
     const restoring = site.restore(async (backend) => {
       const replay = await world.archive.restoreInto(backend, { timeline: timeline.path });
       site.values.add(readingOf(replay.state).value);
       replay.close();
-      detachFromCluster(replay, timeline.path);
+      detachFromCluster(replay, plan);
       await replay.commit();
       return replay.point.revision;
     });
@@ -111,8 +112,7 @@ export async function chooseProduction(world: OperatorWorld): Promise<void> {
   if (status === undefined) return;
   const all = await world.archive.timelines();
   const chosen = all.find(({ timeline }) => timeline.path === status.timeline);
-  if (chosen !== undefined && chosen.checkpoints.length > 0)
-    await setDefaultTimeline(chooseTimeline(all, status.timeline), all);
+  if (chosen !== undefined && chosen.checkpoints.length > 0) await makeDefault(chosen.timeline.store, chosen.path);
 }
 
 function rotateKey(world: OperatorWorld, { keepsOld }: { keepsOld: boolean }): void {
@@ -187,7 +187,11 @@ export const operatorActions: Readonly<Record<string, Action>> = {
     await world.pass(deletionNoticeIntervals);
   },
   prune: async (world) => {
-    const obsolete = obsoleteTimelines(await world.archive.timelines(), { nowMs: world.clock.wallMs(), ageMs: 30_000 });
+    const all = await world.archive.timelines();
+    const [production, rival] = currentTimelines(all);
+    if (production === undefined || rival !== undefined) return;
+
+    const obsolete = obsoleteTimelines(production, all, { nowMs: world.clock.wallMs(), ageMs: 30_000 });
     for (const { timeline } of obsolete) await deleteTimeline(timeline);
   },
 };

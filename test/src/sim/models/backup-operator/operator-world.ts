@@ -4,7 +4,7 @@
  */
 
 import type { Member } from "@etcd-ts/server";
-import { isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
+import { isPlainName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
 import { Cluster } from "../../cluster/cluster.ts";
 import type { ProcessMutation } from "../../host/process-mutation.ts";
 import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings } from "./site.ts";
@@ -98,7 +98,7 @@ export class OperatorWorld extends Cluster implements Surroundings {
     }
     if (this.keys.length === 0) return;
     for (const [name, bytes] of this.archive.objects)
-      if (!isHeartbeatName(name) && keyIdOfObject(bytes) === undefined) this.complaints.push(`${name} is plain text`);
+      if (!isPlainName(name) && keyIdOfObject(bytes) === undefined) this.complaints.push(`${name} is plain text`);
   }
 
   async #checkBackup(site: Site, host: Host): Promise<void> {

@@ -2,9 +2,10 @@
  * Runs a few seeds of the backup operator model, and checks that the model detects a faulty restore that simply picks
  * the newest timeline.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryArchive } from "@etcd-ts/server/testing";
+import { isPlainName, MemoryArchive } from "@etcd-ts/server/testing";
 import { simulateOperator } from "./simulate-operator.ts";
 
 test("for seeds 1 to 4 of the operator model, every backup or replica that reports a healthy status really is healthy", async () => {
@@ -18,12 +19,12 @@ test("for seeds 1 to 4 of the operator model, every backup or replica that repor
   assert.ok(checked.backups > 10 && checked.replicas > 0, JSON.stringify(checked));
 });
 
-test("the model fails if a restore ignores heartbeats, as releases before 1.0 did", async () => {
+test("the model fails if a restore ignores records and heartbeats, as releases before 1.0 did", async () => {
   class WithoutHeartbeats extends MemoryArchive {
     override async restore() {
       const blind = new MemoryArchive();
       blind.keys = this.keys;
-      for (const [name, bytes] of this.objects) if (!name.endsWith(".heartbeat")) blind.objects.set(name, bytes);
+      for (const [name, bytes] of this.objects) if (!isPlainName(name)) blind.objects.set(name, bytes);
       return await blind.restore();
     }
   }

@@ -1,8 +1,9 @@
 /** The procedures of the manual that read or change the backup, and leave production on its machines. */
+
 import { dataDir } from "../../host/config-of.ts";
 import { Volume } from "../../host/volume.ts";
 import { historyOf } from "../operations/operations-world.ts";
-import { paste, requireWhole, restoreWith } from "./advice.ts";
+import { bringUp, paste, requireWhole, restoreWith } from "./advice.ts";
 import { awaitUpload, correctDefault, drain } from "./backup-checks.ts";
 import { recoverWords } from "./cluster-procedures.ts";
 import { Deployment } from "./deployment.ts";
@@ -66,6 +67,34 @@ export async function practise(world: LifeWorld): Promise<void> {
   }
   if (world.oneIn(2)) await copy.shutDown();
   else copy.cutPower();
+}
+
+/** Loses every disk, and looks at an earlier time on a spare machine before production restores itself. */
+export async function lookAtEarlierTime(world: LifeWorld): Promise<void> {
+  if (world.mistake !== undefined) await correctDefault(world);
+  await drain(world);
+  await world.pass(500);
+  const toTime = `--to-time=${new Date(world.clock.wallMs()).toISOString()}`;
+  await world.pass(500);
+
+  const { production } = world;
+  world.sendClientsTo(production);
+  await world.commits(production.machines, 5_000);
+  await drain(world);
+  const expected = world.expectation();
+  production.cutPower();
+
+  const { backupUrl, keys } = production.settings;
+  const copy = new Deployment(world, { isChart: false, backupUrl, keys }, 1);
+  await restoreWith(world, copy.machines[0]!, [...recoverWords(copy), toTime]);
+  copy.start();
+  await requireWhole(world, copy);
+  await world.pass(world.pick([1_000, 20_000]));
+  await copy.shutDown();
+
+  for (const machine of production.machines) machine.replaceVolume();
+  await bringUp(world, production);
+  world.handOver(production, expected);
 }
 
 /** Rotates the key, replaces it, or turns encryption on, with a rolling restart. */

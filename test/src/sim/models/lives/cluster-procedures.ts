@@ -1,9 +1,10 @@
 /** The procedures of the manual that give production other machines. */
+
 import { formatId } from "@etcd-ts/server/testing";
 import { dataDir } from "../../host/config-of.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { requireWhole, restoreWith } from "./advice.ts";
-import { correctDefault, drain } from "./backup-checks.ts";
+import { correctDefault, drain, requireHealthyBackup } from "./backup-checks.ts";
 import { Deployment, overdueMs } from "./deployment.ts";
 import type { LifeWorld } from "./life-world.ts";
 
@@ -80,7 +81,27 @@ export async function promoteReplica(world: LifeWorld): Promise<void> {
   const primary = world.production;
   const { isChart, backupUrl: replicaOf, keys } = primary.settings;
   const backupUrl = world.oneIn(2) ? replicaOf : `file://${world.newPath("backup")}`;
-  const replica = new Deployment(world, { isChart, backupUrl, keys, replicaOf }, world.drawSize());
+  await failOver(world, new Deployment(world, { isChart, backupUrl, keys, replicaOf }, world.drawSize()));
+}
+
+/** Fails over to a replica, and then back to the first machines, which start on empty disks with their old backup. */
+export async function failBack(world: LifeWorld): Promise<void> {
+  const first = world.production;
+  await promoteReplica(world);
+  if (!(await world.commits(world.machines, 10_000))) world.fail("the promoted cluster takes no write");
+  await drain(world);
+  await requireHealthyBackup(world);
+
+  world.sendClientsTo(world.production);
+  Object.assign(first.settings, { replicaOf: world.production.settings.backupUrl, restore: undefined });
+  for (const machine of first.machines) machine.replaceVolume();
+  first.bootstrapExpect = first.machines.length;
+  await failOver(world, first);
+  first.bootstrapExpect = undefined;
+}
+
+async function failOver(world: LifeWorld, replica: Deployment): Promise<void> {
+  const primary = world.production;
   replica.start();
   await requireWhole(world, replica);
   await world.pass(1_000);

@@ -29,6 +29,8 @@ export const overdueMs: number = 100 * backupIntervalMs;
 export class Deployment {
   readonly settings: Settings;
   readonly machines: Machine[] = [];
+  /** A `--bootstrap-expect` for all machines, in place of their own. */
+  bootstrapExpect: number | undefined;
   readonly #world: Site;
 
   constructor(world: Site, settings: Settings, size: number) {
@@ -54,7 +56,7 @@ export class Deployment {
     const machine: Machine = new Machine(this.#world, {
       name: host.replace("h", "m"),
       host,
-      flags: () => [...this.#flags(), `--bootstrap-expect=${bootstrapExpect}`],
+      flags: () => [...this.#flags(), `--bootstrap-expect=${this.bootstrapExpect ?? bootstrapExpect}`],
       pod: this.settings.isChart ? this.#podOf(() => machine) : undefined,
     });
 

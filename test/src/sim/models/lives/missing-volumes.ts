@@ -1,9 +1,12 @@
 /** The procedure in which all machines boot once on empty root disks, and then get their volumes back. */
+
 import { dataDir } from "../../host/config-of.ts";
 import { Volume } from "../../host/volume.ts";
 import { paste, requireWhole, waitsIn } from "./advice.ts";
-import { correctDefault, drain } from "./backup-checks.ts";
+import { correctDefault, drain, requireHealthyBackup } from "./backup-checks.ts";
+import { prune } from "./backup-procedures.ts";
 import type { Expectation, LifeWorld } from "./life-world.ts";
+import { loseAllDisks } from "./losses.ts";
 
 /** Clients only read from the restored cluster, so the volumes must serve again without a command. */
 export async function bootWithoutVolume(world: LifeWorld): Promise<void> {
@@ -28,6 +31,33 @@ export async function writeWithoutVolume(world: LifeWorld): Promise<void> {
   else if (world.oneIn(2)) await keepVolumes(world);
   else return await keepBackup(world, inBackup);
   world.handOver(production, onVolumes);
+}
+
+/** Starts images from before a restore, whose timeline may have been pruned since. They must wait. */
+export async function bootOldImages(world: LifeWorld): Promise<void> {
+  if (world.mistake !== undefined) await correctDefault(world);
+  const { production } = world;
+  const { machines } = production;
+  await drain(world);
+  const images = machines.map(({ volume }) => volume.copy());
+
+  await loseAllDisks(world);
+  if (!(await world.commits(machines, 10_000))) world.fail("the restored cluster takes no write");
+  await drain(world);
+  await requireHealthyBackup(world);
+  await world.pass(2_000);
+  if (world.oneIn(2)) await prune(world);
+
+  const expected = world.expectation();
+  const volumes = machines.map(({ volume }) => volume);
+  await production.shutDown();
+  for (const [at, machine] of machines.entries()) machine.replaceVolume(images[at]);
+  await awaitChoice(world);
+
+  production.cutPower();
+  for (const [at, machine] of machines.entries()) machine.replaceVolume(volumes[at]);
+  await requireWhole(world, production);
+  world.handOver(production, expected);
 }
 
 /** Calls `use` if the empty members serve. Resolves with the data of the volumes, once the machines start on them. */

@@ -2,16 +2,17 @@
  * The model of lives: a cluster goes through five to ten procedures of the manual, and then loses every disk. It must
  * return with production's last uploaded write, by itself unless there is a choice.
  */
+
 import { describeError } from "../../checks/bugs.ts";
 import { RunFailedError } from "../operations/operations-world.ts";
 import type { OperationsVerdict } from "../operations/simulate-operations.ts";
 import { requireWhole } from "./advice.ts";
 import { awaitUpload, backupProblem, requireHealthyBackup } from "./backup-checks.ts";
-import { changeKey, practise, prune, restoreToTime } from "./backup-procedures.ts";
-import { move, moveAndForget, promoteReplica, replaceMachine } from "./cluster-procedures.ts";
+import { changeKey, lookAtEarlierTime, practise, prune, restoreToTime } from "./backup-procedures.ts";
+import { failBack, move, moveAndForget, promoteReplica, replaceMachine } from "./cluster-procedures.ts";
 import { type Beginning, LifeWorld } from "./life-world.ts";
 import { loseAllDisks, loseTwice } from "./losses.ts";
-import { bootWithoutVolume, writeWithoutVolume } from "./missing-volumes.ts";
+import { bootOldImages, bootWithoutVolume, writeWithoutVolume } from "./missing-volumes.ts";
 
 const procedures = {
   replaceMachine,
@@ -25,6 +26,9 @@ const procedures = {
   bootWithoutVolume,
   writeWithoutVolume,
   loseTwice,
+  failBack,
+  lookAtEarlierTime,
+  bootOldImages,
 } satisfies Record<string, (world: LifeWorld) => Promise<void>>;
 
 /** The name of one procedure that a life can draw. */

@@ -5,7 +5,7 @@
  */
 
 import type { Diagnosis, Member } from "@etcd-ts/server";
-import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
+import { formatId, makeDefault } from "@etcd-ts/server/testing";
 import { witnessUrl } from "../../cluster/shared-storage.ts";
 import { dataDir } from "../../host/config-of.ts";
 import { checkBackup, checkDoctor } from "./check-doctor.ts";
@@ -137,7 +137,7 @@ async function chooseTimeline({ storage, excuses }: OperationsWorld, leader: Mem
   if (own === undefined || own.checkpoints.length === 0) return;
 
   excuses.count("manual choice of the backup's timeline");
-  await setDefaultTimeline(own, all);
+  await makeDefault(own.timeline.store, own.path);
 }
 
 /**

@@ -2,8 +2,9 @@
  * Tests the responses to single operator mistakes. The operator model checks that a healthy status is accurate; these
  * tests check that the status is healthy when it should be.
  */
+
 import assert from "node:assert/strict";
-import { nobody, obsoleteTimelines, standingOf } from "@etcd-ts/server/testing";
+import { chooseTimeline, nobody, obsoleteTimelines, standingOf } from "@etcd-ts/server/testing";
 import { operatorActions } from "../backup-operator/operator-actions.ts";
 import { isGreen, OperatorWorld } from "../backup-operator/operator-world.ts";
 import { intervalMs, readingOf, type Site } from "../backup-operator/site.ts";
@@ -43,7 +44,7 @@ test("a restore defaults to production's timeline, not a restore drill's, even i
   const { world, production, write, act, standings } = await fixture(seed);
   const drill = await act("drill");
   await write(drill);
-  assert.match(statusOf(drill).error!, /another cluster was running/);
+  assert.match(statusOf(drill).error!, /is not the default, because the production record names/);
   assert.equal(statusOf(production).error, undefined);
   production.kill(production.hosts[0]!);
   assert.deepEqual(await standings(), ["default", "side branch"]);
@@ -56,11 +57,11 @@ test("a cluster restored beside a running one is not green at any time before it
   const drill = world.sites.at(-1)!;
   production.hosts[0]!.isCutOffFromArchive = true;
   assert.equal(await world.until(() => drill.hosts.some(isGreen), 5), false);
-  assert.match(statusOf(drill).error!, /checking that no other cluster/);
+  assert.match(statusOf(drill).error!, /checking that no other cluster|has not been compared/);
 
   production.hosts[0]!.isCutOffFromArchive = false;
   assert.equal(await world.until(() => drill.hosts.some(isGreen), 20), false);
-  assert.match(statusOf(drill).error!, /another cluster was running/);
+  assert.match(statusOf(drill).error!, /is not the default, because the production record names/);
 });
 
 test("a restore drill's timeline is a side branch even if the first heartbeat that announces the drill to production is lost", async (seed) => {
@@ -76,21 +77,25 @@ test("a restore drill's timeline is a side branch even if the first heartbeat th
   assert.deepEqual(await standings(), ["default", "side branch"]);
 });
 
-test("a restored cluster's timeline becomes the default; if the old cluster returns, an operator must choose one", async (seed) => {
-  const { world, production, idle, act, standings } = await fixture(seed);
+test("a restored cluster's timeline becomes the default; if the old cluster returns and takes a write, an operator must choose one", async (seed) => {
+  const { world, production, idle, write, act, standings } = await fixture(seed);
   const restored = await act("restore after a disaster");
   assert.deepEqual([await standings(), statusOf(restored).error], [["superseded", "default"], undefined]);
   await idle(130);
   production.start();
   await idle(20);
-  assert.deepEqual(await standings(), ["undecided", "undecided"]);
+  assert.deepEqual([await standings(), statusOf(restored).error], [["superseded", "default"], undefined]);
+  await write();
+  await idle(130);
   for (const site of [production, restored])
-    assert.match(statusOf(site).error!, /more than one history.*set-default '\S+' --timeline [0-9a-f]+\/\d{8}T/);
+    assert.match(statusOf(site).error!, /set-default '\S+' --timeline [0-9a-f]+\/\d{8}T/);
   await act("set the default");
   assert.equal(statusOf(restored).error, undefined);
-  assert.match(statusOf(production).error!, /has replaced it/);
-  const obsolete = async (ageMs: number) =>
-    obsoleteTimelines(await world.archive.timelines(), { nowMs: Number.POSITIVE_INFINITY, ageMs });
+  assert.match(statusOf(production).error!, /is not the default/);
+  const obsolete = async (ageMs: number) => {
+    const all = await world.archive.timelines();
+    return obsoleteTimelines(chooseTimeline(all, undefined), all, { nowMs: Number.POSITIVE_INFINITY, ageMs });
+  };
   assert.deepEqual(await obsolete(30_000), [], "a cluster that still runs is not pruned");
   production.kill(production.hosts[0]!);
   await idle(250);
@@ -113,7 +118,7 @@ test("when a clone of production uploads to the same archive, production, the cl
   production.hosts[0]!.keys = ["key1"];
   await act("wait");
   for (const site of [production, clone])
-    assert.match(statusOf(site).error!, /more than one history/, "a new key decides nothing");
+    assert.match(statusOf(site).error!, /two copies of the cluster|is not the default/, "a new key decides nothing");
 });
 
 test("if a clone boots before production, a restore warns and a promotion needs --force, until an operator has chosen", async (seed) => {
@@ -131,7 +136,7 @@ test("if a clone boots before production, a restore warns and a promotion needs 
     (await world.archive.restore()).close();
     return world.archive.warnings.splice(0).join();
   };
-  const diverged = /diverged.* from clone\d\/m1, .* from production\d\/m1, /;
+  const diverged = /diverged.* from production\d\/m1\. /;
   assert.match(await warnings(), diverged);
   assert.match(statusOf(clone).error!, diverged);
   await assert.rejects(world.archive.verify(), diverged);

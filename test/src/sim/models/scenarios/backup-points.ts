@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { AuthUserAddRequest, AuthUserChangePasswordRequest, etcdserverpb } from "@etcd-ts/proto";
-import { isHeartbeatName, keyIdOfObject } from "@etcd-ts/server/testing";
+import { isPlainName, keyIdOfObject } from "@etcd-ts/server/testing";
 import { isGreen, OperatorWorld } from "../backup-operator/operator-world.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { checked, test } from "./scenario.ts";
@@ -111,7 +111,7 @@ test("once encryption is turned on, nothing is uploaded in plain text, even by a
     await world.finish(site.stop(host));
   }
 
-  const later = [...world.archive.objects].filter(([name]) => !earlier.has(name) && !isHeartbeatName(name));
+  const later = [...world.archive.objects].filter(([name]) => !earlier.has(name) && !isPlainName(name));
   assert.deepEqual(new Set(later.map(([, bytes]) => keyIdOfObject(bytes))), new Set(["key0"]));
 });
 

@@ -254,7 +254,7 @@ test("a dry run of a quorum recovery names the backup timeline that an earlier r
   leader.stop();
 
   const { lines } = await site.recover(follower, { isDryRun: true });
-  assert.match(lines.join("\n"), /Backup: may have more on timeline \w+\//);
+  assert.match(lines.join("\n"), /Backup: HAS OTHER WRITES on timeline \w+\//);
 });
 
 test("a member that restarts without a quorum reports that its backup has not started because it has not caught up with a leader", async (seed) => {

@@ -1,6 +1,6 @@
 /** Tests that every kind of recovery replaces the old history alike, and `--bootstrap-from-backup`. */
 import assert from "node:assert/strict";
-import { locateTarget, setDefaultTimeline, standingOf } from "@etcd-ts/server/testing";
+import { locateTarget, makeDefault, standingOf } from "@etcd-ts/server/testing";
 import { backupUrl } from "../../cluster/shared-storage.ts";
 import { Machine } from "../operations/machine.ts";
 import { runRecover } from "../operations/recover-tool.ts";
@@ -80,11 +80,11 @@ test("an empty member waits beside two histories, until one is the default", asy
   await site.put(leader, "other");
   await site.pass(5_000);
   wipe(site);
-  await site.logged(/waiting for an operator.*has no default timeline/);
+  await site.logged(/waiting for an operator.*has later writes than its default timeline/);
   assert.match(leader.process!.waiting!.command, /^etcdutl snapshot list \S+$/);
 
   const all = await site.world.storage.archive.timelines();
-  await setDefaultTimeline(all[0]!, all);
+  await makeDefault(all[0]!.timeline.store, all[0]!.path);
   await expectRestored(site);
 });
 
@@ -127,19 +127,20 @@ test("a machine that was reverted while its backup was unreachable reports the b
   await site.logged(/has later writes, which this cluster lacks, up to revision 10 .*--keep backup --timeline/);
 });
 
-test("a recovery behind a partition becomes the backup's default only once the other side has stopped", async (seed) => {
-  const { site, leader, follower, second } = await RecoverySite.start(seed, { hasBackup: true });
-  site.isolate(follower);
-  await site.recover(follower);
-  await site.startAlone(follower);
-  await site.put(leader, "split");
-  await site.pass(20_000);
-  assert.deepEqual(await standings(site), ["default", "side branch"]);
+for (const isWritten of [false, true])
+  test(`once the other side of a partition has stopped, a recovery ${isWritten ? "lacks its writes" : "is the default"}`, async (seed) => {
+    const { site, leader, follower, second } = await RecoverySite.start(seed, { hasBackup: true });
+    site.isolate(follower);
+    await site.recover(follower);
+    await site.startAlone(follower);
+    if (isWritten) await site.put(leader, "split");
+    await site.pass(20_000);
+    assert.deepEqual(await standings(site), ["default", "side branch"]);
 
-  for (const machine of [leader, second]) machine.stop();
-  for (let minute = 0; minute < 4; minute++) await site.pass(60_000);
-  assert.deepEqual(await standings(site), ["superseded", "default"]);
-});
+    for (const machine of [leader, second]) machine.stop();
+    for (let minute = 0; minute < 4; minute++) await site.pass(60_000);
+    assert.deepEqual(await standings(site), isWritten ? ["default", "side branch"] : ["superseded", "default"]);
+  });
 
 test("members report the progress of an automatic restore until they listen, and call for no operator", async (seed) => {
   const { site } = await RecoverySite.start(seed, { hasBackup: true });
@@ -158,7 +159,7 @@ test("members report the progress of an automatic restore until they listen, and
   assert.doesNotMatch(site.log.join(), /waiting for an operator/);
 });
 
-test("an automatic restore at another address leaves no default once production uploads again", async (seed) => {
+test("an automatic restore at another address stays the default when the old cluster returns, which reports that", async (seed) => {
   const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   await site.finish(leader.shutDown());
   site.world.restoresItself = true;
@@ -168,7 +169,8 @@ test("an automatic restore at another address leaves no default once production 
 
   await site.startAlone(leader);
   await site.pass(10_000);
-  assert.deepEqual(await standings(site), ["undecided", "undecided"]);
+  assert.deepEqual(await standings(site), ["superseded", "default"]);
+  assert.match(leader.member!.backupStatus()!.error!, /is not the default/);
 });
 
 async function restoreInPlace(site: RecoverySite, machine: Machine, toTimeMs?: number): Promise<void> {
@@ -199,7 +201,7 @@ test("a restore to an earlier time can be undone, from the timeline that was pro
   assert.ok(site.has(leader, "later"));
 });
 
-test("a restore to a time names a superseded timeline that may have been a drill, but does not use it", async (seed) => {
+test("a restore to a time uses the timeline that had the record then, although it ran at another address", async (seed) => {
   const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const { clock, storage } = site.world;
   const earlyMs = clock.wallMs();
@@ -212,8 +214,9 @@ test("a restore to a time names a superseded timeline that may have been a drill
   await site.finish(drill.shutDown());
   await restoreInPlace(site, leader, earlyMs);
 
-  const [first, second] = (await storage.archive.timelines()).map(({ timeline }) => timeline.path);
+  const [, second, third] = (await storage.archive.timelines()).map(({ path }) => path);
+  await makeDefault(storage.archive.connect(), third);
   const plan = await locateTarget(storage.archive.connect(), { toTimeMs });
-  assert.equal(plan.timeline.path, first);
-  assert.match(plan.warnings.join(), new RegExp(`pass --timeline ${second}`));
+  assert.equal(plan.timeline.path, second);
+  assert.match(plan.warnings.join(), /was production at that time/);
 });

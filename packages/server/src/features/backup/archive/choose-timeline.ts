@@ -1,14 +1,43 @@
-/**
- * Finds the timelines of an archive and picks one: the one that the user names, or else the default that `lineage.ts`
- * decides.
- */
+/** Lists the timelines of an archive, and picks one: the one that the user names, or else the default. */
+
 import { type ObjectStore, ObjectStoreError } from "../../../ports/index.ts";
 import { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts";
-import { heartbeatPeriodMs, newestHeartbeat } from "./heartbeat.ts";
-import { currentTimelines, standingOf, type TimelineOverview } from "./lineage.ts";
-import { type CheckpointInfo, compactTime } from "./object-names.ts";
-import { markRedundant } from "./redundant-timelines.ts";
+import type { TimelineParent } from "./checkpoint.ts";
+import { type Heartbeat, lastWriteOf, newestHeartbeat, overdueMsOf } from "./heartbeat.ts";
+import { type ArchivePoint, type CheckpointInfo, compactTime } from "./object-names.ts";
+import {
+  currentTimelines,
+  emptyFacts,
+  hasOwnWrites,
+  openQuestions,
+  type Standing,
+  standingIn,
+  standingOf,
+  startOfPath,
+  type TimelineFacts,
+} from "./production.ts";
+import { listRecords, readRecords } from "./production-record.ts";
 import { Timeline } from "./timeline.ts";
+import { unrecordedStanding } from "./unrecorded-default.ts";
+
+/** A timeline, summarized from its listing and its newest heartbeat or manifest. */
+interface ListedTimeline extends TimelineFacts {
+  readonly timeline: Timeline;
+  readonly checkpoints: readonly CheckpointInfo[];
+  readonly end: ArchivePoint;
+  /** The Unix time in milliseconds up to which the timeline is known to hold every change. */
+  readonly completeAtMs: number;
+  /** The timeline that this one continues. Undefined if there is none, or no heartbeat or manifest is readable. */
+  readonly parent: TimelineParent | undefined;
+  readonly heartbeat: Heartbeat | undefined;
+  readonly isEncrypted: boolean;
+}
+
+/** A timeline and its standing in its archive. */
+export interface TimelineOverview extends ListedTimeline, Standing {
+  /** The paths of the timelines that were production's just before this one. */
+  readonly predecessors: readonly string[];
+}
 
 const clusterPattern = /^[0-9a-f]{1,16}$/;
 const timelinePattern = /^\d{8}T\d{6}Z-[0-9a-f]{8}$/;
@@ -20,7 +49,7 @@ export function newTimelineId(timeMs: number, random: number): string {
 
 /** Returns the time in the ID of a timeline plus one second, because the ID drops the fraction of a second. */
 export function startOf({ path }: Timeline): number {
-  return Date.parse(path.replace(/^.*\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*$/, "$1-$2-$3T$4:$5:$6Z")) + 1000;
+  return startOfPath(path) + 1000;
 }
 
 /** Lists the timelines that are not empty, oldest first. Throws `ArchiveError` if there is none. */
@@ -32,29 +61,39 @@ export async function listTimelines(store: ObjectStore): Promise<TimelineOvervie
 
 /** Like `listTimelines`, but returns an empty list for an empty archive instead of throwing. */
 export async function findTimelines(store: ObjectStore): Promise<TimelineOverview[]> {
-  const found: TimelineOverview[] = [];
-  for (const cluster of (await store.folders("")).filter((name) => clusterPattern.test(name))) {
-    for (const id of (await store.folders(`${cluster}/`)).filter((name) => timelinePattern.test(name))) {
-      const overview = await overviewOf(new Timeline(store, `${cluster}/${id}`));
-      if (overview !== undefined) found.push(overview);
-    }
+  // Read the records first, so that the timelines which they name are among those listed.
+  const { named, newest } = await readRecords(store);
+
+  const paths = new Set(newest.map(({ timeline }) => timeline));
+  for (const cluster of (await store.folders("")).filter((name) => clusterPattern.test(name)))
+    for (const id of await store.folders(`${cluster}/`)) if (timelinePattern.test(id)) paths.add(`${cluster}/${id}`);
+
+  const found: ListedTimeline[] = [];
+  for (const path of paths) {
+    const record = newest.find(({ timeline }) => timeline === path);
+    const one = await listTimeline(new Timeline(store, path), record?.peerUrls ?? []);
+    // A default whose objects are missing stays listed, so that its archive does not look empty.
+    if (record !== undefined || one.heartbeat !== undefined || one.hasSnapshot || one.end.index > 0) found.push(one);
   }
 
-  found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
-  return await markRedundant(found);
+  found.sort((a, b) => a.startMs - b.startMs || a.end.timeMs - b.end.timeMs);
+  return found.map((one) => ({
+    ...one,
+    ...(newest.length > 0 ? standingIn(one.path, newest, named) : unrecordedStanding(one, found)),
+    predecessors: [
+      ...named.filter((path, at) => named[at - 1] === one.path && path !== one.path),
+      ...(one.heartbeat?.header.supersedes.map(({ timeline }) => timeline) ?? []),
+    ],
+  }));
 }
 
-/**
- * Returns a text that changes when a cluster or a timeline of this one's cluster is added or deleted. It costs two
- * listings.
- */
-export async function summarizeFolders({ store, path }: Timeline): Promise<string> {
-  const clusters = await store.folders("");
-  const timelines = await store.folders(`${path.split("/")[0]}/`);
-  return [...clusters, ...timelines].join();
+/** Returns a text that changes with the records, the clusters, and the timelines of this one's cluster. */
+export async function summarizeFolders({ store, clusterId }: Timeline): Promise<string> {
+  const [record] = await listRecords(store);
+  return [record?.name, await store.folders(""), await store.folders(`${clusterId}/`)].join();
 }
 
-async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefined> {
+async function listTimeline(timeline: Timeline, recordedUrls: readonly string[]): Promise<ListedTimeline> {
   // Read the heartbeat first, so that the listings include everything that it reports as complete.
   const heartbeat = await newestHeartbeat(timeline);
   const checkpoints = await timeline.checkpoints();
@@ -63,7 +102,6 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
   const complete = heartbeat?.complete ?? { index: 0, timeMs: 0 };
   const recent = complete.index > firstIndex ? await timeline.lastSegment(complete.index) : undefined;
   const last = recent ?? (await timeline.lastSegment(firstIndex)) ?? newest;
-  if (last === undefined && heartbeat === undefined) return undefined;
 
   const end = last ?? { index: 0, revision: 1, timeMs: startOf(timeline) };
   const completeAtMs = end.index >= complete.index ? Math.max(end.timeMs, complete.timeMs) : end.timeMs;
@@ -71,7 +109,39 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
     heartbeat?.keyId === undefined
       ? await originIn(timeline, newest)
       : { parent: heartbeat.header.parent, isEncrypted: heartbeat.keyId !== "" };
-  return { timeline, checkpoints, end, completeAtMs, heartbeat, ...origin };
+
+  const { peerUrls = [], uploader, address: urlsHash, stoppedAtMs, heldNumber = 0 } = heartbeat ?? {};
+  const reason = heartbeat?.header.reason;
+  const ranMs = Math.max(stoppedAtMs ?? 0, complete.timeMs, last?.timeMs ?? startOfPath(timeline.path));
+  return {
+    ...emptyFacts(timeline.path),
+    timeline,
+    checkpoints,
+    end,
+    completeAtMs,
+    heartbeat,
+    reason,
+    ranMs,
+    heldNumber,
+    ...origin,
+    place: {
+      peerUrls: [...new Set([...peerUrls, ...recordedUrls])],
+      host: hostOf(uploader),
+      ...(peerUrls.length === 0 && { urlsHash }),
+    },
+    // Missing objects may have had writes.
+    lastWrite: lastWriteOf(heartbeat, end.index >= complete.index ? end : complete),
+    hasSnapshot: newest !== undefined,
+    beganEmpty: reason === "bootstrap" && (checkpoints[0]?.index ?? 0) === 0,
+    // Without heartbeats, an idle cluster cannot be told from a stopped one.
+    mayHaveRunMs: stoppedAtMs ?? (heartbeat ? ranMs + overdueMsOf(heartbeat) : Number.POSITIVE_INFINITY),
+    isStopped: heartbeat?.activity === "stopped",
+  };
+}
+
+/** Returns the host in the description of an uploader, `host:/data/dir`. */
+export function hostOf(uploader: string | undefined): string | undefined {
+  return uploader?.split(":")[0];
 }
 
 /**
@@ -146,23 +216,19 @@ function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[
  * Returns warnings that the default timeline, `chosen`, may be the wrong one, for a reader that has named no timeline.
  */
 export function warningsAboutDefault(chosen: TimelineOverview, all: readonly TimelineOverview[]): string[] {
-  const { timeline, completeAtMs, parent } = chosen;
-  const warnings: string[] = [];
-  for (const other of all.filter(({ isRedundant }) => !isRedundant)) {
-    // An idle cluster proves only with each heartbeat that it still runs, and a heartbeat can be a little late.
-    const intervalMs = Math.max(other.heartbeat?.intervalMs ?? 0, chosen.heartbeat?.intervalMs ?? 0);
-    const marginMs = 1.5 * heartbeatPeriodMs(intervalMs);
-    if (other !== chosen && other.completeAtMs > completeAtMs + marginMs && other.end.index > 0)
-      warnings.push(
-        `timeline ${other.timeline.path} was written later, ` +
-          `but is not the default (${describeStanding(other, all)}). Choose one with --timeline`,
+  const open = openQuestions(chosen, all);
+  return all.flatMap((other) => {
+    const isUnsettled = hasOwnWrites(other, all) && other.lastWrite.index > (other.settledIndex ?? 0);
+    if (other !== chosen && isUnsettled && other.ranMs > chosen.mayHaveRunMs && !open.includes(other))
+      return (
+        `timeline ${other.path} was written later, ` +
+        `but is not the default (${describeStanding(other, all)}). Choose one with --timeline`
       );
-    else if (other.timeline.path === parent?.timeline && other.heartbeat === undefined)
-      warnings.push(
-        `timeline ${timeline.path} branched from ${other.timeline.path}, which has no heartbeats to prove ` +
-          `that it had ended. If the branch was a test, pass --timeline ${other.timeline.path}`,
-      );
-  }
 
-  return warnings;
+    if (other.path !== chosen.parent?.timeline || other.heartbeat !== undefined) return [];
+    return (
+      `timeline ${chosen.path} branched from ${other.path}, which has no heartbeats to prove ` +
+      `that it had ended. If the branch was a test, pass --timeline ${other.path}`
+    );
+  });
 }

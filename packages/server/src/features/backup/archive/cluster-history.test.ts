@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { TimelineOverview } from "./choose-timeline.ts";
 import { timelineOfCluster } from "./cluster-history.ts";
-import type { TimelineOverview } from "./lineage.ts";
 
 function overview(path: string, revision: number, parent?: { timeline: string; revision: number }): TimelineOverview {
   return { timeline: { path }, checkpoints: [{ revision }], parent } as unknown as TimelineOverview;

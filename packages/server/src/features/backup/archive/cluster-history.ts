@@ -5,8 +5,8 @@
 
 import { required } from "../../../lib/assert.ts";
 import { ArchiveError } from "./archive-error.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
 import { chooseTimeline, startOf } from "./choose-timeline.ts";
-import type { TimelineOverview } from "./lineage.ts";
 import type { ArchivePoint } from "./object-names.ts";
 
 /** Identifies a running cluster and its history. */
@@ -76,8 +76,7 @@ export function currentAt(
   for (const later of line) {
     if (holdsTime(later) || !precedes(timeMs, later)) continue;
 
-    const superseded = later.heartbeat?.header.supersedes.map(({ timeline }) => timeline) ?? [];
-    const paths = superseded.length > 0 ? superseded : [later.parent?.timeline];
+    const paths = later.predecessors.length > 0 ? later.predecessors : [later.parent?.timeline];
     for (const one of all) if (paths.includes(one.timeline.path)) line.add(one);
   }
   return [...line].filter(holdsTime);

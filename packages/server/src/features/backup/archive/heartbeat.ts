@@ -20,39 +20,37 @@ import type { Timeline } from "./timeline.ts";
  */
 export type TimelineReason = "bootstrap" | "restore" | "promotion" | "forced" | "key change" | "divergence" | "fork";
 
-/**
- * The last heartbeat and entry of a superseded timeline. A timeline that grows beyond either is no longer superseded.
- */
-export interface TimelineEnd {
-  readonly timeline: string;
-  readonly beat: number;
-  readonly index: number;
-}
-
-/** The part of a heartbeat that relates its timeline to the others. `lineage.ts` interprets it. */
+/** The part of a heartbeat that stays the same. */
 export interface TimelineHeader {
   readonly parent?: TimelineParent | undefined;
   /** Why the timeline was started. Undefined if the timeline began without heartbeats. */
   readonly reason?: TimelineReason | undefined;
-  /** The timelines that this one replaces, unless they are still being written. */
-  readonly supersedes: readonly TimelineEnd[];
-  /** The paths of the timelines that began while this timeline's cluster was still running. */
-  readonly outlived: readonly string[];
-  readonly choice?: TimelineDecision | undefined;
+  /** Set if the timeline began since release 2.0, so that only a production record can make it the default. */
+  readonly needsRecord?: boolean;
   /**
    * The chart's `restore.url` from which the cluster has started, for as long as that setting stays unchanged. It is
    * inherited if an earlier timeline began with that restore. Undefined up to release 1.5.
    */
   readonly restoredBy?: { readonly digest: string; readonly isInherited: boolean } | undefined;
+
+  // Releases before 2.0 recorded the timelines that this one replaces unless they grow, those that began while its
+  // cluster ran, and those that an operator chose it over. Release 1.6 needs the lists, even if they are empty.
+  readonly supersedes: readonly (TimelineEnd & { readonly beat: number })[];
+  readonly outlived: readonly string[];
+  readonly choice?: { readonly number: number; readonly over: readonly string[]; readonly ends?: TimelineEnd[] };
 }
 
-/** An operator's choice of one timeline over others. */
-export interface TimelineDecision {
-  /** A higher number is a later choice. */
-  readonly number: number;
-  readonly over: readonly string[];
-  /** The last entries of those timelines that the choice gives up. Undefined up to release 1.5, and then it is all. */
-  readonly ends?: readonly Pick<TimelineEnd, "timeline" | "index">[] | undefined;
+interface TimelineEnd {
+  readonly timeline: string;
+  readonly index: number;
+}
+
+/** The remedy for a timeline that is not the only choice of a restore. */
+export interface BackupAdvice {
+  /** Whether an operator must choose a timeline with `set-default`. */
+  readonly needsChoice?: boolean | undefined;
+  /** The timeline to restore, because the cluster began empty beside it, and a description of its end. */
+  readonly restore?: { readonly timeline: string; readonly end: string } | undefined;
 }
 
 /** The content of a heartbeat. */
@@ -64,18 +62,22 @@ export interface Heartbeat {
    */
   readonly beat: number;
   /**
-   * A signal that makes readers compare the timelines again. Another cluster or an operator sets it on a copy of the
-   * previous heartbeat. Its value is the path of a timeline that has just begun, or else the path of this timeline.
+   * Set on a copy of the previous heartbeat by another cluster or a tool, to make readers look at the archive again.
    */
   readonly notice?: string | undefined;
   /** An ID of the uploader's run, which changes whenever a member starts to upload. */
   readonly incarnation: string;
-  /**
-   * Where the uploader runs, as `host:/data/dir`, and the `addressHash` of its advertised peer URLs in hexadecimal.
-   * Both are undefined up to release 1.2.
-   */
+  /** Where the uploader runs, as `host:/data/dir`. Undefined up to release 1.2. */
   readonly uploader?: string | undefined;
+  /** The peer URLs of the cluster, since release 2.0, and the `addressHash` of the uploader's own, since 1.3. */
+  readonly peerUrls?: readonly string[] | undefined;
   readonly address?: string | undefined;
+  /** The last entry up to `applied` that may be a client's write, or index 0. Undefined before release 2.0. */
+  readonly lastWrite?: { readonly index: number; readonly timeMs: number } | undefined;
+  /** Set if the uploader is not at its member's URLs, and so may be a clone: where the timeline ended before that. */
+  readonly movedAtIndex?: number | undefined;
+  /** The number of the last production record that has named this timeline, as far as the uploader knows. */
+  readonly heldNumber?: number | undefined;
   /**
    * The index and fingerprint of the last entry that the uploader applied. A member compares them with its log to
    * recognize its own history. The fingerprint is empty if it is unknown.
@@ -103,6 +105,7 @@ export interface Heartbeat {
   readonly checkpoints: string;
   /** The reason why a default restore would not produce this timeline's state; empty if it would. */
   readonly problem: string;
+  readonly advice?: BackupAdvice | undefined;
 }
 
 /** After this many upload intervals without a segment, the uploader writes a heartbeat to announce its next segment. */
@@ -123,7 +126,7 @@ export function overdueMsOf(heartbeat: Heartbeat | undefined): number {
   return 1.5 * heartbeatPeriodMs(heartbeat?.intervalMs ?? 1_000);
 }
 
-/** Returns whether an object is a heartbeat, and so is never encrypted. */
+/** Returns whether an object is a heartbeat. */
 export function isHeartbeatName(name: string): boolean {
   return namePattern.test(name);
 }
@@ -152,6 +155,22 @@ export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartb
   return undefined;
 }
 
+/** Writes a `notice` heartbeat. A running cluster responds with its own within one upload interval. */
+export async function sendNotice(timeline: Timeline): Promise<void> {
+  const newest = await newestHeartbeat(timeline);
+  if (newest !== undefined)
+    await writeHeartbeat(timeline, { ...newest, number: newest.number + 1, notice: timeline.path });
+}
+
+/** Returns the last entry of a timeline that may be a client's write. One that no heartbeat describes may be. */
+export function lastWriteOf(
+  heartbeat: Heartbeat | undefined,
+  { index, timeMs }: { readonly index: number; readonly timeMs: number },
+): NonNullable<Heartbeat["lastWrite"]> {
+  const known = heartbeat !== undefined && index <= heartbeat.applied.index ? heartbeat.lastWrite : undefined;
+  return known !== undefined && known.index <= index ? known : { index, timeMs };
+}
+
 /** Deletes old heartbeats. Keeps heartbeat `number`, the `keptCount - 1` heartbeats before it, and any later ones. */
 export async function pruneHeartbeats(timeline: Timeline, number: number): Promise<void> {
   if (number <= keptCount) return;
@@ -163,8 +182,6 @@ export async function pruneHeartbeats(timeline: Timeline, number: number): Promi
 export class HeartbeatWatcher {
   /** The newest heartbeat that was read or written. */
   newest: Heartbeat | undefined;
-  /** The paths of the timelines whose `notice` heartbeat arrived while this watcher was polling continuously. */
-  readonly witnessed = new Set<string>();
   readonly #timeline: Timeline;
   readonly #clock: Clock;
   #polledMs = Number.NEGATIVE_INFINITY;
@@ -198,11 +215,7 @@ export class HeartbeatWatcher {
     const mayBeLost = this.isOverdue && nowMs - this.#listedMs > heartbeatPeriodMs(this.#intervalMs);
 
     const found = isContinuous && !mayBeLost ? await this.#readNext() : await this.#readNewest();
-    for (const heartbeat of found) {
-      const { notice = this.#timeline.path } = heartbeat;
-      if (isContinuous && notice !== this.#timeline.path) this.witnessed.add(notice);
-      this.#note(heartbeat);
-    }
+    for (const heartbeat of found) this.#note(heartbeat);
 
     this.#polledMs = nowMs;
     return found;
@@ -218,7 +231,6 @@ export class HeartbeatWatcher {
   #note(heartbeat: Heartbeat): void {
     if (heartbeat.beat !== this.newest?.beat) this.#beatMs = this.#clock.nowMs();
     this.newest = heartbeat;
-    for (const timeline of heartbeat.header.outlived) this.witnessed.delete(timeline);
   }
 
   async #readNewest(): Promise<Heartbeat[]> {

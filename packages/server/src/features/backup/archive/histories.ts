@@ -2,13 +2,18 @@
  * The histories of an archive as an operator sees them, one for each timeline, and the choice of the default. It needs
  * no key.
  */
+
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
-import { chooseTimeline, findTimelines, listTimelines } from "./choose-timeline.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
+import { chooseTimeline, earlierStateOf, listTimelines } from "./choose-timeline.ts";
 import type { TimelineReason } from "./heartbeat.ts";
-import { setDefaultTimeline, standingOf, type TimelineOverview, type TimelineStanding } from "./lineage.ts";
+import { sendNotice } from "./heartbeat.ts";
 import type { ArchivePoint } from "./object-names.ts";
+import type { TimelineStanding } from "./production.ts";
+import { endsOf, recordFor, standingOf } from "./production.ts";
+import { writeRecord } from "./production-record.ts";
 
 /** The summary of one timeline. */
 export interface ArchivedHistory {
@@ -31,25 +36,23 @@ export interface ArchivedHistory {
   readonly keyId: string | undefined;
 }
 
-/** Summarizes the timelines of an archive, oldest first. The list is empty if the archive is. */
-async function listHistories(store: ObjectStore): Promise<ArchivedHistory[]> {
-  const all = await findTimelines(store);
-  return all.map((one) => historyOf(one, all));
-}
-
 /**
- * Makes the timeline with this path or ID supersede all others that exist now, and returns the histories afterwards.
- * Without `timeline`, it confirms the present default. Throws an `ArchiveError` if the timeline has not become the
- * default.
+ * Makes the timeline with this path or ID the default, and gives up the writes that the others have now. Without
+ * `timeline`, it confirms the present default. Returns the histories afterwards, or throws an `ArchiveError`.
  */
 export async function makeDefault(store: ObjectStore, timeline: string | undefined): Promise<ArchivedHistory[]> {
-  const all = await listTimelines(store);
-  const chosen = chooseTimeline(all, timeline);
-  await setDefaultTimeline(chosen, all);
+  const before = await listTimelines(store);
+  const chosen = chooseTimeline(before, timeline);
+  if (!chosen.hasSnapshot && earlierStateOf(chosen, before) === undefined)
+    throw new ArchiveError(`timeline ${chosen.path} has no complete snapshot yet`);
 
-  const histories = await listHistories(store);
-  if (histories.some((one) => one.timeline === chosen.timeline.path && one.standing === "default")) return histories;
-  throw new ArchiveError("a running cluster wrote to the archive at the same moment: run the command again");
+  await writeRecord(store, recordFor(chosen, before, { origin: "set-default", ends: endsOf(before) }), before);
+  await sendNotice(chosen.timeline);
+
+  const all = await listTimelines(store);
+  const histories = all.map((one) => historyOf(one, all));
+  if (histories.some((one) => one.timeline === chosen.path && one.standing === "default")) return histories;
+  throw new ArchiveError("another production record was written at the same moment: run the command again");
 }
 
 /** Summarizes one of the timelines of an archive. */

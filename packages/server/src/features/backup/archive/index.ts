@@ -12,12 +12,15 @@ export {
   chooseTimeline,
   earlierStateOf,
   findTimelines,
+  hostOf,
   listTimelines,
   newTimelineId,
   summarizeFolders,
+  type TimelineOverview,
   warningsAboutDefault,
 } from "./choose-timeline.ts";
 export {
+  type BackupAdvice,
   type Heartbeat,
   HeartbeatWatcher,
   heartbeatPeriodMs,
@@ -26,28 +29,11 @@ export {
   overdueMsOf,
   pruneHeartbeats,
   quietIntervals,
+  sendNotice,
   type TimelineHeader,
   type TimelineReason,
 } from "./heartbeat.ts";
 export { type ArchivedHistory, historyOf, makeDefault } from "./histories.ts";
-export { findLaterWrites, hasOwnWrites, hasTakenPlace, productionLine } from "./later-writes.ts";
-export {
-  advisesDefault,
-  alertTimelines,
-  ancestryOf,
-  announceTimeline,
-  choiceOfRecovery,
-  currentTimelines,
-  headerOf,
-  historyBefore,
-  seemsStopped,
-  setDefaultCommand,
-  setDefaultTimeline,
-  standingOf,
-  type TimelineOverview,
-  timelineToRestore,
-  whyNotDefault,
-} from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export {
   type ArchivePoint,
@@ -59,8 +45,39 @@ export {
   partsFolder,
   type SegmentInfo,
 } from "./object-names.ts";
-export { describeLaterWrites, whyNotLatest, whyUndecided } from "./open-choice.ts";
-export { divergedCopy, warningsAbout } from "./point-warnings.ts";
+export {
+  describeQuestion,
+  historyBefore,
+  problemOf,
+  type StandingProblem,
+  setDefaultCommand,
+  whyUndecided,
+} from "./open-choice.ts";
+export { warningsAbout } from "./point-warnings.ts";
+export {
+  ancestryOf,
+  clusterOf,
+  currentTimelines,
+  type Ends,
+  emptyFacts,
+  endsOf,
+  findSuccessor,
+  hasOwnWrites,
+  isBlank,
+  type Line,
+  type Mandate,
+  nextRecord,
+  openQuestions,
+  type Place,
+  type ProductionRecord,
+  questionsOfRunning,
+  ranAt,
+  recordFor,
+  standingIn,
+  standingOf,
+  type TimelineFacts,
+} from "./production.ts";
+export { isPlainName, listRecords, writeRecord } from "./production-record.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export {

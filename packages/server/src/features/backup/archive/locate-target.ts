@@ -2,12 +2,13 @@
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
 import { chooseTimeline, listTimelines, startOf, warningsAboutDefault } from "./choose-timeline.ts";
 import { type ClusterIdentity, currentAt, timelineOfCluster } from "./cluster-history.ts";
-import { standingOf, type TimelineOverview } from "./lineage.ts";
 import { locateTime, type TimeLocation } from "./locate-time.ts";
 import type { CheckpointInfo } from "./object-names.ts";
 import type { TimelineChoice } from "./point-warnings.ts";
+import { standingOf } from "./production.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The point to restore. Without a revision, a time or an index it is the newest one. */
@@ -72,9 +73,10 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
   const [other] = others;
   if (other === undefined || plan.chosen === start) return plan;
 
-  // Without the choice of a recovery or an operator it may have been a drill, and beside a running ancestor a split.
+  // Without a record or a choice it may have been a drill, and beside a running ancestor a split.
   const wasProduction =
-    other.heartbeat?.header.choice !== undefined && plan.chosen.completeAtMs < startOf(other.timeline);
+    (other.wasProduction || other.heartbeat?.header.choice !== undefined) &&
+    plan.chosen.completeAtMs < startOf(other.timeline);
   if (!wasProduction || current.length > 1)
     return { ...plan, warnings: [...plan.warnings, ...others.map(otherTimelineAdvice)] };
 

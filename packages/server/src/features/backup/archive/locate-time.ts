@@ -4,7 +4,7 @@
  * period are corrected before they are compared with the target.
  */
 import { isArchiveDamage } from "./archive-error.ts";
-import type { TimelineOverview } from "./lineage.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
 import type { ArchivePoint, CheckpointInfo, SegmentInfo } from "./object-names.ts";
 
 /** Consecutive points whose times were off by at least `offsetMs`; a positive offset means that the clock was ahead. */

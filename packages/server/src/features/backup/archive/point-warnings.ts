@@ -2,10 +2,12 @@
  * Finds the reasons why a point that is not in doubt may still not be the one that the operator wants. `verify` then
  * fails, a restore warns, and a promotion needs `--force`.
  */
-import { describePoint } from "./archive-error.ts";
+
 import { assessPoint } from "./assess-point.ts";
-import { standingOf, type TimelineOverview } from "./lineage.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
 import type { ArchivePoint, SegmentInfo } from "./object-names.ts";
+import { describeQuestion } from "./open-choice.ts";
+import { currentTimelines, openQuestions } from "./production.ts";
 
 /** How long a side must have gone on after a split before its state is used without a warning. */
 const recentSplitMs = 3_600_000;
@@ -22,8 +24,12 @@ type Position = Pick<ArchivePoint, "index" | "timeMs">;
 
 /** Returns the warnings about a state that starts from `point` of the chosen timeline. */
 export async function warningsAbout(choice: TimelineChoice, point: Position): Promise<string[]> {
-  const { chosen } = choice;
-  const warnings = [missingEnd(chosen, point), divergedCopy(choice), await recentSplit(chosen, point)];
+  const { chosen, all, isNamed } = choice;
+  const [production = chosen] = currentTimelines(all);
+  const questions = (isNamed === true ? [] : openQuestions(production, all)).map(
+    (one) => `${describeQuestion(one)}. Declare production's timeline with "etcdutl snapshot set-default"`,
+  );
+  const warnings = [missingEnd(chosen, point), ...questions, await recentSplit(chosen, point)];
   return warnings.filter((warning) => warning !== undefined);
 }
 
@@ -34,44 +40,6 @@ function missingEnd({ timeline, heartbeat, end }: TimelineOverview, point: Posit
     `the newest objects of timeline ${timeline.path} are missing: ` +
     `entries ${end.index + 1} to ${archivedIndex} were archived`
   );
-}
-
-/**
- * Reports a copy of the cluster that found another history in the timeline, and left it. That copy is a side branch
- * only because it started second, which production does if its clone boots faster. An operator's choice ends the
- * warning.
- */
-export function divergedCopy({ chosen, all, isNamed }: TimelineChoice): string | undefined {
-  if (isNamed === true) return undefined;
-
-  // A new key or a quorum recovery starts a timeline, but does not say which copy is production.
-  const line = new Set([chosen]);
-  for (const { parent, heartbeat } of line) {
-    const ancestor = all.find(({ timeline }) => timeline.path === parent?.timeline);
-    const reason = heartbeat?.header.reason;
-    if (ancestor !== undefined && (reason === "key change" || reason === "forced")) line.add(ancestor);
-  }
-
-  const paths = Array.from(line, ({ timeline }) => timeline.path);
-  const rejected = [...line].flatMap(({ heartbeat }) => heartbeat?.header.choice?.over ?? []);
-  const copy = all.findLast(
-    (one) =>
-      one.heartbeat?.header.reason === "divergence" &&
-      paths.includes(one.parent?.timeline ?? "") &&
-      !rejected.includes(one.timeline.path) &&
-      standingOf(one, all) === "side branch",
-  );
-  if (copy === undefined) return undefined;
-
-  return (
-    `two copies of the cluster have diverged, and either may be production: this is timeline ${describeEnd(chosen)}, ` +
-    `and the other is ${describeEnd(copy)}. Declare production's with "etcdutl snapshot set-default"`
-  );
-}
-
-function describeEnd({ timeline, end, heartbeat }: TimelineOverview): string {
-  const uploader = heartbeat?.uploader === undefined ? "" : ` from ${heartbeat.uploader}`;
-  return `${timeline.path}${uploader}, up to ${describePoint(end)}`;
 }
 
 /**

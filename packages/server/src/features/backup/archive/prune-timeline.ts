@@ -3,13 +3,14 @@
  * every point in the window stays restorable, and at least one chain always remains. Manifests are deleted before their
  * parts.
  */
+
 import type { ObjectStore } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
 import { assessPoint } from "./assess-point.ts";
 import { checkParts } from "./checkpoint.ts";
-import { currentTimelines, type TimelineOverview } from "./lineage.ts";
 import { listObjects } from "./list-objects.ts";
 import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
+import { type Line, openQuestions, sourcesOf } from "./production.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The age at which a checkpoint upload that still has no manifest is considered failed. */
@@ -89,36 +90,21 @@ function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning):
 }
 
 /**
- * Returns the timelines that may be deleted, in a safe order: superseded ones and side branches that ended at least
- * `ageMs` before both `nowMs` and the newest current timeline. A timeline is kept if deleting it would make another
- * timeline current, or if it is among `keeps`.
+ * Returns the timelines that ended at least `ageMs` before both `nowMs` and the end of `production`, and may be
+ * deleted. Open questions stay, and so do the timelines that show which data `production` has.
  */
-export function obsoleteTimelines(
-  all: readonly TimelineOverview[],
-  { nowMs, ageMs, keeps = [] }: { readonly nowMs: number; readonly ageMs: number; readonly keeps?: TimelineOverview[] },
-): TimelineOverview[] {
-  const current = currentTimelines(all);
-  const limitMs = Math.min(nowMs, Math.max(...current.map(({ completeAtMs }) => completeAtMs))) - ageMs;
-  const obsolete: TimelineOverview[] = [];
-  for (let kept = all; ; ) {
-    const without = (one: TimelineOverview) => kept.filter((other) => other !== one);
-    const next = kept.find(
-      (one) =>
-        !current.includes(one) &&
-        !keeps.includes(one) &&
-        one.completeAtMs <= limitMs &&
-        currentTimelines(without(one)).length === current.length,
-    );
-    if (next === undefined) return obsolete;
-
-    obsolete.push(next);
-    kept = without(next);
-  }
+export function obsoleteTimelines<One extends Line>(
+  production: One,
+  all: readonly One[],
+  { nowMs, ageMs }: { readonly nowMs: number; readonly ageMs: number },
+): One[] {
+  const kept = [...sourcesOf(production, all), ...openQuestions(production, all)];
+  return all.filter((one) => !kept.includes(one) && one.ranMs <= Math.min(nowMs, production.ranMs) - ageMs);
 }
 
 /**
  * Deletes a whole timeline, and returns the number of objects deleted. Heartbeats are deleted last, so that the
- * timeline's relations to other timelines survive an interruption.
+ * timeline is still listed after an interruption.
  */
 export async function deleteTimeline({ store, path }: Timeline): Promise<number> {
   let count = 0;

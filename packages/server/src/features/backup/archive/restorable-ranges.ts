@@ -1,7 +1,7 @@
 /**
  * Derives from a listing which points of a timeline can be restored. No object is downloaded, so damage goes unnoticed.
  */
-import type { TimelineOverview } from "./lineage.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
 import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
 
 /** A checkpoint and the unbroken run of segments after it, up to the next checkpoint. */

@@ -1,7 +1,7 @@
 /** An object store in memory, for tests and the simulation. */
 
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../../ports/index.ts";
-import { isHeartbeatName } from "../archive/index.ts";
+import { isPlainName } from "../archive/index.ts";
 
 /** An operation of the store, and the object or folder that it is about. */
 export interface ObjectOperation {
@@ -94,7 +94,7 @@ export class MemoryObjectStore implements ObjectStore {
 
   #keysFor(name: string): readonly string[] {
     this.#keyIds ??= this.readKeys();
-    return isHeartbeatName(name) ? [] : this.#keyIds;
+    return isPlainName(name) ? [] : this.#keyIds;
   }
 
   #namesIn(folder: string): string[] {

@@ -1,21 +1,25 @@
 /** Builds an archive from a description of its timelines, for tests of the rules that compare them. */
+
 import { type InternalRequestField, wrapInternalRequest } from "@etcd-ts/proto";
 import { EntryType, noBytes } from "@etcd-ts/raft";
-import { addressHash, formatId } from "../../../state/membership/index.ts";
 import { writeHeartbeat } from "../archive/heartbeat.ts";
 import {
   checkpointName,
   chooseTimeline,
+  currentTimelines,
+  endsOf,
   findTimelines,
-  headerOf,
   makeDefault,
   newestHeartbeat,
   newTimelineId,
+  nextRecord,
   Timeline,
   type TimelineHeader,
   type TimelineOverview,
   type TimelineReason,
+  writeRecord,
 } from "../archive/index.ts";
+import { isWrite } from "../last-write.ts";
 import { MemoryObjectStore } from "./memory-object-store.ts";
 
 /** How a timeline begins. Times are in minutes. */
@@ -50,14 +54,15 @@ export class ScriptedArchive {
     const timeline = new Timeline(this.store, `${Math.round(at).toString(16)}/${newTimelineId(timeMs, 1)}`);
     const parent = from && { ...(await archive.overviewOf(from)).end, timeline: from.path };
 
-    const header = headerOf({ path: timeline.path, parent, reason, appliedIndex: 1 }, await this.timelines());
+    const givesUp = endsOf(currentTimelines(await this.timelines()));
     await writeHeartbeat(timeline, {
       number: 1,
-      header: { ...header, restoredBy },
+      header: { parent, reason, restoredBy, needsRecord: true, supersedes: [], outlived: [] },
       beat: 1,
       incarnation: "1",
-      address: formatId(addressHash([peerUrl])),
-      applied: { index: 0, fingerprint: "" },
+      peerUrls: [peerUrl],
+      applied: { index: 1, fingerprint: "" },
+      lastWrite: { index: 0, timeMs },
       complete: { index: 0, timeMs },
       keyId: "",
       intervalMs: 1_000,
@@ -66,7 +71,12 @@ export class ScriptedArchive {
       problem: "",
     });
     if (hasSnapshot) await this.snapshot(timeline, { at, index: 1 });
-    if (beside !== undefined) await this.runUntil(beside, { at, outlives: timeline });
+    if (beside !== undefined) await this.runUntil(beside, { at });
+
+    const all = await this.timelines();
+    const mandate = { givesUp, replaces: currentTimelines(all).map((one) => one.timeline.clusterId) };
+    const record = nextRecord({ own: await this.overviewOf(timeline), all, mandate, isSilent: () => true });
+    if (beside === undefined && typeof record === "object") await writeRecord(this.store, record, all);
     return timeline;
   }
 
@@ -87,11 +97,11 @@ export class ScriptedArchive {
     const entries = [{ term: 1, index, type: EntryType.normal, data }];
     const stamps = [{ index, timeMs: scriptedMs(at), revision, isLate: false }];
     await timeline.append({ previous: undefined, entries, stamps }, revision);
-    await this.runUntil(timeline, { at });
+    await this.runUntil(timeline, { at, hasWritten: entries.some(isWrite) });
   }
 
   /** Writes a heartbeat. Unless it reports a graceful shutdown, the cluster crashes after its last one. */
-  async runUntil(timeline: Timeline, beat: { at: number; stops?: boolean; outlives?: Timeline }): Promise<void> {
+  async runUntil(timeline: Timeline, beat: { at: number; stops?: boolean; hasWritten?: boolean }): Promise<void> {
     const { end } = await this.overviewOf(timeline);
     const last = (await newestHeartbeat(timeline))!;
     const timeMs = scriptedMs(beat.at);
@@ -100,21 +110,17 @@ export class ScriptedArchive {
       number: last.number + 1,
       beat: last.beat + 1,
       notice: undefined,
-      header: { ...last.header, outlived: [...last.header.outlived, ...(beat.outlives ? [beat.outlives.path] : [])] },
+      applied: { index: end.index, fingerprint: "" },
+      lastWrite: beat.hasWritten ? { index: end.index, timeMs } : last.lastWrite,
       complete: { index: end.index, timeMs },
       activity: beat.stops ? "stopped" : "running",
       stoppedAtMs: beat.stops ? timeMs : undefined,
     });
   }
 
-  /** Runs `set-default`. With `isOld`, the choice has no positions, as up to release 1.5. */
-  async choose(timeline: Timeline, { isOld = false } = {}): Promise<void> {
+  /** Makes a timeline the default, as `set-default` does. */
+  async choose(timeline: Timeline): Promise<void> {
     await makeDefault(this.store, timeline.path);
-
-    const last = (await newestHeartbeat(timeline))!;
-    const { choice } = last.header;
-    if (isOld)
-      await writeHeartbeat(timeline, { ...last, header: { ...last.header, choice: { ...choice!, ends: undefined } } });
   }
 
   timelines(): Promise<TimelineOverview[]> {

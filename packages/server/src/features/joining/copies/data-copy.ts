@@ -37,6 +37,8 @@ export const dataCopySchema = v.object({
   members: v.pipe(v.array(listedMemberSchema), v.maxLength(membersMax), v.readonly()),
   /** Whether an operator has just chosen to go on with this data, and its member has had no leader since. */
   isChosen: flag,
+  /** The backup timeline that the data names, and any that its log is about to begin. */
+  timelines: v.optional(v.array(v.string())),
 });
 
 /** The data of one member, running or not. IDs are hexadecimal. */

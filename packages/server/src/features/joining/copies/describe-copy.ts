@@ -1,8 +1,10 @@
 /** Builds the `DataCopy` of a running member, and of a data directory whose member is stopped. */
+
 import { entriesAfter, type Member, type MemberOptions, type OwnHistory } from "../../../member/index.ts";
 import type { Disk } from "../../../ports/index.ts";
 import { membershipAfter } from "../../../state/apply/index.ts";
 import { formatId, formatLineage, type ReadonlyMember } from "../../../state/membership/index.ts";
+import { timelinesIn } from "../../backup/index.ts";
 import type { Survivor } from "../../recovery/index.ts";
 import { readLastWrite } from "../files/last-write.ts";
 import { readTermSamples } from "../files/term-samples.ts";
@@ -38,6 +40,7 @@ export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog):
     term: member.term,
     revision: member.store.currentRevision,
     members: [...next.members, ...leaving].map(listed),
+    timelines: timelinesIn(member.v2, entriesAfter(raftLog, appliedIndex)),
   };
 }
 
@@ -71,6 +74,7 @@ export function copyOfSurvivor(survivor: Survivor, notes: StoredNotes): DataCopy
     samples: [...compacted, ...samplesUpTo(raftLog, trusted)].slice(-samplesMax),
     members: survivor.membership.members.map(listed),
     isChosen: false,
+    timelines: [...(survivor.timelines ?? [])],
   };
 }
 

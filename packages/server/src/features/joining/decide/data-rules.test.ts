@@ -28,13 +28,13 @@ function copy(memberId: string, index: number): DataCopy {
 /** Returns a backup to which member `id` has uploaded entry 20. */
 function backupBy(id: string, ...responses: StatusResponse[]): RestartEvidence["backup"] {
   const address = formatId(addressHash(member(id).peerUrls));
-  const upload = { index: 20, address, uploader: "", hasNotice: false };
+  const upload = { index: 20, address, uploader: "" };
   return { upload, successor: undefined, ownUploader: "", own: copy("1", 10), responses };
 }
 
 /** Returns a backup that was restored at the members' addresses. */
 function restoredSince(...responses: StatusResponse[]): RestartEvidence["backup"] {
-  const successor = { timeline: "d/1", index: 3, revision: 900, timeMs: 2, differs: true };
+  const successor = { timeline: "d/1", index: 3, revision: 900, timeMs: 2, differs: true, isSameCluster: false };
   return { upload: undefined, successor, ownUploader: "", own: copy("1", 10), responses };
 }
 

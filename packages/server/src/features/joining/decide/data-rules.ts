@@ -4,12 +4,11 @@
  */
 
 import { judgeRemoval, type OwnHistory } from "../../../member/index.ts";
-import { addressHash, formatId } from "../../../state/membership/index.ts";
+import { addressHash, formatId, hasMoved, sharesAddress } from "../../../state/membership/index.ts";
 import type { LastUpload, Successor } from "../../recovery/index.ts";
 import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import { reportedCause } from "../guards/after-removal.ts";
-import { hasMoved, sharesAddress } from "../peers/addresses.ts";
 import { isCopyOf, type Participant, type StatusResponse } from "../peers/protocol.ts";
 import { otherClusterAt } from "../peers/rival-cluster.ts";
 import { isLeader, peerUrlsOf } from "../peers/survey.ts";
@@ -166,27 +165,32 @@ export function checkOtherHistory({ superseded }: RestartEvidence): RestartDecis
 }
 
 /**
- * Finds volumes that return after a start without them, and machines that were restored without any other sign. Of the
- * latter, only the member that would complete a majority can know. Its wait keeps the others from electing a leader.
+ * Finds data that the backup has gone on without. If the same cluster has gone on, this member may just be behind, and
+ * only the one that would complete a majority can know. Its wait keeps the others from electing a leader.
  */
 export function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
-  if (backup === undefined || hasMoved(recordedUrls({ self, members }), self.peerUrls)) return undefined;
+  if (backup === undefined) return undefined;
   const { own, responses, upload, successor, ownUploader } = backup;
   if (responses.some(isLeader)) return undefined;
-  if (successor !== undefined) return wait(returnedWait(successor));
+  if (successor?.isSameCluster === false) return wait(returnedWait(successor));
 
   const others = responses.flatMap(({ status }) => status?.copy ?? []).filter((copy) => areCompatible(own, copy));
   const copies = [own, ...others];
   const voters = longestOf(own, others).members.filter(({ isVoter }) => isVoter);
   const present = voters.filter(({ id }) => copies.some(({ memberId }) => memberId === id));
   if (2 * present.length <= voters.length || copies.some(({ isChosen }) => isChosen)) return undefined;
+  if (successor !== undefined && !copies.some(({ timelines }) => timelines?.includes(successor.timeline)))
+    return wait(returnedWait(successor));
 
   // An uploaded entry is committed, so every majority has it. The uploads of a clone say nothing about these disks.
-  if (upload === undefined || copies.some(({ log }) => log.end.index >= upload.index)) return undefined;
+  if (upload === undefined) return undefined;
   const isAt = ({ peerUrls }: Participant) => formatId(addressHash(peerUrls)) === upload.address;
-  if (isAt(self) ? upload.uploader !== ownUploader : !members.some(isAt)) return undefined;
+  const isMoved = hasMoved(recordedUrls({ self, members }), self.peerUrls);
+  const isOwn = isAt(self) ? upload.uploader === ownUploader : !isMoved && members.some(isAt);
+  const index = isOwn ? upload.index : isMoved ? 0 : (upload.movedAtIndex ?? 0);
+  if (copies.some(({ log }) => log.end.index >= index)) return undefined;
 
-  return wait(revertedWait(`this cluster has uploaded entry ${upload.index}, which a majority of its voters lacks`));
+  return wait(revertedWait(`this cluster has uploaded entry ${index}, which a majority of its voters lacks`));
 }
 
 function wait(waitRecord: WaitRecord): RestartDecision {

@@ -161,6 +161,17 @@ test("a peer of release 1.5 that would never restore is named, with the remedy",
   assert.match("reason" in decision ? decision.reason : "", /^a runs a release .*: upgrade it/);
 });
 
+test("a restore needs every member that reports on its backup to have found the same end", () => {
+  const kindWith = (backup: PeerStatus["backup"]) =>
+    kindOf(response("c", { restores: true, backup }), { backup: { kind: "restorable", end: "entry 7" } });
+
+  assert.equal(kindWith({ kind: "used", end: "entry 7" }), "restore");
+  assert.equal(kindWith({ kind: "used" }), "restore", "release 1.6 reports no end");
+  assert.equal(kindWith({ kind: "used", end: "entry 9" }), "awaitBackup");
+  assert.equal(kindWith({ kind: "empty", end: "" }), "awaitBackup");
+  assert.equal(kindWith({ kind: "unknown" }), "wait");
+});
+
 test("an empty cluster needs every member that reports on its backup to have found it empty", () => {
   const kindWith = (backup: PeerStatus["backup"]) =>
     kindOf(response("c", { restores: true, backup }), { backup: { kind: "empty" } });

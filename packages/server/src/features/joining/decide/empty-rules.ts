@@ -190,9 +190,12 @@ export function checkBackup(view: StartView): StartDecision | undefined {
     const all = new Map([view.self, ...peersIn(view).map(({ self }) => self)].map((one) => [one.id, one.peerUrls]));
     return { kind: "readBackup", peerUrls: [...all.values()] };
   }
-  if (!("detail" in backup)) return { kind: "restore" };
 
   const emptyIds = members.map(({ id }) => id);
+  if (backup.kind === "restorable") {
+    const doubt = backup.end === undefined ? undefined : checkSameBackup(view, backup.end, emptyIds);
+    return doubt ?? { kind: "restore" };
+  }
   if (backup.kind === "undecided") return { kind: "awaitBackup", reason: backup.detail, emptyIds };
   const reason = backupWaits[backup.kind](backup.detail, { ...view.settings, ...view.self });
   return { kind: backup.kind === "watched" ? "awaitRestore" : "awaitBackup", reason, emptyIds };
@@ -200,32 +203,38 @@ export function checkBackup(view: StartView): StartDecision | undefined {
 
 /** Allows a cluster without data only with all expected members, and if each that reads a backup finds it empty. */
 export function checkEmptiness(view: StartView): StartDecision | undefined {
-  const { self, bootstrapExpect, settings } = view;
+  const { bootstrapExpect } = view;
   const { members } = decidingMembersIn(view);
   const emptyIds = members.map(({ id }) => id);
 
-  if (view.backup !== undefined) {
-    const seeing = peersIn(view).find(({ backup }) => backup?.kind === "used");
-    if (seeing !== undefined) {
-      const reason = backupWaits.differs(seeing.self.name, { ...settings, ...self });
-      return { kind: "awaitBackup", reason, emptyIds };
-    }
-
-    const doubting = peersIn(view).find(({ backup }) => backup !== undefined && backup.kind !== "empty");
-    if (doubting !== undefined) {
-      const { name } = doubting.self;
-      const error = doubting.backup?.error;
-      if (error === undefined) return { kind: "wait", reason: peerWaits.reading(name), emptyIds };
-      return {
-        kind: "awaitBackup",
-        reason: backupWaits.unreachable(error, { ...settings, ...doubting.self }),
-        emptyIds,
-      };
-    }
-  }
-
+  const doubt = view.backup && checkSameBackup(view, "", emptyIds);
   const reason = removedObstacleIn(view) ?? shortage(bootstrapExpect, members.length);
-  return reason === undefined ? undefined : { kind: "wait", reason, emptyIds };
+  return doubt ?? (reason === undefined ? undefined : { kind: "wait", reason, emptyIds });
+}
+
+/** Waits unless each peer that reads a backup has found the same `end` as this member. It is "" for an empty one. */
+function checkSameBackup(view: StartView, end: string, emptyIds: readonly string[]): StartDecision | undefined {
+  for (const { self: peer, backup } of peersIn(view)) {
+    if (backup === undefined) continue;
+
+    const { kind, error } = backup;
+    if (error !== undefined)
+      return { kind: "awaitBackup", reason: backupWaits.unreachable(error, { ...view.settings, ...peer }), emptyIds };
+    if (kind === "unknown") return { kind: "wait", reason: peerWaits.reading(peer.name), emptyIds };
+
+    // Release 1.6 reports only whether it has found data.
+    const theirs = backup.end ?? (kind === "empty" ? "" : end || "data");
+    if (theirs === end) continue;
+
+    const [blind, seeing] = end === "" ? [view.self, peer] : [peer, view.self];
+    const reason =
+      end === "" || theirs === ""
+        ? backupWaits.differs(seeing.name, { ...view.settings, ...blind })
+        : `the backup has ${end} for ${view.self.name}, but ${theirs} for ${peer.name}. ` +
+          "Restart the members with the same --backup-url";
+    return { kind: "awaitBackup", reason, emptyIds };
+  }
+  return undefined;
 }
 
 /** Bootstraps a cluster of the members that have agreed. */

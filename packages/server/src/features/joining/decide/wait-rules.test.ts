@@ -75,7 +75,7 @@ test("a member that goes on raises the revision above all copies, unless a leade
 
 /** Returns a backup that ends behind the members' logs, and has been restored at their addresses since. */
 function succeeded({ differs }: { readonly differs: boolean }): WaitEvidence["backup"] {
-  const successor = { timeline: "d/1", index: 3, revision: 900, timeMs: 2, differs };
+  const successor = { timeline: "d/1", index: 3, revision: 900, timeMs: 2, differs, isSameCluster: false };
   return { index: 10, revision: 10, timeMs: 1, highestRevision: 900, successor };
 }
 

@@ -10,11 +10,10 @@
 
 import { assert } from "../../../lib/assert.ts";
 import type { Resumption } from "../../../member/index.ts";
-import { parseLineage } from "../../../state/membership/index.ts";
+import { hasMoved, parseLineage } from "../../../state/membership/index.ts";
 import { type BackupEnd, type BumpRequest, isBackupAhead } from "../../recovery/index.ts";
 import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
 import { findConflict, isBehind } from "../copies/log-summary.ts";
-import { hasMoved } from "../peers/addresses.ts";
 import type { StatusResponse } from "../peers/protocol.ts";
 import { missedRecovery } from "../peers/rival-cluster.ts";
 import { isLeader } from "../peers/survey.ts";

@@ -71,10 +71,10 @@ export const statusSchema = v.object({
    */
   follows: maybe(v.array(v.string())),
   /**
-   * The state of an empty responder's own backup: `empty`, `used`, or `unknown`, with the `error` if a read has
-   * failed. Absent if it needs no such proof, and up to release 1.5.
+   * The state of an empty responder's own backup: `empty`, `used`, or `unknown`, with its `end`, or the `error` of a
+   * read. Absent if it needs no such proof, and up to release 1.5.
    */
-  backup: maybe(v.object({ kind: v.string(), error: maybe(v.string()) })),
+  backup: maybe(v.object({ kind: v.string(), error: v.optional(v.string()), end: v.optional(v.string()) })),
   /** The step that an empty responder has reached in an automatic restore. */
   progress: maybe(v.string()),
   /**

@@ -9,10 +9,12 @@ import type { PeerClient } from "../../../ports/index.ts";
 import { findTimelines } from "../../backup/archive/index.ts";
 import {
   type ForcedStartPorts,
-  findSuccessor,
   findSupersessions,
   firstInForce,
+  isComparable,
+  isUndisturbed,
   readLastUpload,
+  successorOf,
 } from "../../recovery/index.ts";
 import { copyOfSurvivor } from "../copies/describe-copy.ts";
 import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "../decide/data-rules.ts";
@@ -94,10 +96,10 @@ async function findOtherHistory(inspection: Inspection, gathering: Gathering): P
 }
 
 async function findLaterBackup(
-  { survivor, notes }: Inspection,
+  { survivor, notes, self }: Inspection,
   { ports: { backup, clock, log }, ask }: Gathering & { ask(): Promise<StatusResponse[]> },
 ): Promise<LaterBackup | undefined> {
-  if (backup === undefined || survivor?.timeline === undefined) return undefined;
+  if (backup === undefined || survivor === undefined || !isComparable(survivor)) return undefined;
 
   const read = async <Value>(timeoutMs: number, reading: Promise<Value>): Promise<Value | undefined> => {
     const boxed = reading.then((value) => ({ value }));
@@ -109,10 +111,15 @@ async function findLaterBackup(
     return undefined;
   };
 
+  const { store, bootstraps } = backup;
   const { timeline } = survivor;
-  const last = await read(backupCheckMs, readLastUpload(backup.store, timeline));
-  const readSuccessor = async () => findSuccessor({ ...survivor, timeline }, await findTimelines(backup.store));
-  const successor = backup.bootstraps && last?.hasNotice ? await read(timelinesCheckMs, readSuccessor()) : undefined;
+  const first = Promise.all([
+    timeline === undefined ? undefined : readLastUpload(store, timeline),
+    !bootstraps || isUndisturbed(store, survivor),
+  ]);
+  const [last, isCurrent = true] = (await read(backupCheckMs, first)) ?? [];
+  const all = isCurrent ? undefined : await read(timelinesCheckMs, findTimelines(store));
+  const successor = all && successorOf({ ...survivor, advertisedUrls: self.peerUrls }, all, clock);
 
   const upload = last !== undefined && last.index > survivor.index ? last : undefined;
   if (upload === undefined && successor === undefined) return undefined;

@@ -10,8 +10,8 @@ import type { PeerStatus } from "../peers/protocol.ts";
 export interface InitialData {
   /** Returns the state of the source, given each empty member's advertised peer URLs. `empty` allows a bootstrap. */
   examine(peerUrls: readonly (readonly string[])[]): Promise<BackupState>;
-  /** Resolves with whether this member's backup is empty, and rejects if unknown. Absent if no proof is needed. */
-  isBackupEmpty?(): Promise<boolean>;
+  /** Describes the end of this member's backup, with "" if it is empty. Rejects if unknown. Absent if not needed. */
+  readEnd?(): Promise<string>;
   /** Makes the data directory that of a restored cluster's only member. The caller has its lock. */
   restore(): Promise<void>;
 }
@@ -39,7 +39,7 @@ export class InitialRestore {
   constructor(clock: Clock, data: InitialData) {
     this.#clock = clock;
     this.#data = data;
-    this.#finding = data.isBackupEmpty && { kind: "unknown", error: undefined };
+    this.#finding = data.readEnd && { kind: "unknown", error: undefined };
   }
 
   /** The last known state of this member's own backup; undefined if it needs no proof that the backup is empty. */
@@ -49,16 +49,16 @@ export class InitialRestore {
 
   /** Renews `finding` if that is due. The read runs in the background: a store that hangs must not delay a join. */
   renewFinding(): void {
-    if (this.#data.isBackupEmpty === undefined || this.#clock.nowMs() < this.#findingDueMs) return;
+    if (this.#data.readEnd === undefined || this.#clock.nowMs() < this.#findingDueMs) return;
 
     this.#findingDueMs = Number.POSITIVE_INFINITY;
-    const found = (kind: string, error?: string) => {
-      this.#finding = { kind, error };
+    const found = (finding: PeerStatus["backup"]) => {
+      this.#finding = finding;
       this.#findingDueMs = this.#clock.nowMs() + pollMs;
     };
-    this.#data.isBackupEmpty().then(
-      (isEmpty) => found(isEmpty ? "empty" : "used"),
-      (error: Error) => found("unknown", error.message),
+    this.#data.readEnd().then(
+      (end) => found({ kind: end === "" ? "empty" : "used", end }),
+      (error: Error) => found({ kind: "unknown", error: error.message }),
     );
   }
 

@@ -114,7 +114,7 @@ async function readStore(ports: Ports, { options, directory }: Reading) {
   try {
     backend = ports.openBackend(path);
     const found = survivorIn(backend, { raftLog, identity, directories: options });
-    return { backend, survivor: { ...found, timeline: ports.backup && currentTimelineIn(backend, found) } };
+    return { backend, survivor: { ...found, ...(ports.backup && currentTimelineIn(backend, found)) } };
   } catch (error) {
     await backend?.close();
     if (error instanceof StoreCorruptionError) return undefined;

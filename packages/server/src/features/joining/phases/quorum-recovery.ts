@@ -15,7 +15,7 @@ import {
   whenFree,
 } from "../../../member/index.ts";
 import { type PeerClient, readTextFile, replaceTextFile } from "../../../ports/index.ts";
-import { formatId, parseId } from "../../../state/membership/index.ts";
+import { formatId, hasMoved, parseId } from "../../../state/membership/index.ts";
 import { Wal } from "../../../storage/wal/index.ts";
 import {
   cancellationAction,
@@ -39,7 +39,6 @@ import { decide } from "../decide/decide.ts";
 import { heedsMembers, type RecoveryEvidence } from "../decide/recovery-rules.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import { readWaitRecord } from "../files/wait-record.ts";
-import { hasMoved } from "../peers/addresses.ts";
 import type { StatusResponse } from "../peers/protocol.ts";
 import { findRecoveryPeers } from "../peers/recovery-peers.ts";
 import { peerUrlsOf, surveyPeers } from "../peers/survey.ts";

@@ -9,7 +9,6 @@ import { AssertionError, assert } from "../../../lib/assert.ts";
 import { waitMs, within } from "../../../lib/wait.ts";
 import { type MemberOptions, type MemberPorts, whenFree } from "../../../member/index.ts";
 import { DiskError, type PeerClient } from "../../../ports/index.ts";
-import { makeDefault } from "../../backup/archive/index.ts";
 import {
   type BackupEnd,
   consultBackup,
@@ -17,8 +16,10 @@ import {
   readSurvivor,
   readWitnessTerm,
   type Survivor,
+  takeBack,
 } from "../../recovery/index.ts";
 import type { DataCopy } from "../copies/data-copy.ts";
+import { areCompatible } from "../copies/data-copy.ts";
 import { copyOfSurvivor, readStoredNotes } from "../copies/describe-copy.ts";
 import { recoverCommand } from "../decide/choices.ts";
 import { decide } from "../decide/decide.ts";
@@ -80,7 +81,7 @@ export class WaitPhase {
 
       const evidence = await this.#gather(waitRecord);
       const decision = decide("waiting", evidence);
-      if (decision.kind === "serve" && decision.takesDefault === true) await this.#takeDefault();
+      if (decision.kind === "serve" && decision.takesDefault === true) await this.#takeDefault(waitRecord);
       if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, waitRecord }));
 
       await this.#store(waitRecord, { decision, evidence });
@@ -115,7 +116,7 @@ export class WaitPhase {
     const further = await this.#survey(learned.filter((url) => !asked.includes(url)).slice(0, urlsMax));
 
     const responses = [...listed, ...known, ...further];
-    const backup = responses.some(isLeader) ? undefined : await this.#backupEnd();
+    const backup = responses.some(isLeader) ? undefined : await this.#backupEnd(responses);
     return { waitRecord, self, own, responses, backup, listed: joinUrls && listed, witnessTerm: this.#witnessTerm };
   }
 
@@ -126,7 +127,8 @@ export class WaitPhase {
 
     const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
     try {
-      this.#survivor = await readSurvivor(ports, options);
+      const stored = await readSurvivor(ports, options);
+      this.#survivor = stored && { ...stored, advertisedUrls: options.advertisePeerUrls };
       this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readStoredNotes(ports.disk, options));
     } catch (error) {
       if (error instanceof AssertionError) throw error;
@@ -151,7 +153,7 @@ export class WaitPhase {
     return responses.filter((response) => !isSelf(response));
   }
 
-  async #backupEnd(): Promise<BackupEnd | undefined> {
+  async #backupEnd(responses: readonly StatusResponse[]): Promise<BackupEnd | undefined> {
     const { clock, backup } = this.#parts.ports;
     const survivor = this.#survivor;
     if (survivor === undefined) return undefined;
@@ -163,21 +165,29 @@ export class WaitPhase {
       this.#backup = { end, dueMs: clock.nowMs() + backupPollMs };
     }
 
+    // A member that is only behind learns of the later timeline from its peers.
     const { end } = this.#backup;
-    return backup?.bootstraps === true ? end : end && { ...end, successor: undefined };
+    const isAtPeer = responses.some(({ status }) => {
+      const { copy } = status ?? {};
+      return copy?.timelines?.includes(end?.successor?.timeline ?? "") && this.own && areCompatible(this.own, copy);
+    });
+    return backup?.bootstraps === true && !isAtPeer ? end : end && { ...end, successor: undefined };
   }
 
   /** Makes the member's timeline the default. If that fails, the status of the running backup asks for it. */
-  async #takeDefault(): Promise<void> {
+  async #takeDefault({ decision }: WaitRecord): Promise<void> {
     const { clock, backup, log } = this.#parts.ports;
-    const timeline = this.#survivor?.timeline;
-    assert(backup !== undefined && timeline !== undefined, "only a timeline in a backup has a successor");
+    const survivor = this.#survivor;
+    assert(backup !== undefined && survivor !== undefined, "only data with a backup has a successor");
 
-    const result = await within(clock, timelinesCheckMs, makeDefault(backup.store, timeline)).catch((e: Error) => e);
-    if (Array.isArray(result)) return log.warn("made this data's timeline the default again", { timeline });
-
-    const error = result?.message ?? `no response within ${timelinesCheckMs} ms`;
-    log.warn("failed to make this data's timeline the default", { timeline, error });
+    const taking = takeBack(clock, { survivor, store: backup.store, isChosen: decision === "keepData" });
+    const done = taking.then(
+      () => "",
+      ({ message }: Error) => message,
+    );
+    const error = (await within(clock, timelinesCheckMs, done)) ?? `no response within ${timelinesCheckMs} ms`;
+    if (error !== "")
+      log.warn("failed to make this data's timeline the default", { timeline: survivor.timeline, error });
   }
 
   /** Stores the comparison and the rival's URLs. It skips that while a tool has the lock, or if the disk is full. */

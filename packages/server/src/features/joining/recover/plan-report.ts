@@ -88,7 +88,7 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   }
   if (backup.successor?.differs === true)
     return (
-      `HAS OTHER WRITES on timeline ${backup.successor.timeline}, which was restored at this cluster's addresses ` +
+      `HAS OTHER WRITES on timeline ${backup.successor.timeline}, which began at this cluster's addresses ` +
       "after this member had stopped. To keep those, use etcdutl recover --keep backup instead."
     );
   if (backup.index > index)

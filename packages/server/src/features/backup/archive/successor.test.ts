@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseId } from "../../state/membership/index.ts";
-import type { Timeline } from "../backup/archive/index.ts";
-import { ScriptedArchive } from "../backup/testing/index.ts";
-import { findSuccessor } from "./successor.ts";
+import { ScriptedArchive, scriptedMs } from "../testing/index.ts";
+import { findSuccessor } from "./production.ts";
+import { deleteTimeline } from "./prune-timeline.ts";
+import type { Timeline } from "./timeline.ts";
 
 const peerUrl = "http://own";
 
@@ -16,9 +16,10 @@ async function stoppedCluster() {
 
   const restore = (beginning: { readonly peerUrl: string; readonly beside?: Timeline }) =>
     archive.begin({ at: 10, parent: own, ...beginning });
-  const successor = async (clusterId = own.clusterId) => {
-    const membership = { members: [{ peerUrls: [peerUrl] }] };
-    return findSuccessor({ timeline: own.path, clusterId: parseId(clusterId)!, membership }, await archive.timelines());
+  const successor = async () => {
+    const data = { path: own.path, parent: undefined, reason: undefined, peerUrls: [peerUrl], nowMs: scriptedMs(20) };
+    const found = findSuccessor(data, await archive.timelines());
+    return found && { ...found, timeline: found.successor.path };
   };
   return { archive, own, restore, successor };
 }
@@ -30,6 +31,7 @@ test("a restore at the member's address is its successor, which differs once a c
   const restored = await restore({ peerUrl });
   await archive.write(restored, 11, "compaction");
   assert.deepEqual([(await successor())?.timeline, (await successor())?.differs], [restored.path, false]);
+  assert.equal((await successor())?.record?.origin, "return");
 
   await archive.write(restored, 12);
   assert.equal((await successor())?.differs, true);
@@ -51,16 +53,18 @@ test("a restore elsewhere is no successor", async () => {
   assert.equal(await successor(), undefined);
 });
 
-test("a drill beside the running cluster is no successor, even with the same peer URL", async () => {
+test("a drill that has ended beside the running cluster is no successor, even with the same peer URL", async () => {
   const { archive, own, restore, successor } = await stoppedCluster();
   await archive.write(await restore({ peerUrl, beside: own }), 11);
+  await archive.runUntil(own, { at: 12 });
 
   assert.equal(await successor(), undefined);
 });
 
-test("a member that was itself restored from a replaced timeline has no successor", async () => {
-  const { restore, successor } = await stoppedCluster();
-  await restore({ peerUrl });
+test("data whose timeline was pruned still has a successor, which differs", async () => {
+  const { archive, own, restore, successor } = await stoppedCluster();
+  await archive.write(await restore({ peerUrl }), 11);
+  await deleteTimeline(own);
 
-  assert.equal(await successor("ff"), undefined);
+  assert.equal((await successor())?.differs, true);
 });

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressHash, formatId } from "../../../state/membership/index.ts";
 import { ScriptedArchive } from "../testing/index.ts";
 import { chooseTimeline, earlierStateOf } from "./choose-timeline.ts";
-import { findLaterWrites } from "./later-writes.ts";
+import { openQuestions } from "./production.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** Returns production, and a second cluster that was restored beside it at minute 10 and has written at minute 11. */
@@ -18,7 +17,7 @@ async function withSecondCluster() {
 
 async function expectLater(archive: ScriptedArchive, expected: Timeline[], peerUrl = "http://other"): Promise<void> {
   const all = await archive.timelines();
-  const found = await findLaterWrites(chooseTimeline(all, undefined), all, [formatId(addressHash([peerUrl]))]);
+  const found = openQuestions(chooseTimeline(all, undefined), all, { peerUrls: [peerUrl] });
   assert.deepEqual(
     found.map(({ timeline }) => timeline.path),
     expected.map(({ path }) => path),
@@ -59,31 +58,28 @@ test("a cluster that ran on at the asking member's address was no drill, wheneve
   await expectLater(archive, [second], "http://second");
 });
 
-test("a later segment that cannot be decrypted, and a later snapshot with unknown entries, count as writes", async () => {
+test("writes are known without the key, and entries that no heartbeat describes count as writes", async () => {
   const { archive, first, second } = await withSecondCluster();
   await archive.runUntil(first, { at: 20 });
-  await archive.write(second, 30, "clusterMemberAttrSet");
+  await archive.write(second, 30, "leaseRevoke");
   archive.store.readKeys = () => ["another key"];
   await archive.store.reloadKeys();
-  await expectLater(archive, [second]);
+  await expectLater(archive, []);
 
-  archive.store.readKeys = () => [];
-  await archive.store.reloadKeys();
   await archive.snapshot(second, { at: 40, index: 99 });
   await expectLater(archive, [second]);
 });
 
-for (const isOld of [false, true])
-  test(`set-default gives up ${isOld ? "a whole timeline up to release 1.5" : "only the writes that exist"}`, async () => {
-    const { archive, first, second } = await withSecondCluster();
-    await archive.runUntil(first, { at: 20 });
-    await archive.write(second, 30);
-    await archive.choose(first, { isOld });
-    await expectLater(archive, []);
+test("set-default gives up only the writes that exist", async () => {
+  const { archive, first, second } = await withSecondCluster();
+  await archive.runUntil(first, { at: 20 });
+  await archive.write(second, 30);
+  await archive.choose(first);
+  await expectLater(archive, []);
 
-    await archive.write(second, 40);
-    await expectLater(archive, isOld ? [] : [second]);
-  });
+  await archive.write(second, 40);
+  await expectLater(archive, [second]);
+});
 
 test("a replaced cluster that runs again and writes has later writes", async () => {
   const archive = new ScriptedArchive();
@@ -110,7 +106,7 @@ test("the writes of a replaced cluster stay later writes when its successor is r
   await expectLater(archive, [original]);
 });
 
-test("later writes stay so after the old default has been restored and runs", async () => {
+test("an open question stays open after the old default has been restored and runs", async () => {
   const { archive, first, second } = await withSecondCluster();
   await archive.runUntil(first, { at: 20 });
   await archive.write(second, 30);

@@ -15,6 +15,6 @@ export function hasMoved(recorded: readonly string[], advertised: readonly strin
  * address.
  */
 export function sharesAddress(left: readonly string[], right: readonly string[]): boolean {
-  const addressOf = (url: string) => url.replace(/^\w+:/, "");
-  return left.some((url) => right.map(addressOf).includes(addressOf(url)));
+  const addressOf = (url: string) => url.slice(url.indexOf(":"));
+  return left.some((url) => right.some((other) => addressOf(other) === addressOf(url)));
 }

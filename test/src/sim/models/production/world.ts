@@ -1,0 +1,161 @@
+/**
+ * The state of the exhaustive check of the production record: two sites, two archives and every disk that has existed,
+ * as values. A cluster is one member that uploads at once. Each event takes longer than any timeout.
+ */
+import {
+  type Line,
+  type Mandate,
+  type ProductionRecord,
+  standingIn,
+  type TimelineReason,
+} from "@etcd-ts/server/testing";
+
+type Parent = NonNullable<Line["parent"]> & { readonly revision: number };
+
+/** The data of a cluster. `log` has a positive number for each client's write, and 0 for any other entry. */
+export interface Disk {
+  readonly path: string;
+  readonly branch: Mandate & { readonly parent?: Parent | undefined; readonly reason: TimelineReason };
+  /** The writes that the log begins with. */
+  readonly base: readonly number[];
+  readonly log: readonly number[];
+  readonly revision: number;
+  readonly writtenMs: number;
+  /** The site and the second peer URL in its member list. */
+  readonly site: number;
+  readonly peer: number;
+  /** The site at which it has last run, if that is another one. */
+  readonly movedTo?: number | undefined;
+}
+
+/** A timeline: the disk as it was last uploaded, and its last heartbeat. */
+export interface Upload {
+  readonly disk: Disk;
+  readonly site: number;
+  readonly ranMs: number;
+  readonly isStopped: boolean;
+  readonly heldNumber: number;
+  readonly movedAtIndex: number | undefined;
+}
+
+/** The timelines and records of an archive. Only the newest record's content matters. */
+export interface Archive {
+  readonly uploads: readonly Upload[];
+  readonly record: ProductionRecord | undefined;
+  readonly named: readonly string[];
+}
+
+/** A place where a cluster can run, and the archive in its configuration. */
+export interface Site {
+  readonly archive: number;
+  readonly disk: Disk | undefined;
+  readonly isRunning: boolean;
+}
+
+/** One state. An event changes a shallow copy. */
+export interface World {
+  archives: readonly Archive[];
+  sites: readonly Site[];
+  images: readonly Disk[];
+  /** The site of the clients, the writes that it owes them, and the highest revision that they have seen. */
+  production: number;
+  owed: readonly number[];
+  seenRevision: number;
+  /** Whether a cluster has taken a write that may be taken for production's, although it is not. */
+  hasDoubt: boolean;
+  hasMistake: boolean;
+  nowMs: number;
+  writeCount: number;
+}
+
+/** The time of one event. */
+export const eventMs = 600_000;
+
+/** The times in the paths of timelines, in both directions. */
+const texts = new Map<number, string>();
+const times = new Map<string, number>();
+
+/** Returns the state before any cluster has started. */
+export function emptyWorld(): World {
+  const archive = { uploads: [], record: undefined, named: [] };
+  const site = { archive: 0, disk: undefined, isRunning: false };
+  const clients = { production: 0, owed: [], seenRevision: 0, hasDoubt: false, hasMistake: false };
+  const nowMs = Date.UTC(2027, 0, 1);
+  return { archives: [archive, archive], sites: [site, site], images: [], ...clients, nowMs, writeCount: 0 };
+}
+
+/** Returns the path of a timeline that begins now. Without `clusterId`, its cluster is new too. */
+export function newPath({ nowMs }: World, clusterId?: string): string {
+  const time = texts.get(nowMs) ?? new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, "");
+  texts.set(nowMs, time);
+  times.set(time, nowMs);
+  return `${clusterId ?? time}/${time}-0`;
+}
+
+/** Returns the clients' writes on a disk. */
+export function writesOf({ base, log }: Disk): number[] {
+  return [...base, ...log.filter((entry) => entry > 0)];
+}
+
+/** Returns the index of a disk's last entry. Entry 1 adds the member. */
+export function indexOf({ log }: Disk): number {
+  return 1 + log.length;
+}
+
+/** Returns the peer URLs with which a disk runs at a site. */
+export function urlsOf({ peer }: Pick<Disk, "peer">, site: number): string[] {
+  return [`http://site${site}:1`, `http://site${site}:${2 + peer}`];
+}
+
+/** Returns whether the first list begins with the second. */
+export function startsWith(list: readonly number[], prefix: readonly number[]): boolean {
+  return prefix.every((item, at) => list[at] === item);
+}
+
+const lines = new WeakMap<Upload, { readonly record: ProductionRecord | undefined; readonly line: Line }>();
+
+/** Returns the timelines of an archive, as a reader lists them. */
+export function linesOf({ uploads, record, named }: Archive): Line[] {
+  return uploads.map((upload) => {
+    const known = lines.get(upload);
+    if (known !== undefined && known.record === record) return known.line;
+
+    const line = lineOf(upload, record === undefined ? [] : [record], named);
+    lines.set(upload, { record, line });
+    return line;
+  });
+}
+
+function lineOf(upload: Upload, newest: readonly ProductionRecord[], named: readonly string[]): Line {
+  const { disk, site, ranMs, isStopped, heldNumber } = upload;
+  const { path, branch, log, revision, writtenMs } = disk;
+  const last = log.findLastIndex((entry) => entry > 0);
+  const { record, wasProduction, settledIndex } = standingIn(path, newest, named);
+
+  return {
+    path,
+    parent: branch.parent,
+    reason: branch.reason,
+    place: { peerUrls: [...new Set([...urlsOf(disk, site), ...(record?.peerUrls ?? [])])] },
+    end: { index: indexOf(disk), revision },
+    lastWrite: { index: last < 0 ? 0 : last + 2, timeMs: writtenMs },
+    hasSnapshot: true,
+    beganEmpty: branch.reason === "bootstrap",
+    startMs: times.get(path.slice(0, path.lastIndexOf("-")).split("/")[1]!)!,
+    ranMs,
+    mayHaveRunMs: isStopped ? ranMs : ranMs + 90_000,
+    isStopped,
+    heldNumber,
+    record,
+    wasProduction,
+    settledIndex,
+  };
+}
+
+/** Returns a text that is equal for states that differ only in how far apart their times and revisions are. */
+export function keyOf(world: World): string {
+  const text = JSON.stringify(world).replace(/\d{8}T\d{6}Z/g, (time) => String(times.get(time)));
+  const large = /\d{10,}/g;
+  const sorted = [...new Set(text.match(large))].sort((a, b) => Number(a) - Number(b));
+  return text.replace(large, (number) => `#${sorted.indexOf(number)}`);
+}
