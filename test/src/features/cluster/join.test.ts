@@ -117,9 +117,10 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and --
     assert.match(await etcdutl.output("recover --keep this --data-dir", dataDir), /goes on with this data/);
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
-  assert.equal(await ctl.at(first.clientUrl).output("--user=root:secret", "get", "key"), "key\nkept\n");
   assert.match(await (await fetch(`${first.clientUrl}/readyz`)).text(), /failed: etcdserver: writes are paused/);
   await Promise.all(pair.map((one) => one.logged("writes have resumed")));
+  await mentions(pair, "raised the revision");
+  assert.equal(await ctl.at(first.clientUrl).output("--user=root:secret", "get", "key"), "key\nkept\n");
 
   const abandoned = [copy.start(), joiner.start("--join", copy.peerUrl)];
   for (const one of abandoned) await mentions([one], '"code":"abandoned"');
