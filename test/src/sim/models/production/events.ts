@@ -17,7 +17,7 @@ import {
   uploadOf,
   viewAt,
 } from "./clusters.ts";
-import { type Disk, eventMs, linesOf, startsWith, type World, writesOf } from "./world.ts";
+import { type Disk, eventMs, indexOf, linesOf, type Question, startsWith, type World, writesOf } from "./world.ts";
 
 /** Thrown if a promise is broken. */
 export class BrokenPromise extends Error {
@@ -55,19 +55,30 @@ function serve(world: World, at: number, disk: Disk): true {
 /**
  * Starts a cluster that a person has chosen as production. That person runs `set-default` if the status asks for it.
  */
-function choose(world: World, at: number, disk: Disk, { mayAsk }: { readonly mayAsk: boolean }): true {
+function choose(
+  world: World,
+  at: number,
+  disk: Disk,
+  { mayAsk, isPending }: { mayAsk: boolean; isPending?: boolean },
+): true {
   if (at !== world.production) world.seenRevision = 0;
   world.production = at;
   world.owed = [];
+  world.questions = [];
   serve(world, at, disk);
 
   settle(world);
-  if (isGreen(world, at)) return true;
+  if (isGreen(world, at) || isPending) return true;
 
   promise(4, mayAsk || world.hasDoubt || world.hasMistake, "a chosen cluster needs set-default without a reason");
   setDefault(world, at, world.sites[at]!.disk!.path);
   promise(4, isGreen(world, at), "set-default does not make the status green");
   return true;
+}
+
+function decide(world: World, at: number, path: string): void {
+  world.questions = [];
+  setDefault(world, at, path);
 }
 
 function append(world: World, at: number, entry: number): boolean {
@@ -81,7 +92,40 @@ function append(world: World, at: number, entry: number): boolean {
   else if (entry > 0 && !isDrill(world, at)) world.hasDoubt = true;
 
   upload(world, at);
+  if (entry > 0 && at !== world.production) noteQuestion(world, at, entry);
   return true;
+}
+
+/** Notes a write of another cluster than production, unless it can only be a drill's. */
+function noteQuestion(world: World, at: number, write: number): void {
+  const { disk, archive } = world.sites[at]!;
+  const path = archiveAt(world, at).record?.timeline;
+  const isOfOutage = !world.formerPaths.includes(`${archive} ${disk!.path}`) && disk!.branch.reason !== "divergence";
+  const isDown = !world.sites.some((site) => site.isRunning && site.disk?.path === path);
+
+  // A stated limit: an old image reuses indexes of its timeline that this archive lacks, or has pruned.
+  const { end, settledIndex = 0 } = viewAt(world, at).own;
+  const elsewhere = world.archives[1 - archive]!.uploads.find((one) => one.disk.path === disk!.path);
+  const knownIndex = Math.max(settledIndex, elsewhere === undefined ? 0 : indexOf(elsewhere.disk));
+  if (end.index > knownIndex && (!isOfOutage || isDown))
+    world.questions = [...world.questions, { write, archive, isOfOutage }];
+}
+
+/** Checks that no default lacks such a write in silence, and notes which timelines are production's. */
+function checkQuestions(world: World): void {
+  const { archive, isRunning, disk } = world.sites[world.production]!;
+  const path = archiveAt(world, world.production).record?.timeline;
+  if (isRunning && disk?.path === path && !world.formerPaths.includes(`${archive} ${path}`))
+    world.formerPaths = [...world.formerPaths, `${archive} ${path}`];
+  if (world.questions.length === 0) return;
+
+  const hasRunAgain = (one: Question) =>
+    world.sites.some((site) => site.isRunning && site.disk?.path === world.archives[one.archive]!.record?.timeline);
+  world.questions = world.questions.filter((one) => !(one.isOfOutage && hasRunAgain(one)));
+
+  const source = undisputed(world, world.production);
+  const writes = world.questions.flatMap((one) => (one.archive === archive ? one.write : []));
+  promise(1, source === undefined || has(source.disk, writes), "a write was given up without a person");
 }
 
 /** Returns whether a cluster is a restored copy beside a running production. */
@@ -96,7 +140,10 @@ function startOn(world: World, at: number, disk: Disk): boolean {
 
   // A second cluster with production's timeline or addresses in its data is a clone.
   const isClone = at !== world.production && (disk.site !== at || disk.path === archiveAt(world, at).record?.timeline);
-  if (isClone || disk.site !== at) world.hasDoubt = true;
+  const isDrillsDisk = at === world.production && !world.formerPaths.some((one) => one.endsWith(disk.path));
+  const last = uploadOf(world, at, disk.path);
+  const bringsWrites = at !== world.production && (last === undefined || !has(last.disk, writesOf(disk)));
+  if (isClone || disk.site !== at || isDrillsDisk || bringsWrites) world.hasDoubt = true;
 
   // The manual says to give a disk at another address its own --backup-url.
   if ((disk.movedTo ?? disk.site) !== at && !mistake(world)) return false;
@@ -105,7 +152,6 @@ function startOn(world: World, at: number, disk: Disk): boolean {
   const movedTo = disk.site === at ? undefined : at;
   if (data !== undefined) return serve(world, at, movedTo === data.movedTo ? data : { ...data, movedTo });
 
-  const last = uploadOf(world, at, disk.path);
   const isCurrent =
     last !== undefined && startsWith(disk.log, last.disk.log) && `${writesOf(disk)}` === `${world.owed}`;
   const isExcused = at !== world.production || world.hasDoubt || world.hasMistake;
@@ -145,16 +191,15 @@ function startWithoutData(world: World, at: number): boolean {
   const disk = startEmpty(world, at);
   if (disk !== undefined && at !== world.production && world.sites[world.production]!.isRunning) return false;
   if (disk !== undefined) return serve(Object.assign(world, { production: at }), at, disk);
-  if (world.sites[1 - at]!.isRunning) return false;
+  if (at !== world.production || world.sites[1 - at]!.isRunning) return false;
 
   promise(4, world.hasDoubt || world.hasMistake, "empty members wait without a reason");
-  if (at !== world.production) return false;
 
   // The operator pastes the command for the timeline with production's writes.
   const own = archiveAt(world, at).uploads.findLast((one) => `${writesOf(one.disk)}` === `${world.owed}`);
   const chosen = own ?? archiveAt(world, at).uploads.findLast((one) => has(one.disk, world.owed));
   promise(1, chosen !== undefined, "no timeline has production's writes");
-  setDefault(world, at, chosen!.disk.path);
+  decide(world, at, chosen!.disk.path);
 
   const advised = startEmpty(world, at);
   promise(4, advised !== undefined, "set-default does not end the wait");
@@ -168,21 +213,27 @@ function restore(world: World, at: number, isEarlier: boolean): boolean {
 
   // A drill is on an empty disk. It keeps production's --backup-url here, or else the archive would not see it.
   const disk = restored(world, at, { disk: source.disk, isEarlier });
-  if (at !== world.production) return serve(world, at, disk);
+  const isInPlace = source.site === at && !world.sites[world.production]!.isRunning;
+  if (at !== world.production && !isInPlace) return source.site !== at && serve(world, at, disk);
 
-  promise(1, has(source.disk, world.owed), "a restore without a timeline lacks an uploaded write");
+  promise(
+    1,
+    at !== world.production || has(source.disk, world.owed),
+    "a restore without a timeline lacks an uploaded write",
+  );
   const replaces = old === undefined ? [] : [old.path.split("/")[0]!];
-  return choose(world, at, { ...disk, branch: { ...disk.branch, replaces } }, { mayAsk: false });
+  return choose(world, at, { ...disk, branch: { ...disk.branch, replaces } }, { mayAsk: at !== world.production });
 }
 
 function move(world: World, at: number, { setsDefault }: { readonly setsDefault: boolean }): boolean {
   const { disk, isRunning } = world.sites[at]!;
   const old = world.production;
-  if (at === old || !isRunning || !has(disk!, world.owed) || !(setsDefault || mistake(world))) return false;
+  if (at === old || !isRunning || !has(disk!, world.owed)) return false;
+  if (!setsDefault && !(writesOf(disk!).every((write) => world.owed.includes(write)) && mistake(world))) return false;
 
   if (world.sites[old]!.isRunning) stop(world, old);
   Object.assign(world, { production: at, owed: writesOf(disk!), seenRevision: disk!.revision });
-  if (setsDefault) setDefault(world, at, disk!.path);
+  if (setsDefault) decide(world, at, disk!.path);
   return true;
 }
 
@@ -203,7 +254,7 @@ function promote(world: World, at: number, { hasOwnArchive }: { readonly hasOwnA
   changeSite(world, at, { archive: hasOwnArchive ? 1 - primary.archive : primary.archive });
   const { branch, ...disk } = restored(world, at, source);
   const promoted = { ...disk, branch: { parent: branch.parent, reason: "promotion", givesUpMs: world.nowMs } } as const;
-  return choose(world, at, promoted, { mayAsk: false });
+  return choose(world, at, promoted, { mayAsk: false, isPending: primary.isRunning });
 }
 
 function whileRunning(change: (world: World, at: number, disk: Disk) => unknown): Event {
@@ -274,6 +325,7 @@ export function after(before: World, event: string): World | undefined {
     return undefined;
 
   settle(world);
+  checkQuestions(world);
   for (const [site, { disk, isRunning }] of world.sites.entries()) {
     if (!isRunning) continue;
 

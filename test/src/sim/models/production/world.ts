@@ -52,6 +52,13 @@ export interface Site {
   readonly isRunning: boolean;
 }
 
+/** A write in an archive. One during an outage stops counting when the default's own cluster runs again. */
+export interface Question {
+  readonly write: number;
+  readonly archive: number;
+  readonly isOfOutage: boolean;
+}
+
 /** One state. An event changes a shallow copy. */
 export interface World {
   archives: readonly Archive[];
@@ -64,6 +71,9 @@ export interface World {
   /** Whether a cluster has taken a write that may be taken for production's, although it is not. */
   hasDoubt: boolean;
   hasMistake: boolean;
+  /** The timelines that have been production's, and the writes of other clusters that only a person may give up. */
+  formerPaths: readonly string[];
+  questions: readonly Question[];
   nowMs: number;
   writeCount: number;
 }
@@ -81,7 +91,16 @@ export function emptyWorld(): World {
   const site = { archive: 0, disk: undefined, isRunning: false };
   const clients = { production: 0, owed: [], seenRevision: 0, hasDoubt: false, hasMistake: false };
   const nowMs = Date.UTC(2027, 0, 1);
-  return { archives: [archive, archive], sites: [site, site], images: [], ...clients, nowMs, writeCount: 0 };
+  return {
+    archives: [archive, archive],
+    sites: [site, site],
+    images: [],
+    formerPaths: [],
+    questions: [],
+    ...clients,
+    nowMs,
+    writeCount: 0,
+  };
 }
 
 /** Returns the path of a timeline that begins now. Without `clusterId`, its cluster is new too. */

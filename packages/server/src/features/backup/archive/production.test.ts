@@ -70,6 +70,15 @@ test("writes are known without the key, and entries that no heartbeat describes 
   await expectLater(archive, [second]);
 });
 
+test("a replica that was promoted beside its running primary was no drill", async () => {
+  const archive = new ScriptedArchive();
+  const primary = await archive.begin({ at: 0 });
+  const promoted = await archive.begin({ at: 10, parent: primary, beside: primary, reason: "promotion" });
+  await archive.write(promoted, 11);
+  await archive.runUntil(primary, { at: 20 });
+  await expectLater(archive, [promoted]);
+});
+
 test("set-default gives up only the writes that exist", async () => {
   const { archive, first, second } = await withSecondCluster();
   await archive.runUntil(first, { at: 20 });

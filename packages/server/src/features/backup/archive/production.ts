@@ -190,10 +190,19 @@ export function openQuestions<One extends Line>(
   const isOpen = (one: Line) =>
     one.wasProduction ||
     production.record?.open.includes(one.path) === true ||
+    one.reason === "promotion" ||
     isSplit(one) ||
     (ranAt(one, askers) && one.ranMs > production.ranMs) ||
     one.lastWrite.timeMs > production.mayHaveRunMs;
-  return all.filter((one) => one.path !== production.path && hasUnsettledWrites(one, all) && isOpen(one));
+
+  // A change of the key answers no question.
+  const isInherited = (one: Line) => {
+    const first = ancestryOf(one, all).find(({ reason }) => reason !== "key change");
+    return first !== undefined && first !== one && !wasPassedOver(first) && isOpen(first);
+  };
+  return all.filter(
+    (one) => one.path !== production.path && hasUnsettledWrites(one, all) && (isOpen(one) || isInherited(one)),
+  );
 }
 
 /** Returns the open questions for the cluster that writes `own` right now. */

@@ -10,7 +10,7 @@ import { assessPoint } from "./assess-point.ts";
 import { checkParts } from "./checkpoint.ts";
 import { listObjects } from "./list-objects.ts";
 import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
-import { type Line, openQuestions, sourcesOf } from "./production.ts";
+import { type Line, openQuestions, sourcesOf, standingOf } from "./production.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The age at which a checkpoint upload that still has no manifest is considered failed. */
@@ -91,14 +91,15 @@ function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning):
 
 /**
  * Returns the timelines that ended at least `ageMs` before both `nowMs` and the end of `production`, and may be
- * deleted. Open questions stay, and so do the timelines that show which data `production` has.
+ * deleted. Those that show which data `production` has stay, and so do open questions and undecided promotions.
  */
 export function obsoleteTimelines<One extends Line>(
   production: One,
   all: readonly One[],
   { nowMs, ageMs }: { readonly nowMs: number; readonly ageMs: number },
 ): One[] {
-  const kept = [...sourcesOf(production, all), ...openQuestions(production, all)];
+  const promoted = all.filter((one) => one.reason === "promotion" && standingOf(one, all) === "side branch");
+  const kept = [...sourcesOf(production, all), ...openQuestions(production, all), ...promoted];
   return all.filter((one) => !kept.includes(one) && one.ranMs <= Math.min(nowMs, production.ranMs) - ageMs);
 }
 
