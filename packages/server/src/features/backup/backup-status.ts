@@ -83,8 +83,8 @@ export function declareBackupMetrics(
   );
   gauge(
     "restore_data_age_seconds",
-    "Age that the restored data had at that time; NaN if it is unknown.",
-    ({ restore }) => Math.max(0, (restore?.startMs ?? Number.NaN) - (restore?.dataMs ?? Number.NaN)) / 1000,
+    "Age that the restored data had at that time; 0 without a restore, NaN if it is unknown.",
+    ({ restore }) => (restore?.startMs ? Math.max(0, restore.startMs - (restore.dataMs ?? Number.NaN)) / 1000 : 0),
   );
   gauge("uploading", "1 if this member uploads, 0 if it is on standby.", ({ isUploading }) => Number(isUploading));
   gauge("failing", "1 unless a default restore would give the cluster's state as of the lag.", ({ error }) =>

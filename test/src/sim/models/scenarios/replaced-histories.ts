@@ -61,6 +61,17 @@ test("empty members all wait while their backup is unreachable, and then restore
   await site.until(() => site.world.leaders[0]?.member?.cluster.witness?.role === "released");
 });
 
+test("a restored cluster reports when it began, and how old its data was", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
+  assert.equal(leader.member!.backupStatus()!.restore, undefined);
+  await site.finish(leader.shutDown());
+  wipe(site);
+  await expectRestored(site);
+
+  const { startMs, dataMs } = leader.member!.backupStatus()!.restore!;
+  assert.ok(startMs! - dataMs! >= 15_000 && startMs! - dataMs! < 60_000, "the members watch the backup for 15 s");
+});
+
 test("an empty member waits while its backup is damaged, and bootstraps if that is empty", async (seed) => {
   const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const { objects } = site.world.storage.archive;
