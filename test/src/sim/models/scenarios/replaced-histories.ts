@@ -72,6 +72,39 @@ test("a restored cluster reports when it began, and how old its data was", async
   assert.ok(startMs! - dataMs! >= 15_000 && startMs! - dataMs! < 60_000, "the members watch the backup for 15 s");
 });
 
+test("a restore to a time names the timeline that had the record until the original took it back", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
+  const store = site.world.storage.archive.connect();
+  await site.finish(leader.shutDown());
+  wipe(site);
+  await expectRestored(site);
+  const toTimeMs = site.world.clock.wallMs();
+  await site.pass(1_000);
+  await site.finish(leader.shutDown());
+
+  const [original, interim] = (await site.world.storage.archive.timelines()).map(({ path }) => path);
+  await makeDefault(store, original);
+  assert.match((await locateTarget(store, { toTimeMs })).warnings.join(), new RegExp(`pass --timeline ${interim}`));
+});
+
+test("recover on a waiting old image restores the backup that its server has, not the one that the image had", async (seed) => {
+  const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
+  const { world } = site;
+  const image = leader.volume.copy();
+  const flagsFor = world.flagsFor.bind(world);
+  world.flagsFor = (...args) => flagsFor(...args).map((flag) => flag.replace(backupUrl, `${backupUrl}-moved`));
+  await site.finish(leader.shutDown());
+  await site.startAlone(leader);
+  await site.put(leader, "moved");
+  await site.pass(5_000);
+
+  leader.replaceVolume(image);
+  await site.waits(leader, "reverted");
+  await site.pass(3_000);
+  await site.finish(runRecover(world, { machine: leader, keep: "backup" }));
+  await site.until(() => leader.member?.serving === true && site.has(leader, "moved"));
+});
+
 test("an empty member waits while its backup is damaged, and bootstraps if that is empty", async (seed) => {
   const { site, leader } = await RecoverySite.start(seed, { size: 1, hasBackup: true });
   const { objects } = site.world.storage.archive;

@@ -71,7 +71,12 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
 
   const others = current.filter((one) => one !== plan.chosen);
   const [other] = others;
-  if (other === undefined || plan.chosen === start) return plan;
+  if (other === undefined || plan.chosen === start) {
+    // The chosen timeline may have taken the record back from one that ran at that time.
+    const ran = all.filter((one) => one.wasProduction && one.startMs <= toTimeMs && toTimeMs <= one.ranMs);
+    const interim = ran.filter((one) => one.startMs > plan.chosen.startMs && one !== start);
+    return { ...plan, warnings: [...plan.warnings, ...interim.map(otherTimelineAdvice)] };
+  }
 
   // Without a record or a choice it may have been a drill, and beside a running ancestor a split.
   const wasProduction =

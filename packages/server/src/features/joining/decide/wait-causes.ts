@@ -233,8 +233,8 @@ export function revertedWait(evidence: string): WaitRecord {
 /** Returns the `WaitRecord` for a data directory that returns after a restore at its cluster's addresses. */
 export function returnedWait(successor: { readonly timeline: string; readonly revision: number }): WaitRecord {
   const reason =
-    "a cluster was restored or recovered at these addresses since this data directory was last used, for example by " +
-    `a start without its volume, and went on as timeline ${successor.timeline}`;
+    `the backup has gone on as timeline ${successor.timeline} since this data directory was last used, for example ` +
+    "after a start without its volume, a recovery or a change of the key";
   return { code: "reverted", reason, loses: "", mayKeepData: true, successorRevision: successor.revision };
 }
 

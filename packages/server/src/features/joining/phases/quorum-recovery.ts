@@ -225,7 +225,8 @@ async function protectOriginal({ ports, options }: RecoveryParts): Promise<void>
     throw refusal("WAL", `copy ${original.walDir} to another path, and pass that as --wal-dir`);
 }
 
-function backupUrlOf({ backup }: ForcedStartPorts): string | undefined {
+/** Returns the backup URL of a server, with its options. */
+export function backupUrlOf({ backup }: ForcedStartPorts): string | undefined {
   return backup?.url ?? backup?.store.url;
 }
 

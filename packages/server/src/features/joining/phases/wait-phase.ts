@@ -9,12 +9,15 @@ import { AssertionError, assert } from "../../../lib/assert.ts";
 import { waitMs, within } from "../../../lib/wait.ts";
 import { type MemberOptions, type MemberPorts, whenFree } from "../../../member/index.ts";
 import { DiskError, type PeerClient } from "../../../ports/index.ts";
+import { hasMoved } from "../../../state/membership/index.ts";
 import {
   type BackupEnd,
   consultBackup,
   type ForcedStartPorts,
+  readLocations,
   readSurvivor,
   readWitnessTerm,
+  recordLocations,
   type Survivor,
   takeBack,
 } from "../../recovery/index.ts";
@@ -30,6 +33,7 @@ import { readWaitRecord, type StoredWaitRecord, updateWaitRecord } from "../file
 import { comparisonTiming, surveyMs, timelinesCheckMs } from "../joining-timing.ts";
 import { hasSameItems, type StatusResponse } from "../peers/protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
+import { backupUrlOf } from "./quorum-recovery.ts";
 import type { Waiting } from "./waiting.ts";
 
 /** The settings and interfaces of the server that waits. */
@@ -130,6 +134,7 @@ export class WaitPhase {
       const stored = await readSurvivor(ports, options);
       this.#survivor = stored && { ...stored, advertisedUrls: options.advertisePeerUrls };
       this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readStoredNotes(ports.disk, options));
+      await this.#recordBackup();
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       ports.log.warn("cannot read the data directory", { error: (error as Error).message });
@@ -139,6 +144,19 @@ export class WaitPhase {
 
     const term = this.#survivor && within(ports.clock, surveyMs, readWitnessTerm(ports, this.#survivor));
     this.#witnessTerm = (await term) ?? 0;
+  }
+
+  /** Makes `etcdutl recover` use this server's backup, not an old image's. A copy keeps naming its original's. */
+  async #recordBackup(): Promise<void> {
+    const { ports, options } = this.#parts;
+    const recorded = this.#survivor?.membership.member(this.#survivor.memberId)?.peerUrls ?? [];
+    if (ports.backup === undefined || hasMoved(recorded, options.advertisePeerUrls)) return;
+
+    const backup = { backupUrl: backupUrlOf(ports), keyFile: ports.backup.keyFile };
+    await recordLocations(ports.disk, options.dataDir, {
+      ...(await readLocations(ports.disk, options.dataDir)),
+      ...backup,
+    });
   }
 
   /**
