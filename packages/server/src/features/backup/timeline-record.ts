@@ -68,7 +68,7 @@ export function recordBranch(parent: TimelineParent, terms?: Pick<TimelineRecord
 export function mandateOf(record: TimelineRecord, { index, hasMoved }: { index: number; hasMoved: boolean }): Mandate {
   const { reason, parent } = record;
   if (reason === "key change" && parent !== undefined) return { givesUp: { [parent.timeline]: index } };
-  return hasMoved && reason !== "forced" && reason !== "promotion" ? {} : record;
+  return hasMoved ? {} : record;
 }
 
 /** Returns the timeline in the v2 tree, and those that the entries which it has not applied may set. */

@@ -111,7 +111,8 @@ export function claim(world: World, at: number): void {
 /** Runs `set-default` for a timeline of a site's archive. */
 export function setDefault(world: World, at: number, path: string): void {
   const all = linesOf(archiveAt(world, at));
-  const chosen = all.find((one) => one.path === path)!;
+  const { disk, site } = uploadOf(world, at, path)!;
+  const chosen = { ...all.find((one) => one.path === path)!, place: { peerUrls: urlsOf(disk, site) } };
   writeRecord(world, at, recordFor(chosen, all, { origin: "set-default", ends: endsOf(all) }));
 }
 

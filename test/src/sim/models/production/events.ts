@@ -142,7 +142,7 @@ function startOn(world: World, at: number, disk: Disk): boolean {
   const isClone = at !== world.production && (disk.site !== at || disk.path === archiveAt(world, at).record?.timeline);
   const isDrillsDisk = at === world.production && !world.formerPaths.some((one) => one.endsWith(disk.path));
   const last = uploadOf(world, at, disk.path);
-  const bringsWrites = at !== world.production && (last === undefined || !has(last.disk, writesOf(disk)));
+  const bringsWrites = last === undefined || (at !== world.production && !has(last.disk, writesOf(disk)));
   if (isClone || disk.site !== at || isDrillsDisk || bringsWrites) world.hasDoubt = true;
 
   // The manual says to give a disk at another address its own --backup-url.
@@ -288,7 +288,7 @@ export const events: Readonly<Record<string, Event>> = {
   changeKey: whileRunning((world, at, disk) => changeSite(world, at, { disk: leaving(world, disk, "key change") })),
   changeUrl: whileRunning((world, at, disk) => {
     changeSite(world, at, { archive: 1 - world.sites[at]!.archive });
-    choose(world, at, disk, { mayAsk: archiveAt(world, at).uploads.length > 0 });
+    return archiveAt(world, at).uploads.length === 0 && choose(world, at, disk, { mayAsk: false });
   }),
   replaceMember: whileRunning(
     (world, at, disk) => disk.peer === 0 && changeSite(world, at, { disk: { ...disk, peer: 1 } }),

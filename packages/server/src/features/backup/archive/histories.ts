@@ -46,7 +46,13 @@ export async function makeDefault(store: ObjectStore, timeline: string | undefin
   if (!chosen.hasSnapshot && earlierStateOf(chosen, before) === undefined)
     throw new ArchiveError(`timeline ${chosen.path} has no complete snapshot yet`);
 
-  await writeRecord(store, recordFor(chosen, before, { origin: "set-default", ends: endsOf(before) }), before);
+  // A cluster that has moved is chosen where it runs now, not where an earlier record had it.
+  const place = { peerUrls: chosen.heartbeat?.peerUrls ?? chosen.place.peerUrls };
+  await writeRecord(
+    store,
+    recordFor({ ...chosen, place }, before, { origin: "set-default", ends: endsOf(before) }),
+    before,
+  );
   await sendNotice(chosen.timeline);
 
   const all = await listTimelines(store);

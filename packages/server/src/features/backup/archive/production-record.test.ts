@@ -32,6 +32,13 @@ test("two records with the highest number leave no default, until set-default wr
   assert.deepEqual(await standings(), ["superseded", "default"]);
 });
 
+test("set-default records only the peer URLs at which the chosen cluster runs now", async () => {
+  const { archive, old } = await withCopy();
+  await writeHeartbeat(old, { ...(await newestHeartbeat(old))!, peerUrls: ["http://moved"] });
+  await archive.choose(old);
+  assert.deepEqual((await archive.overviewOf(old)).record?.peerUrls, ["http://moved"]);
+});
+
 test("a damaged record still names the default, and no longer gives writes up", async () => {
   const { archive, copy, standings } = await withCopy();
   await archive.choose(copy);

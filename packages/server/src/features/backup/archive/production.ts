@@ -304,7 +304,7 @@ export function nextRecord({ own, all, mandate, hasMoved, isSilent }: Claim): Pr
   // Two clusters that have run at the same time only have the same URLs, as in two Kubernetes clusters.
   const isAtAddress = (one: Line) => ranAt(asRecorded(one), own.place) && one.ranMs <= own.startMs + 1_000;
   const takesPlace = (one: Line) =>
-    own.reason === "promotion" ||
+    (own.reason === "promotion" && hasMoved !== true) ||
     ((own.reason === "restore" || own.reason === "forced") &&
       (isAtAddress(one) || mandate.replaces?.includes(clusterOf(one)) === true));
   if (!rivals.every(isBlank) && !rivals.some((one) => isContinued(one) || takesPlace(one))) return undefined;
@@ -349,7 +349,10 @@ export function findSuccessor<One extends Line>(data: StoredData, all: readonly 
 
   // Production's loopback URL counts on any host, because each container that starts on a volume has a new one.
   const placeFor = (one: Line) => (one.record === undefined ? own.place : { peerUrls: data.peerUrls });
-  const isCovered = (one: Line) => !wasPassedOver(own) && covers(own, one, { all, mandate: data });
+
+  // A restore is spent once its data has run. It does not replace a production that has run since.
+  const isSpent = wasPassedOver(own) || (own.reason === "restore" && data.path !== undefined);
+  const isCovered = (one: Line) => !isSpent && covers(own, one, { all, mandate: data });
   const hasUploaded = stored.place.peerUrls.length > 0;
   const isStranger = data.hasMoved === true || (hasUploaded && !ranAt(stored, { peerUrls: data.peerUrls }));
   const hasGoneOn = (one: Line) => (isSplit(own) || one.ranMs > own.startMs) && !isCovered(one);
