@@ -356,8 +356,12 @@ export function findSuccessor<One extends Line>(data: StoredData, all: readonly 
   const hasUploaded = stored.place.peerUrls.length > 0;
   const isStranger = data.hasMoved === true || (hasUploaded && !ranAt(stored, { peerUrls: data.peerUrls }));
   const hasGoneOn = (one: Line) => (isSplit(own) || one.ranMs > own.startMs) && !isCovered(one);
+
+  // A clone may be running on the data's timeline, which production has then left.
+  const mayBeCloned = stored.place.peerUrls.some((url) => !sharesAddress([url], data.peerUrls));
   const isLater = (one: Line) =>
     one.ranMs > own.ranMs ||
+    (mayBeCloned && isSplit(one) && hasUnsettledWrites(one, all)) ||
     (own.record === undefined && isStranger && (one.wasProduction || one.record !== undefined)) ||
     (own.record === undefined && one.record !== undefined && (wasPassedOver(own) || hasGoneOn(one)));
   const later = all.filter((one) => one.path !== own.path && ranAt(one, placeFor(one)) && isLater(one));
