@@ -13,6 +13,7 @@ const removed = [
   /^etcdutl (rejoin|recover-quorum)\b/,
   /^etcd-ts\/proto (type )?EMPTY_BYTES$/,
   /^etcd-ts\/wire\/node (type )?(ProxyFallback|isUnreachable)\b/,
+  /^peer \/(dashboard\/member|raft\/(health|doctor|space|witness))$/,
 ];
 
 /** Throws unless `now` contains every name in `before`. Returns the number of distinct names in `before`. */

@@ -63,7 +63,7 @@ export async function runFailover(dir: string): Promise<string> {
     assert.match(await snapshot("list", url), /\(superseded\).*\(side branch\).*\(default\), branched/s);
     const [, drill, promoted] = JSON.parse(await snapshot("list", url, "-w", "json")) as Message[];
     await snapshot("set-default", url, "--timeline", drill!.timeline);
-    await printed(replica.endpoint, "snapshot backup-status", /has replaced it/);
+    await printed(replica.endpoint, "snapshot backup-status", /is not the default/);
     await snapshot("set-default", url, "--timeline", promoted!.timeline);
     await printed(replica.endpoint, "snapshot backup-status", /: uploading\n/);
     assert.match(await snapshot("prune", url, "--older-than", "0s"), /^(deleted timeline .*\n){2}$/);
@@ -121,7 +121,7 @@ async function runDrill(dataDir: string, { url, keys }: { url: string; keys: rea
   const drill = await ServerProcess.start({ binary, dataDir, flags: ["--backup-url", url, ...keys] });
   try {
     await printed(drill.endpoint, "del --prefix /registry/configmaps/", /^\d+/);
-    await printed(drill.endpoint, "snapshot backup-status", /another cluster was running/);
+    await printed(drill.endpoint, "snapshot backup-status", /is not the default/);
   } finally {
     await drill.stop();
   }

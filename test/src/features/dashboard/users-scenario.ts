@@ -75,6 +75,9 @@ async function checkV2(page: Page, endpoint: string): Promise<void> {
   const body = JSON.stringify({ user: "root", password });
   await fetch(`http://${endpoint}/v2/auth/users/root`, { method: "PUT", headers: v2Login, body });
   await fetch(`http://${endpoint}/v2/auth/enable`, { method: "PUT", headers: v2Login });
+
+  const grant = JSON.stringify({ role: "guest", grant: { kv: { write: ["/*"] } } });
+  await fetch(`http://${endpoint}/v2/auth/roles/guest`, { method: "PUT", headers: v2Login, body: grant });
   await page.getByText("the v2 guest role may write").waitFor();
 }
 

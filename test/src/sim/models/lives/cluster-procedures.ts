@@ -94,8 +94,8 @@ export async function failBack(world: LifeWorld): Promise<void> {
 
   world.sendClientsTo(world.production);
   Object.assign(first.settings, { replicaOf: world.production.settings.backupUrl, restore: undefined });
-  for (const machine of first.machines) machine.replaceVolume();
   first.bootstrapExpect = first.machines.length;
+  for (const machine of first.machines) machine.replaceVolume();
   await failOver(world, first);
   first.bootstrapExpect = undefined;
 }
