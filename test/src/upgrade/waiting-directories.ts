@@ -1,9 +1,11 @@
 /** Upgrades of data directories that an earlier release has left in the middle of a recovery. */
+
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { bin, type ClusterMember, eventually, ProcessCluster, type Resources, runProgram } from "../harness/index.ts";
 import type { Release } from "./releases.ts";
+import { lastCommit } from "./releases.ts";
 
 const waitMsMax = 120_000;
 
@@ -23,12 +25,14 @@ export async function checkWaitingUpgrade(release: Release, { dir, defer }: Reso
 
   const oldTool = join(release.root, "bin/etcdutl");
   await runTool(oldTool, survivor, "recover-quorum");
-  await cluster.run(survivor, "new", upgrade());
+  // Only the last release may run beside this one.
+  await cluster.run(survivor, "new", release.commit === lastCommit ? upgrade() : {});
   for (const member of [first, second]) await cluster.spawn(member);
   for (const member of [first, second]) await waitsAs(member, "generation");
   await runTool(oldTool, second, "rejoin");
 
-  for (const member of [first, second]) await restartUpgraded(cluster, member);
+  await Promise.all(cluster.members.map(({ process }) => process!.kill("SIGKILL")));
+  for (const member of cluster.members) await cluster.spawn(member, "new", upgrade());
   await waitsAs(first, "generation");
   await eventually("it lists both histories", () => listsHistories(first, 2), waitMsMax);
   await runTool(bin("etcdutl"), first, "recover", "--keep=cluster");

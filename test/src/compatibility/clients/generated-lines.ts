@@ -152,7 +152,8 @@ export class LineGenerator {
     const range = (): string[] => [...this.#switch("prefix"), ...this.#maybe(0.3, ...this.#switch("from-key"))];
     return this.#random.pick([
       () => [
-        ...["put", key(), ...this.#maybe(0.8, key()), ...this.#maybe(0.05, key())],
+        // Go ignores a second value. We refuse it unless it is empty.
+        ...["put", key(), ...this.#maybe(0.8, key()), ...this.#maybe(0.05, key()).map(() => "")],
         ...[...this.#valued("lease", this.#leaseId()), ...this.#switch("prev-kv")],
         ...this.#maybe(0.2, ...this.#switch("ignore-value"), ...this.#switch("ignore-lease")),
       ],

@@ -47,7 +47,7 @@ const keySteps: readonly OwnStep[] = [
   { args: "put foo", stdin: "typed\nvalue" },
   { args: "put foo" },
   { args: "put" },
-  { args: "put a b c" },
+  { args: ["put", "a", "b", ""] },
   { args: "put foo x --lease zz" },
   { args: "put foo x --lease 12345" },
   { args: "put foo x --ignore-lease" },
