@@ -22,6 +22,16 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     applies: ({ args, stdin }) => args[0] === "user" && stdin.includes(" "),
   },
   {
+    why: "A put in a transaction with a second value is refused; Go ignores that value.",
+    applies: ({ args, stdin }) =>
+      args[0] === "txn" &&
+      stdin.split("\n").some((line) => /^\s*put\s/.test(line) && (line.match(/\s(?!--)\S/g) ?? []).length > 2),
+  },
+  {
+    why: "After `--`, the flags of a put are further values, and are refused too.",
+    applies: ({ args }) => args[0] === "put" && args.slice(0, -1).includes("--") && args.length > 4,
+  },
+  {
     why: "A byte order mark at the start of the input is skipped; Go refuses the line.",
     applies: (line) => readsLines(line) && line.stdin.startsWith("\xef\xbb\xbf"),
   },
