@@ -118,7 +118,7 @@ test("when a clone of production uploads to the same archive, production, the cl
   production.hosts[0]!.keys = ["key1"];
   await act("wait");
   for (const site of [production, clone])
-    assert.match(statusOf(site).error!, /two copies of the cluster|is not the default/, "a new key decides nothing");
+    assert.match(statusOf(site).error!, /set-default/, "a new key decides nothing");
 });
 
 test("if a clone boots before production, a restore warns and a promotion needs --force, until an operator has chosen", async (seed) => {
