@@ -39,16 +39,6 @@ export class Clients {
     this.#history = history;
   }
 
-  /**
-   * Lowers `latest` and `observed` to `revision`, after a start with `--force-new-cluster` has lost the later
-   * revisions.
-   */
-  forget(revision: number): void {
-    this.latest = Math.min(this.latest, revision);
-    this.observed = Math.min(this.observed, revision);
-    this.compacted = Math.min(this.compacted, revision);
-  }
-
   /** Sends the request of a step. Does nothing while the host is not serving. */
   send(spec: CallSpec, target: Target): void {
     const { life } = target.host;

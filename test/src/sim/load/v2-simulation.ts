@@ -3,9 +3,7 @@
  * of host events.
  */
 import type { Member } from "@etcd-ts/server";
-import { forgetIndexes } from "../checks/v2/v2-forget.ts";
 import type { V2Dump, V2EventJson, V2History, V2StoredNode } from "../checks/v2/v2-history.ts";
-import type { LastLife } from "../checks/v3/forget-revisions.ts";
 import type { Life, SimulatedHost } from "../cluster/simulated-host.ts";
 import type { World } from "../cluster/world.ts";
 import { V2Clients } from "./v2-clients.ts";
@@ -95,15 +93,6 @@ export class V2Simulation {
   /** Dumps the tree of every running member. */
   dumpEverything(calm: boolean): void {
     for (const index of this.#parts.hosts.keys()) this.#keep(this.#dump(index, calm));
-  }
-
-  /**
-   * After `--force-new-cluster`, removes from the recorded history the changes that the survivor does not have. Returns
-   * violations for lost writes that should have survived.
-   */
-  forget(last: LastLife): string[] {
-    const now = this.#dump(last.host, false);
-    return now === undefined ? [] : forgetIndexes(this.history, last, now);
   }
 
   /**

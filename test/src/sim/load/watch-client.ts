@@ -63,15 +63,6 @@ export class WatchClient {
     });
   }
 
-  /**
-   * Moves the watch back to at most `revision + 1`, because later revisions were lost, and reopens it if its host is
-   * serving.
-   */
-  rewind(revision: number): void {
-    this.#next = Math.min(this.#next, revision + 1);
-    if (this.#life !== undefined) this.open(this.#life);
-  }
-
   /** Disconnects the client, for example after the server process has ended. */
   drop(): void {
     this.#life = undefined;

@@ -110,8 +110,7 @@ export interface V2Dump {
   /** Whether the cluster was free of faults at the time of the dump. */
   readonly calm: boolean;
   readonly index: number;
-  /** The root of the sampled tree; undefined if that state was later lost by `--force-new-cluster`. */
-  readonly root: V2StoredNode | undefined;
+  readonly root: V2StoredNode;
   readonly events: readonly V2EventJson[];
 }
 

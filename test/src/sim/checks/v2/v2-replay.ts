@@ -161,7 +161,6 @@ export class V2Replay {
 
   #dump({ root, host, ms, index }: V2Dump): void {
     const found: [string, ModelNode][] = [];
-    if (root === undefined) return;
     collect(root.Children?.["1"], { path: "/", into: found });
     const expected = [...this.#model.nodes].sort(byPath);
     const differing = found.sort(byPath).findIndex((node, i) => !isAlike(node, expected[i]));

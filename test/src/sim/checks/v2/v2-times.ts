@@ -100,7 +100,7 @@ export class V2Times {
    */
   checkQuiet({ dumps }: V2History): void {
     for (const { calm, host, ms, root } of dumps) {
-      if (!calm || root === undefined) continue;
+      if (!calm) continue;
       const behind = Math.min(
         0,
         ...this.#samples.filter((one) => one.ms > ms - 200 && one.ms <= ms).map((one) => one.offsetMs),

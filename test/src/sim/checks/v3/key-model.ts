@@ -8,6 +8,8 @@ import type { Kv, SeenEvent } from "./history.ts";
 /** The keys that exist at one revision, in key order. */
 export type State = ReadonlyMap<string, Kv>;
 
+const gapMax = 100_000;
+
 /** The expected keys and events of every revision. */
 export class KeyModel {
   /** Events by revision; revision 1 is the empty store. */
@@ -25,6 +27,8 @@ export class KeyModel {
   add(revision: number, events: readonly SeenEvent[]): void {
     if (revision !== this.latest + 1) {
       this.complaints.push(`the observer was told revision ${revision} after ${this.latest}`);
+      // A raised revision skips billions.
+      if (revision > this.latest + gapMax) return;
       while (this.latest < revision - 1) this.#states.push(this.#states[this.latest]!);
     }
     const state = new Map(this.#states[this.latest]);

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Disk } from "@etcd-ts/server";
+import type { Mutation } from "../../cluster/simulated-host.ts";
+import { forwarding } from "../../host/forwarding.ts";
 import { createPlan } from "./create-plan.ts";
 import { hashOf, runPlan } from "./run-plan.ts";
-import type { Step } from "./step.ts";
+import type { Plan, Step } from "./step.ts";
 
 test("the same seed produces a byte-identical history", async () => {
   const options = { seed: 7, seconds: 10 };
@@ -19,16 +22,28 @@ test("clusters of 1 to 7 members keep their guarantees through crashes, power cu
   }
 });
 
-test("--force-new-cluster loses some writes, but none that the survivor acknowledged and had time to persist as committed", async () => {
+/** Returns a short schedule that ends with a forced start of a member that was cut off. */
+function forcedPlan(): Plan {
   const { steps: all, ...plan } = createPlan({ seed: 1, seconds: 3, hosts: 3 });
   // Omit the authentication steps, because `--force-new-cluster` could lose users and roles too.
   const steps = all.filter(({ what: { kind } }) => !/^(auth|intrusion)/.test(kind));
-  const forcedStart = { survivor: 1, how: "kill", cutMs: 1500, lastMs: 1 } as const;
-  const { outcome, complaints } = await runPlan({ ...plan, steps: steps.slice(0, 30), forcedStart });
+  return { ...plan, steps: steps.slice(0, 30), forcedStart: { survivor: 1, how: "kill", cutMs: 1500, lastMs: 1 } };
+}
+
+test("--force-new-cluster loses some writes, but none that the survivor acknowledged and had time to persist", async () => {
+  const { outcome, complaints } = await runPlan(forcedPlan());
   assert.deepEqual(complaints, []);
-  const writes = outcome.history.calls.map(({ step }) => -step).filter((number) => number > 1000);
-  assert.ok(writes.length < Math.max(...writes) - 1000, "nothing was lost");
-  assert.ok(writes.length > 40, "the survivor serves, and the others with it");
+  assert.ok(outcome.forced!.lost > 0, "nothing was lost");
+  assert.equal(outcome.forced!.later, 40, "the survivor serves, and the others with it");
+});
+
+test("the simulation detects a forced start that does not raise the revision", async () => {
+  const losingRequest = (disk: Disk): Disk =>
+    forwarding(disk, { stat: async (path) => (path.endsWith("revision-bump.json") ? undefined : disk.stat(path)) });
+  const mutation: Mutation = { ports: (ports) => ({ ...ports, disk: losingRequest(ports.disk) }) };
+
+  const { complaints } = await runPlan(forcedPlan(), { mutation });
+  assert.match(complaints.join("\n"), /the v3 write of x\d+ reuses \d+ after a forced start/);
 });
 
 test("a single member that restarts before it acknowledges a MemberAdd still lists the new member, so that member can start", async () => {

@@ -16,7 +16,7 @@ import { linksOf, Network } from "../../cluster/network.ts";
 import { type Life, type Mutation, SimulatedHost } from "../../cluster/simulated-host.ts";
 import { WitnessSimulation } from "../../cluster/witness-simulation.ts";
 import { Aims } from "../../faults/aim.ts";
-import { ForcedStart, plainPut } from "../../faults/forced-start.ts";
+import { ForcedStart, type ForcedStartCounts, type ForcedStartParts, plainPut } from "../../faults/forced-start.ts";
 import { Operator } from "../../faults/operator.ts";
 import { AuthSimulation } from "../../load/auth-simulation.ts";
 import { Clients } from "../../load/clients.ts";
@@ -63,6 +63,7 @@ export interface Outcome {
   readonly lives: number;
   /** The pairs of fault and state that occurred, by the names of `pairName`. */
   readonly pairs: readonly string[];
+  readonly forced: ForcedStartCounts | undefined;
 }
 
 /** Optional settings and dependencies for one run of a schedule. */
@@ -145,22 +146,27 @@ class Simulation {
     const { clock, excuses } = this.#world;
     for (const host of this.#hosts) host.start();
     for (const step of this.#plan.steps) clock.setTimer(step.atMs, () => this.#do(step));
+    let history = this.#history;
     let v2 = this.#v2.history;
+    let forced: ForcedStartCounts | undefined;
     try {
       await this.#world.runUntil(this.#plan.durationMs);
       await this.#conclude();
       if (this.#journal !== undefined) {
         v2 = { ...structuredClone(v2), isOnJournal: true };
         if (this.#plan.seed % 2 === 1) await this.#loseTail(this.#journal);
+      } else if (this.#plan.forcedStart !== undefined && this.#plan.endsEarly !== true && this.#serve()) {
+        history = structuredClone(history);
+        v2 = structuredClone(v2);
+        forced = await this.#forceStart(this.#plan.forcedStart);
       }
     } catch (error) {
       this.#complain(`the simulation ended: ${describeError(error)}`);
     }
     const lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
     const { eventCount: events } = this.#world;
-    const { history, complaints } = { history: this.#history, complaints: this.#complaints };
-    const pairs = [...this.#aims.pairs];
-    return { history, v2, complaints, excused: excuses.counts, lastCallMs: this.#lastCallMs, events, lives, pairs };
+    const counts = { excused: excuses.counts, events, lives, pairs: [...this.#aims.pairs], forced };
+    return { history, v2, complaints: this.#complaints, lastCallMs: this.#lastCallMs, ...counts };
   }
 
   async #conclude(): Promise<void> {
@@ -182,7 +188,6 @@ class Simulation {
     await this.#pass(100);
     if (!(await this.#recovered())) return this.#complain("somebody does not serve after an orderly restart");
     await this.#readEverything();
-    if (this.#plan.forcedStart !== undefined) await this.#forceStart(this.#plan.forcedStart);
   }
 
   /**
@@ -232,34 +237,23 @@ class Simulation {
     await journal.loseTail();
   }
 
-  /** Destroys all hosts but one, and rebuilds the cluster from it. */
-  async #forceStart(plan: ForcedStartPlan): Promise<void> {
-    const forced = new ForcedStart(
-      {
-        world: this.#world,
-        hosts: this.#hosts,
-        network: this.#network,
-        clients: this.#clients,
-        history: this.#history,
-        v2: this.#v2,
-        readAll,
-        holds: (condition) => this.#holds(condition, recoveryMs),
-        pass: (ms) => this.#pass(ms),
-        rewind: (revision) => {
-          for (const { client } of this.#watches) client.rewind(revision);
-        },
-        complain: (text) => this.#complain(text),
-      },
-      plan,
-    );
-    if (!(await forced.run())) return;
-    if (this.#hosts[plan.survivor]!.life?.member?.cluster.witness?.setting !== undefined)
-      this.#complain("a forced start has kept the witness");
-    await this.#placeEverybody();
-    if (!(await this.#recovered())) return this.#complain("somebody does not serve after a forced start");
-    await forced.load(20);
-    await this.#pass(1_000);
-    await this.#readEverything();
+  /** Destroys all hosts but one, and rebuilds the cluster from it. This phase is not recorded in the history either. */
+  #forceStart(plan: ForcedStartPlan): Promise<ForcedStartCounts | undefined> {
+    for (const { client } of this.#watches.splice(0)) client.drop();
+    const parts: ForcedStartParts = {
+      world: this.#world,
+      hosts: this.#hosts,
+      network: this.#network,
+      clients: this.#clients,
+      history: this.#history,
+      v2: this.#v2,
+      readAll,
+      holds: (condition) => this.#holds(condition, recoveryMs),
+      pass: (ms) => this.#pass(ms),
+      regrow: () => this.#placeEverybody().then(() => this.#recovered()),
+      complain: (text) => this.#complain(text),
+    };
+    return new ForcedStart(parts, plan).run();
   }
 
   /**
