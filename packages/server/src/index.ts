@@ -99,4 +99,5 @@ export { redactQuotedDatabaseUrls } from "./lib/redact-url.ts";
 export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";
 export { similarNames, suggestFlags } from "./lib/similar-names.ts";
+export { canonicalLimitName } from "./state/quota/index.ts";
 export { readV2Summary, type V2Summary } from "./storage/bolt/index.ts";

@@ -1,11 +1,11 @@
 /** `etcdctl usage`, `quota` and `rate-limit`, which only etcd-ts members serve. */
 import { EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
-import { parseSize } from "@etcd-ts/server";
+import { canonicalLimitName, parseSize } from "@etcd-ts/server";
 import { type Command, countFlag, onlyArgument, refuseArguments, textFlag } from "../cli/index.ts";
 import { commandError, usageError } from "../ports/index.ts";
 import { deletedView, printable, quotaListView, rateLimitListView, usageView } from "../print/index.ts";
-import { bytesOf, goQuote, isUtf8 } from "../text/index.ts";
+import { bytesOf, goQuote, isUtf8, textOf } from "../text/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -49,7 +49,7 @@ export const quotaCommand: Command<Session> = {
   commands: [
     {
       use: "set [options] <prefix>",
-      short: "Creates or replaces the quota of a prefix",
+      short: "Creates or changes the quota of a prefix",
       example: "etcdctl quota set /teams/web/ --max-bytes 100MiB --max-keys 10000",
       flags: [
         textFlag(
@@ -60,9 +60,12 @@ export const quotaCommand: Command<Session> = {
       ],
       async run(session) {
         const prefix = bytesOf(onlyArgument(session, "quota set command needs one prefix"));
-        const maxBytes = sizeOf(session, "max-bytes");
-        const maxKeys = session.flags.number("max-keys");
-        if (maxBytes + maxKeys === 0) throw usageError("quota set command needs --max-bytes or --max-keys above 0");
+        const given = { maxBytes: sizeOf(session, "max-bytes"), maxKeys: countOf(session, "max-keys") };
+        const { maxBytes, maxKeys } = await completed(given, {
+          usage: "quota set command needs --max-bytes or --max-keys above 0",
+          read: async () =>
+            (await call(session, Quota.QuotaList, {})).quotas.find((one) => textOf(one.prefix) === textOf(prefix)),
+        });
 
         const response = await call(session, Quota.QuotaSet, { prefix, maxBytes, maxKeys });
         session.show(quotaListView(response));
@@ -104,8 +107,8 @@ export const rateLimitCommand: Command<Session> = {
   commands: [
     {
       use: "set [options] <name>",
-      short: "Creates or replaces a rate limit",
-      long: `Creates or replaces a rate limit. Each member enforces it separately.
+      short: "Creates or changes a rate limit",
+      long: `Creates or changes a rate limit. Each member enforces it separately.
 
 The name is a user, the common name of a client certificate, or an IP address. Write user:NAME, cn:NAME or addr:ADDRESS
 to match only one of these. The limit named "default" applies to each other client, except users with the role root.`,
@@ -122,27 +125,19 @@ to match only one of these. The limit named "default" applies to each other clie
           session,
           'rate-limit set command needs one name: a user, common name, address or "default"',
         );
-        const { flags } = session;
-        const writes = flags.number("writes");
-        const reads = flags.number("reads");
-
-        const watches = flags.number("watches");
-        const readBytes = sizeOf(session, "read-bytes");
-        const writeBytes = sizeOf(session, "write-bytes");
-        if (writes + writeBytes + reads + readBytes + watches === 0)
-          throw usageError(
-            "rate-limit set command needs --writes, --write-bytes, --reads, --read-bytes or --watches above 0",
-          );
-
-        const response = await call(session, Quota.RateLimitSet, {
-          name,
-          writes,
-          writeBytes,
-          reads,
-          readBytes,
-          watches,
+        const given = {
+          writes: countOf(session, "writes"),
+          writeBytes: sizeOf(session, "write-bytes"),
+          reads: countOf(session, "reads"),
+          readBytes: sizeOf(session, "read-bytes"),
+          watches: countOf(session, "watches"),
+        };
+        const limits = await completed(given, {
+          usage: "rate-limit set command needs --writes, --write-bytes, --reads, --read-bytes or --watches above 0",
+          read: async () =>
+            (await call(session, Quota.RateLimitList, {})).limits.find((one) => one.name === canonicalLimitName(name)),
         });
-        session.show(rateLimitListView(response));
+        session.show(rateLimitListView(await call(session, Quota.RateLimitSet, { name, ...limits })));
       },
     },
     {
@@ -165,8 +160,26 @@ to match only one of these. The limit named "default" applies to each other clie
   ],
 };
 
-function sizeOf({ flags }: Session, name: string): number {
-  if (!flags.isSet(name)) return 0;
+/** Returns the given limits, and the current ones in place of those that are omitted. Throws if none is above 0. */
+async function completed<Name extends string>(
+  given: Record<Name, number | undefined>,
+  { usage, read }: { readonly usage: string; read(): Promise<Record<NoInfer<Name>, number> | undefined> },
+): Promise<Record<Name, number>> {
+  const names = Object.keys(given) as Name[];
+  if (names.every((name) => given[name] === undefined)) throw usageError(usage);
+
+  const current = await read();
+  const limits = names.map((name) => [name, given[name] ?? current?.[name] ?? 0] as const);
+  if (limits.every(([, limit]) => limit === 0)) throw usageError(usage);
+  return Object.fromEntries(limits) as Record<Name, number>;
+}
+
+function countOf({ flags }: Session, name: string): number | undefined {
+  return flags.isSet(name) ? flags.number(name) : undefined;
+}
+
+function sizeOf({ flags }: Session, name: string): number | undefined {
+  if (!flags.isSet(name)) return undefined;
   const text = flags.text(name);
   const bytes = parseSize(text);
   if (bytes !== undefined) return bytes;

@@ -28,6 +28,10 @@ export const wireErrors = {
   duplicateKey: row(grpcCodes.invalidArgument, "etcdserver: duplicate key given in txn request"),
   invalidClientApiVersion: row(grpcCodes.invalidArgument, "etcdserver: invalid client api version"),
   invalidSortOption: row(grpcCodes.invalidArgument, "etcdserver: invalid sort option"),
+  invalidComparison: row(
+    grpcCodes.invalidArgument,
+    "etcdserver: a comparison would be ignored: give it a known result, and the target that belongs to its operand",
+  ),
   compacted: row(grpcCodes.outOfRange, "etcdserver: mvcc: required revision has been compacted"),
   futureRevision: row(grpcCodes.outOfRange, "etcdserver: mvcc: required revision is a future revision"),
   noSpace: row(grpcCodes.resourceExhausted, "etcdserver: mvcc: database space exceeded"),

@@ -81,6 +81,10 @@ test("only root sets quotas; rate limits apply to gRPC, JSON and v2; both surviv
 
   await as("root", "quota set a --max-bytes 2KiB");
   assert.match(await as("alice", "quota list"), /2 KiB/);
+  assert.match(await as("root", "quota set a --max-keys 5 -w json"), /"max_bytes":2048,"max_keys":5/);
+  assert.match(await as("root", "quota set a --max-keys 0 -w json"), /"max_bytes":2048,"max_keys":0/);
+  await as("root", "rate-limit set default --writes 9 --watches 2");
+  assert.match(await as("root", "rate-limit set * --writes 0 -w json"), /"writes":0,.*"watches":2/);
   await as("root", "rate-limit set default --read-bytes 1 --watches 1");
   await as("root", `put a ${"x".repeat(2000)}`);
   await checkLimits(server.endpoint);

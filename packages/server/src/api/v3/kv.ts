@@ -21,10 +21,15 @@ import { respondToWriteTxn } from "./write-txn-response.ts";
 /** Returns the handlers of the KV service. */
 export function kvHandlers(
   router: V3Router,
-  { member, reads }: { member: V3Member; reads: LongReads },
+  { member, reads, isExact }: { member: V3Member; reads: LongReads; isExact: boolean | undefined },
 ): Handlers<"KV"> {
   const { maxTxnOps } = member.options;
-  const checks: CheckOptions = { maxTxnOps, lenientFromKey: true, lenientSort: isOf34(member) };
+  const checks: CheckOptions = {
+    maxTxnOps,
+    lenientFromKey: true,
+    lenientSort: isOf34(member),
+    lenientCompare: isExact,
+  };
 
   return {
     Range: rangeHandler(router, { member, reads }),

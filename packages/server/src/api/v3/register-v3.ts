@@ -80,7 +80,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const router = { gate, log, callers };
   const all: { readonly [Service in ServiceName]: Handlers<Service> | undefined } = {
     Auth: login && authHandlers(router, { member, passwords: login.passwords, tokens, local }),
-    KV: kvHandlers(router, { member, reads }),
+    KV: kvHandlers(router, { member, reads, isExact: parts.isExact }),
     Watch: watchHandlers(router, member),
     Lease: leaseHandlers(router, member),
     Cluster: clusterHandlers(member),

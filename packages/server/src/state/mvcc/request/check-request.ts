@@ -18,6 +18,8 @@ export interface CheckOptions {
    * The operations then run in order, which is safe in this server.
    */
   readonly lenientFromKey?: boolean;
+  /** Accepts a compare whose operand or result is ignored, as etcd does. */
+  readonly lenientCompare?: boolean | undefined;
 }
 
 /** Validates a range request. Returns the reason for rejecting it, or `undefined` if it is valid. */

@@ -110,3 +110,19 @@ test("checkRange() refuses an unknown sort order, except with lenientSort, which
   assert.equal(checkRange(request)?.error, "invalidSortOption");
   assert.equal(checkRange(request, { lenientSort: true }), undefined);
 });
+
+test("checkTxn() refuses a compare of which a part would be ignored, also in a nested transaction", () => {
+  const check = (fields: Partial<Compare>, options = {}) => {
+    const requestTxn = TxnRequest.create({ compare: [Compare.create({ key: bytes("a"), ...fields })] });
+    return checkTxn(TxnRequest.create({ failure: [RequestOp.create({ requestTxn })] }), options)?.error;
+  };
+  const ignored = [{ value: bytes("x") }, { modRevision: 7 }, { target: 2, version: 1 }, { result: 4 }, { target: 5 }];
+  for (const fields of ignored as Partial<Compare>[]) {
+    assert.equal(check(fields), "invalidComparison");
+    assert.equal(check(fields, { lenientCompare: true }), undefined);
+  }
+
+  // A default operand means the same for every target.
+  for (const fields of [{ createRevision: 0 }, { target: 3, value: bytes("x") }, { target: 4, lease: 1n }])
+    assert.equal(check(fields as Partial<Compare>), undefined);
+});

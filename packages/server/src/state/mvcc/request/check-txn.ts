@@ -3,7 +3,7 @@
  * of both branches, and then that no key is written twice. A nested transaction's limit on operations is its parent's
  * limit, minus the length of the parent's longest list (`compare`, `success` or `failure`).
  */
-import type { TxnRequest } from "@etcd-ts/proto";
+import { type Compare, CompareResult, CompareTarget, type TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
 import { checkOverlap } from "./check-overlap.ts";
 import { type CheckOptions, checkDeleteRange, checkPut, checkRange } from "./check-request.ts";
@@ -37,6 +37,8 @@ function checkLevel({ compare, success, failure: otherwise }: TxnRequest, level:
   level.cost.left -= (compare.length + success.length + otherwise.length + 1) * level.depth;
   if (longest > level.allowance || level.cost.left < 0) return failure("tooManyOps");
   if (compare.some(({ key }) => key.length === 0)) return failure("emptyKey");
+  if (level.options.lenientCompare !== true && compare.some(isPartlyIgnored)) return failure("invalidComparison");
+
   const below = { ...level, allowance: level.allowance - longest, depth: level.depth + 1 };
   for (const operations of [success, otherwise]) {
     for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of operations) {
@@ -51,4 +53,16 @@ function checkLevel({ compare, success, failure: otherwise }: TxnRequest, level:
     }
   }
   return undefined;
+}
+
+/** Returns whether a compare has an unknown result or target, or another target's operand that is not the default. */
+function isPartlyIgnored({ result, target, version, createRevision, modRevision, value, lease }: Compare): boolean {
+  return (
+    !(result >= 0 && result <= CompareResult.NOT_EQUAL && target >= 0 && target <= CompareTarget.LEASE) ||
+    (Boolean(version) && target !== CompareTarget.VERSION) ||
+    (Boolean(createRevision) && target !== CompareTarget.CREATE) ||
+    (Boolean(modRevision) && target !== CompareTarget.MOD) ||
+    (Boolean(value?.length) && target !== CompareTarget.VALUE) ||
+    (Boolean(lease) && target !== CompareTarget.LEASE)
+  );
 }
