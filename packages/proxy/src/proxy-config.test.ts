@@ -4,11 +4,11 @@ import { parseProxyFlags } from "./proxy-config.ts";
 
 test("parseProxyFlags() parses list, string and boolean flags as etcd's grpc-proxy does, and returns help without arguments", () => {
   const parsed = parseProxyFlags(["start", "--endpoints=a:1,b:2", "--listen-addr", "c:3", "--debug", "--enable-pprof"]);
-  assert.ok("flags" in parsed);
-  const { endpoints, "listen-addr": address, debug, "max-send-bytes": size } = parsed.flags;
+  assert.ok(parsed !== "help");
+  const { endpoints, "listen-addr": address, debug, "max-send-bytes": size } = parsed;
   assert.deepEqual([endpoints, address, debug, size], [["a:1", "b:2"], "c:3", true, 0]);
-  assert.equal(parsed.flags["enable-pprof"], true);
-  assert.ok("help" in parseProxyFlags([]));
+  assert.equal(parsed["enable-pprof"], true);
+  assert.equal(parseProxyFlags([]), "help");
 });
 
 test("the proxy's flags may precede the start command", () => {
@@ -34,9 +34,7 @@ for (const [words, error] of [
   [["start", "--max-concurrent-streams=-1"], /^invalid argument "-1" for "--max-concurrent-streams" flag/],
 ] as const) {
   test(`parseProxyFlags() rejects "${words.join(" ")}" with an error that explains why`, () => {
-    const parsed = parseProxyFlags(words);
-    assert.ok("error" in parsed);
-    assert.match(parsed.error, error);
+    assert.throws(() => parseProxyFlags(words), { message: error });
   });
 }
 
@@ -56,8 +54,8 @@ for (const [words, name, value] of [
 ] as const) {
   test(`\`${words.join(" ")}\` is parsed as Go parses it`, () => {
     const parsed = parseProxyFlags(["start", ...words]);
-    assert.ok("flags" in parsed);
-    assert.deepEqual(parsed.flags[name], value);
+    assert.ok(parsed !== "help");
+    assert.deepEqual(parsed[name], value);
   });
 }
 

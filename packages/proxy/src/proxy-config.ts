@@ -3,7 +3,7 @@
  * has no limit by default.
  */
 
-import { type FlagKind, inUnit, parseFlagValue, parseSubcommandLine, splitListFlag } from "@etcd-ts/server";
+import { type FlagKind, inContext, inUnit, parseFlagValue, parseSubcommandLine, splitListFlag } from "@etcd-ts/server";
 
 /** The type of each kind of flag once it is parsed; durations are milliseconds. */
 interface Values {
@@ -73,25 +73,18 @@ type FlagName = keyof typeof table;
 /** Settings of a proxy: the parsed value of every flag. */
 export type ProxyFlags = { readonly [Name in FlagName]: Values[(typeof table)[Name][0]] };
 
-/** The result of parsing a command line: flags, a help text, or an error. */
-export type ParsedFlags = { readonly flags: ProxyFlags } | { readonly help: string } | { readonly error: string };
-
 /**
  * Parses a flag value with the server's parser, by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration.
  */
 function parseValue(name: FlagName, text: string): ReturnType<typeof parseFlagValue> {
   const [kind, value, help, unit]: Row = table[name];
-  if (kind === "list") return { ok: true, value: splitListFlag(text) };
+  if (kind === "list") return splitListFlag(text);
 
   return parseFlagValue({ name, kind, value, help, status: "ready" }, inUnit(unit, text), "3.7");
 }
 
 const defaults = Object.fromEntries(
-  Object.entries(table).map(([name, [, text]]) => {
-    const parsed = parseValue(name as FlagName, text);
-    if (!parsed.ok) throw new Error(`the default of --${name} is invalid: ${parsed.error}`);
-    return [name, parsed.value];
-  }),
+  Object.entries(table).map(([name, [, text]]) => [name, parseValue(name as FlagName, text)]),
 ) as ProxyFlags;
 
 /** Returns the flags with their defaults and descriptions, as `--help` prints them. */
@@ -107,7 +100,7 @@ export function proxyUsage(): string {
  * Parses the words after `etcd grpc-proxy`. Flags may precede the command, and a repeated list flag adds to the list,
  * as in etcd.
  */
-export function parseProxyFlags(words: readonly string[], warn?: (line: string) => void): ParsedFlags {
+export function parseProxyFlags(words: readonly string[], warn?: (line: string) => void): ProxyFlags | "help" {
   const given: Record<string, unknown> = {};
   const asked = parseSubcommandLine(words, {
     command: "etcd grpc-proxy",
@@ -115,21 +108,21 @@ export function parseProxyFlags(words: readonly string[], warn?: (line: string) 
     isSwitch: (name) => table[name][0] === "switch",
     warn,
     set(name, text) {
-      const parsed = parseValue(name, text);
-      if (!parsed.ok) return `invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${parsed.error}`;
-      given[name] = Array.isArray(given[name]) ? [given[name], parsed.value].flat() : parsed.value;
-      return undefined;
+      const value = inContext(`invalid argument ${JSON.stringify(text)} for "--${name}" flag`, () =>
+        parseValue(name, text),
+      );
+      given[name] = Array.isArray(given[name]) ? [given[name], value].flat() : value;
     },
   });
-  if (!asked.ok) return { error: asked.error };
-  if (asked.value !== "start") return { help: proxyUsage() };
+  if (asked !== "start") return "help";
 
   const flags: ProxyFlags = { ...defaults, ...given };
   if (flags["client-crl-file"] !== "" && flags["trusted-ca-file"] === "")
     warn?.("--client-crl-file has no effect without --trusted-ca-file: clients need no certificate");
 
   const problem = problemOf(flags);
-  return problem === undefined ? { flags } : { error: problem };
+  if (problem !== undefined) throw new Error(problem);
+  return flags;
 }
 
 function isFlagName(name: string): name is FlagName {

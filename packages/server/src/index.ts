@@ -37,7 +37,15 @@ export {
   type MemoryData,
   startEmbedded,
 } from "./composition/index.ts";
-export { type FlagKind, flagRows, inUnit, parseFlagValue, parseSubcommandLine, splitListFlag } from "./config/index.ts";
+export {
+  type FlagKind,
+  flagRows,
+  inContext,
+  inUnit,
+  parseFlagValue,
+  parseSubcommandLine,
+  splitListFlag,
+} from "./config/index.ts";
 export {
   type Access as DoctorAccess,
   type Action as DoctorAction,

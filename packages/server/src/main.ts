@@ -40,6 +40,7 @@ import {
   startServer,
 } from "./composition/index.ts";
 import {
+  type GatewayConfig,
   gatewayUsage,
   isLegacy,
   type PodConfig,
@@ -78,10 +79,16 @@ const build = readBuild();
 export async function main({ isNpmStart = false } = {}): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
   if (process.argv[2] !== "statefulset") return runCommandLine(process.argv.slice(2), { isNpmStart });
-  const pod = readPodConfig(process.env);
-  if (pod.ok) return runCommandLine([...pod.value.flags, ...process.argv.slice(3)], { pod: pod.value });
-  process.stderr.write(`${pod.error}\n`);
-  process.exitCode = 2;
+
+  let pod: PodConfig;
+  try {
+    pod = readPodConfig(process.env);
+  } catch (error) {
+    process.stderr.write(`${reasonOf(error)}\n`);
+    process.exitCode = 2;
+    return;
+  }
+  return runCommandLine([...pod.flags, ...process.argv.slice(3)], { pod });
 }
 
 async function runCommandLine(
@@ -286,17 +293,19 @@ async function runLeave(config: ServerConfig, members: readonly string[]): Promi
 /** Runs `etcd gateway …`, which needs no data directory and no member. */
 async function runGateway(words: readonly string[]): Promise<void> {
   const log = new PinoLogger({ level: "info", format: "json", outputs: ["stderr"] });
-  const parsed = parseGatewayCommand(words, (line) => log.warn(line));
-  if (!parsed.ok) {
-    process.stderr.write(`Error: ${parsed.error}\n${gatewayUsage}`);
+  let config: GatewayConfig | "help";
+  try {
+    config = parseGatewayCommand(words, (line) => log.warn(line));
+  } catch (error) {
+    process.stderr.write(`Error: ${reasonOf(error)}\n${gatewayUsage}`);
     process.exitCode = 1;
     return;
   }
-  if (parsed.value === "help") return void process.stdout.write(gatewayUsage);
+  if (config === "help") return void process.stdout.write(gatewayUsage);
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   handleDaemonSignals();
   try {
-    const gateway = await startGateway(parsed.value, { clock: new NodeClock(), random: new NodeRandom(), log });
+    const gateway = await startGateway(config, { clock: new NodeClock(), random: new NodeRandom(), log });
     stopOnSignals(log, () => {
       tell("STOPPING=1");
       void gateway.close().finally(() => process.exit(0));

@@ -42,11 +42,14 @@ interface ProcessParts {
 /** Runs the command with the arguments after `etcd grpc-proxy`. */
 async function main(words: readonly string[]): Promise<void> {
   const warnings: string[] = [];
-  const parsed = parseProxyFlags(words, (line) => warnings.push(line));
-  if ("help" in parsed) return void process.stdout.write(parsed.help);
-  if ("error" in parsed) throw new Error(`${parsed.error}\n${proxyUsage()}`);
+  let flags: ProxyFlags | "help";
+  try {
+    flags = parseProxyFlags(words, (line) => warnings.push(line));
+  } catch (error) {
+    throw new Error(`${(error as Error).message}\n${proxyUsage()}`);
+  }
+  if (flags === "help") return void process.stdout.write(proxyUsage());
 
-  const { flags } = parsed;
   const log = new PinoLogger({ level: flags.debug ? "debug" : "info", format: "json", outputs: ["stderr"] });
   for (const warning of warnings) log.warn(warning);
   handleDaemonSignals();

@@ -3,13 +3,14 @@ import { test } from "node:test";
 import { parseAuthToken } from "./auth-token.ts";
 
 test("--auth-token accepts simple, jwt with its options, and an empty value, as in etcd", () => {
-  assert.deepEqual(parseAuthToken("simple"), { ok: true, value: { kind: "simple" } });
-  assert.deepEqual(parseAuthToken("simple,any=option"), { ok: true, value: { kind: "simple" } });
-  assert.deepEqual(parseAuthToken(""), { ok: true, value: { kind: "none" } });
+  assert.deepEqual(parseAuthToken("simple"), { kind: "simple" });
+  assert.deepEqual(parseAuthToken("simple,any=option"), { kind: "simple" });
+  assert.deepEqual(parseAuthToken(""), { kind: "none" });
   const signing = { method: "PS384", publicKeyFile: "a.pub", privateKeyFile: "a.pem", ttlMs: 600_000 };
   assert.deepEqual(parseAuthToken("jwt,pub-key=a.pub,priv-key=a.pem,sign-method=PS384,ttl=10m,x=y"), {
-    ok: true,
-    value: { kind: "jwt", signing, unknownOptions: ["x"] },
+    kind: "jwt",
+    signing,
+    unknownOptions: ["x"],
   });
 });
 
@@ -22,6 +23,6 @@ for (const [text, why] of [
   ["jwt,sign-method=RS256,ttl=5", 'invalid duration "5"'],
 ] as const) {
   test(`--auth-token ${text} is refused: ${why}`, () => {
-    assert.deepEqual(parseAuthToken(text), { ok: false, error: `auth: invalid auth options: ${why}` });
+    assert.throws(() => parseAuthToken(text), { message: `auth: invalid auth options: ${why}` });
   });
 }

@@ -4,8 +4,7 @@
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../state/membership/index.ts";
-import { mistyped } from "./command-line.ts";
+import { ConfigError, mistyped } from "./config-error.ts";
 import type { FlagName } from "./flag-table.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
@@ -17,28 +16,26 @@ import type { Settings } from "./settings.ts";
 const timeoutMsMin = 10_000;
 
 /** Returns this member's leader priority and the autopilot settings, which must be the same on all members. */
-export function readAutopilot(settings: Settings): Parsed<Pick<ServerConfig, "leaderPriority" | "autopilot">> {
+export function readAutopilot(settings: Settings): Pick<ServerConfig, "leaderPriority" | "autopilot"> {
   const deadMemberMs = readTimeout(settings, "dead-member-timeout");
-  if (!deadMemberMs.ok) return deadMemberMs;
   const slowDiskMs = readTimeout(settings, "slow-disk-timeout");
-  if (!slowDiskMs.ok) return slowDiskMs;
   const minVoters = settings.number("min-voters");
-  if (minVoters < 1) return { ok: false, error: "--min-voters must be at least 1" };
+  if (minVoters < 1) throw new ConfigError("--min-voters must be at least 1");
   const targetVoters = settings.number("target-voters");
   if (targetVoters > 0 && targetVoters < minVoters)
-    return { ok: false, error: `--target-voters ${targetVoters} is below --min-voters ${minVoters}` };
+    throw new ConfigError(`--target-voters ${targetVoters} is below --min-voters ${minVoters}`);
   const autopilot = {
-    deadMemberMs: deadMemberMs.value,
+    deadMemberMs,
     minVoters,
-    slowDiskMs: slowDiskMs.value,
+    slowDiskMs,
     ...(targetVoters > 0 && { targetVoters }),
   };
-  return { ok: true, value: { leaderPriority: settings.number("leader-priority"), autopilot } };
+  return { leaderPriority: settings.number("leader-priority"), autopilot };
 }
 
-function readTimeout(settings: Settings, name: FlagName<"text">): Parsed<number> {
+function readTimeout(settings: Settings, name: FlagName<"text">): number {
   const text = settings.text(name);
   const ms = text === "" || text.toLowerCase() === "off" ? 0 : parseGoDuration(text);
-  if (ms !== undefined && (ms === 0 || ms >= timeoutMsMin)) return { ok: true, value: ms };
-  return mistyped(`invalid value "${text}" for --${name}: use off, or a duration of at least 10s, such as 10m or 1d`);
+  if (ms !== undefined && (ms === 0 || ms >= timeoutMsMin)) return ms;
+  throw mistyped(`invalid value "${text}" for --${name}: use off, or a duration of at least 10s, such as 10m or 1d`);
 }

@@ -5,7 +5,6 @@
 
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
-import type { Parsed } from "../state/membership/index.ts";
 import { isIp, quote } from "../state/membership/index.ts";
 import { readAudit } from "./audit-config.ts";
 import { parseAuthToken } from "./auth-token.ts";
@@ -13,6 +12,7 @@ import { readAutopilot } from "./autopilot-config.ts";
 import { readBackup } from "./backup-config.ts";
 import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
+import { ConfigError } from "./config-error.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import type { Environment } from "./environment.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
@@ -53,71 +53,43 @@ interface BuildOptions {
   readonly greets: boolean;
 }
 
-const refuse = (error: string) => ({ ok: false, error }) as const;
-
 /**
- * Returns the configuration, or an error for values that only this step validates, such as compaction, dialects and
+ * Returns the configuration. Throws for values that only this step validates, such as compaction, dialects and
  * backup settings.
  */
-export function buildConfig(settings: Settings, options: BuildOptions): Parsed<ServerConfig> {
-  const autoCompaction = readAutoCompaction(settings, options.warn);
-  if (!autoCompaction.ok) return autoCompaction;
-  const listenClientUrls = readDialects(settings, "listen-client-urls");
-  if (!listenClientUrls.ok) return listenClientUrls;
-  const listenClientHttpUrls = readDialects(settings, "listen-client-http-urls");
-  if (!listenClientHttpUrls.ok) return listenClientHttpUrls;
-  const authToken = parseAuthToken(settings.text("auth-token"));
-  if (!authToken.ok) return authToken;
-  const log = readLog(settings);
-  if (!log.ok) return log;
-  const tracing = readTracing(settings);
-  if (!tracing.ok) return tracing;
-  const journal = readJournal(settings, options.warn);
-  if (!journal.ok) return journal;
-  const backup = readBackup(settings);
-  if (!backup.ok) return backup;
-  const replica = readReplica(settings);
-  if (!replica.ok) return replica;
-  const autopilot = readAutopilot(settings);
-  if (!autopilot.ok) return autopilot;
-  const join = readJoin(settings, options.warn);
-  if (!join.ok) return join;
-  const witnessUrl = readWitnessUrl(settings);
-  if (!witnessUrl.ok) return witnessUrl;
-  const initialRoot = readInitialRoot(settings, options);
-  if (!initialRoot.ok) return initialRoot;
-  const stray = strayQuery(settings);
-  if (stray !== undefined) return refuse(stray);
+export function buildConfig(settings: Settings, options: BuildOptions): ServerConfig {
+  // These readers may refuse a setting, so they run before the warnings about the others.
+  const checked = {
+    autoCompaction: readAutoCompaction(settings, options.warn),
+    listenClientUrls: readDialects(settings, "listen-client-urls"),
+    listenClientHttpUrls: readDialects(settings, "listen-client-http-urls"),
+    authToken: parseAuthToken(settings.text("auth-token")),
+    log: readLog(settings, options),
+    tracing: readTracing(settings),
+    journal: readJournal(settings, options.warn),
+    backup: readBackup(settings),
+    replica: readReplica(settings),
+    ...readAutopilot(settings),
+    join: readJoin(settings, options.warn),
+    witnessUrl: readWitnessUrl(settings),
+    initialRoot: readInitialRoot(settings, options),
+  };
+  refuseStrayQuery(settings);
   noteDoubts(settings, options);
   return {
-    ok: true,
-    value: {
-      ...readMember(settings, options),
-      ...readCluster(settings, options),
-      ...readLimits(settings, options),
-      ...readTimes(settings),
-      ...readChecks(settings),
-      ...autopilot.value,
-      listenClientUrls: listenClientUrls.value,
-      listenClientHttpUrls: listenClientHttpUrls.value,
-      autoCompaction: autoCompaction.value,
-      authToken: authToken.value,
-      clientTls: readTls(settings, { side: "client", dataDir: dataDirOf(settings) }),
-      peerTls: {
-        ...readTls(settings, { side: "peer", dataDir: dataDirOf(settings) }),
-        skipClientSanVerification: settings.switch("peer-skip-client-san-verification"),
-      },
-      log: options.greets ? { ...log.value, level: "warn", format: "terminal" } : log.value,
-      tracing: tracing.value,
-      audit: readAudit(settings),
-      join: join.value,
-      peerAuth: readPeerAuth(settings),
-      replica: replica.value,
-      witnessUrl: witnessUrl.value,
-      initialRoot: initialRoot.value,
-      journal: journal.value,
-      backup: backup.value,
+    ...checked,
+    ...readMember(settings, options),
+    ...readCluster(settings, options),
+    ...readLimits(settings, options),
+    ...readTimes(settings),
+    ...readChecks(settings),
+    clientTls: readTls(settings, "client"),
+    peerTls: {
+      ...readTls(settings, "peer"),
+      skipClientSanVerification: settings.switch("peer-skip-client-san-verification"),
     },
+    audit: readAudit(settings),
+    peerAuth: readPeerAuth(settings),
   };
 }
 
@@ -272,55 +244,54 @@ function readTimes(settings: Settings) {
  * Reads the retention: a bare number means hours or revisions, depending on the mode. Periodic mode also accepts a
  * duration.
  */
-function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Parsed<AutoCompaction> {
+function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): AutoCompaction {
   const text = settings.text("auto-compaction-retention") || "0";
   const isRevision = settings.text("auto-compaction-mode") === "revision";
   const count = /^\+?\d+$/.test(text) ? Number(text) : undefined;
   if (isRevision && count !== undefined)
-    return { ok: true, value: count > 0 ? { mode: "revision", retentionRevisions: count } : { mode: "off" } };
+    return count > 0 ? { mode: "revision", retentionRevisions: count } : { mode: "off" };
 
   const retentionMs = count === undefined ? parseGoDuration(text) : count * hourMs;
   if (retentionMs === undefined || retentionMs < 0)
-    return refuse(`error parsing CompactionRetention: time: invalid duration ${quote(text)}`);
+    throw new ConfigError(`error parsing CompactionRetention: time: invalid duration ${quote(text)}`);
 
   if (isRevision) {
     // etcd takes the duration's nanoseconds as the number of revisions to keep, so in practice it never compacts
     // either.
     warn(`auto compaction is off: --auto-compaction-mode revision takes a number, not ${quote(text)}`);
-    return { ok: true, value: { mode: "off" } };
+    return { mode: "off" };
   }
-  return { ok: true, value: retentionMs > 0 ? { mode: "periodic", retentionMs } : { mode: "off" } };
+  return retentionMs > 0 ? { mode: "periodic", retentionMs } : { mode: "off" };
 }
 
-function readDialects(settings: Settings, flag: FlagName<"urls">): Parsed<ClientListenUrl[]> {
+function readDialects(settings: Settings, flag: FlagName<"urls">): ClientListenUrl[] {
   const urls: ClientListenUrl[] = [];
   for (const url of listenUrls(settings, flag)) {
     const unknown = [...url.query.keys()].find((key) => key !== "dialect");
-    if (unknown !== undefined) return refuse(`unknown parameter ${quote(unknown)} in --${flag} ${url.text}`);
+    if (unknown !== undefined) throw new ConfigError(`unknown parameter ${quote(unknown)} in --${flag} ${url.text}`);
     const wanted = url.query.get("dialect") ?? settings.compat;
     const dialect = findCompat(wanted);
     if (dialect === undefined)
-      return refuse(
+      throw new ConfigError(
         `dialect ${quote(wanted)} of --${flag} ${url.text} is not available in this server (${compats.join(", ")})`,
       );
     urls.push({ ...url, dialect });
   }
-  return { ok: true, value: urls };
+  return urls;
 }
 
 /**
- * Returns an error if a peer or metrics listen URL has a query string, which would be ignored: only client URLs take
+ * Throws if a peer or metrics listen URL has a query string, which would be ignored: only client URLs take
  * `?dialect=`.
  */
-function strayQuery(settings: Settings): string | undefined {
+function refuseStrayQuery(settings: Settings): void {
   for (const flag of ["listen-peer-urls", "listen-metrics-urls"] as const) {
     const url = settings.urls(flag).find((one) => one.query.size > 0);
-    if (url !== undefined) return `unexpected parameters in --${flag} ${url.text}`;
+    if (url !== undefined) throw new ConfigError(`unexpected parameters in --${flag} ${url.text}`);
   }
-  return undefined;
 }
 
-function readTls(settings: Settings, { side, dataDir }: { side: "client" | "peer"; dataDir: string }): TlsConfig {
+function readTls(settings: Settings, side: "client" | "peer"): TlsConfig {
   const prefix = side === "peer" ? "peer-" : "";
   return {
     certFile: settings.text(`${prefix}cert-file`),
@@ -339,7 +310,7 @@ function readTls(settings: Settings, { side, dataDir }: { side: "client" | "peer
     cipherSuites: settings.list("cipher-suites").flatMap((name) => openSslCipherName(name) || []),
     minVersion: tlsVersion(settings.text("tls-min-version"), "TLSv1.2"),
     maxVersion: tlsVersion(settings.text("tls-max-version"), "TLSv1.3"),
-    fixturesDir: `${dataDir}/fixtures/${side}`,
+    fixturesDir: `${dataDirOf(settings)}/fixtures/${side}`,
   };
 }
 
@@ -348,20 +319,18 @@ function tlsVersion(text: string, otherwise: TlsVersion): TlsVersion {
   return text === "TLS1.3" ? "TLSv1.3" : "TLSv1.2";
 }
 
-function readLog(settings: Settings): Parsed<LogConfig> {
+function readLog(settings: Settings, { greets }: BuildOptions): LogConfig {
   const given = settings.list("log-outputs").map(logOutputOf);
   const outputs = given.length > 0 ? given : ["stderr"];
   const rotation = readLogRotation(settings, outputs);
-  if (!rotation.ok) return rotation;
+  if (greets) return { level: "warn", format: "terminal", outputs, ...(rotation && { rotation }) };
+
   const isCapnslog = settings.text("logger") === "capnslog";
   return {
-    ok: true,
-    value: {
-      level: settings.switch("debug") ? "debug" : logLevelOf(settings.text("log-level")),
-      format: isCapnslog || settings.text("log-format") === "console" ? "console" : "json",
-      outputs,
-      ...(rotation.value === undefined ? {} : { rotation: rotation.value }),
-    },
+    level: settings.switch("debug") ? "debug" : logLevelOf(settings.text("log-level")),
+    format: isCapnslog || settings.text("log-format") === "console" ? "console" : "json",
+    outputs,
+    ...(rotation && { rotation }),
   };
 }
 

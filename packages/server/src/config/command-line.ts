@@ -2,9 +2,10 @@
  * Splits a command line into flags as Go's `flag` package does: `-x v`, `--x v`, `-x=v`. A boolean flag takes a value
  * only after `=`, and a word that is neither a flag nor its value is an error. Values are located here, but not parsed.
  */
+
 import { redactDatabaseUrl } from "../lib/redact-url.ts";
-import type { Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
+import { ConfigError, mistyped } from "./config-error.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
 /** One flag from the command line; `row` is undefined for `config-file` and `version`. */
@@ -14,51 +15,31 @@ export interface TypedFlag {
   readonly text: string;
 }
 
-export type CommandLine = { readonly kind: "help" } | { readonly kind: "flags"; readonly flags: TypedFlag[] };
-
-/** Why the settings are refused. */
-export interface Refusal {
-  readonly ok: false;
-  readonly error: string;
-  /** Whether Go's flag package would report it, which prints the usage and exits with code 2. */
-  readonly isMistyped?: boolean;
-  /** The name of the flag, if the reason is that there is no such flag. */
-  readonly unknownFlag?: string;
-}
-
-/** Returns the refusal of a malformed flag or value. */
-export const mistyped = (error: string): Refusal => ({ ok: false, error, isMistyped: true });
-
-const accept = (value: CommandLine) => ({ ok: true, value }) as const;
-
 /** Parses the flags in the command-line arguments, in one pass. */
 export function parseCommandLine(
   argv: readonly string[],
   rowOf: (name: string) => FlagRow | undefined = (name) => flagRows.get(name),
-): Parsed<CommandLine> | Refusal {
+): TypedFlag[] | "help" {
   const flags: TypedFlag[] = [];
   for (let at = 0; at < argv.length; ) {
     const word = argv[at]!;
     if (word === "--" ? at + 1 < argv.length : !isFlag(word))
-      return {
-        ok: false,
-        error: `${quote(redactDatabaseUrl(word === "--" ? argv[at + 1]! : word))} is not a valid flag`,
-      };
+      throw new ConfigError(`${quote(redactDatabaseUrl(word === "--" ? argv[at + 1]! : word))} is not a valid flag`);
     if (word === "--") break;
     const { name, value } = split(word);
     if (name === "" || name.startsWith("-") || name.startsWith("="))
-      return mistyped(`bad flag syntax: ${redactDatabaseUrl(word)}`);
+      throw mistyped(`bad flag syntax: ${redactDatabaseUrl(word)}`);
     const row = rowOf(name);
-    if (row === undefined && (name === "help" || name === "h")) return accept({ kind: "help" });
-    if (row === undefined && name !== "config-file" && name !== "version") return notDefined(name);
+    if (row === undefined && (name === "help" || name === "h")) return "help";
+    if (row === undefined && name !== "config-file" && name !== "version") throw notDefined(name);
     at++;
     if (value !== undefined) flags.push({ name, row, text: value });
     else if (name === "version" || row?.kind === "switch" || row?.kind === "ignored")
       flags.push({ name, row, text: "true" });
     else if (at < argv.length) flags.push({ name, row, text: argv[at++]! });
-    else return mistyped(`flag needs an argument: -${name}`);
+    else throw mistyped(`flag needs an argument: -${name}`);
   }
-  return accept({ kind: "flags", flags });
+  return flags;
 }
 
 /** Returns the names of all arguments that look like flags, before the emulated release is known. */
@@ -66,9 +47,10 @@ export function namesOf(argv: readonly string[]): string[] {
   return argv.filter(isFlag).map((word) => split(word).name);
 }
 
-/** Returns the refusal of an unknown flag, in Go's words. */
-export function notDefined(name: string): Refusal {
-  return { ...mistyped(`flag provided but not defined: -${redactDatabaseUrl(name)}`), unknownFlag: name };
+/** Returns the error for an unknown flag, in Go's words. */
+export function notDefined(name: string): ConfigError {
+  const message = `flag provided but not defined: -${redactDatabaseUrl(name)}`;
+  return new ConfigError(message, { isMistyped: true, unknownFlag: name });
 }
 
 /** Returns the value of a flag. As in Go, the last one wins. */

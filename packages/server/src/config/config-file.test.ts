@@ -204,9 +204,9 @@ for (const [text, error] of refusals)
 
 test("a nested section in place of a setting's value is refused, with the setting's full path", () => {
   const deep = `${"discovery-config: {client: {secure: {cert: {".repeat(1)}}}}}`;
-  const parsed = parseConfigFile(deep, { parseYaml, warn() {} });
-  assert.ok(!parsed.ok);
-  assert.match(parsed.error, /^invalid value \{\} for discovery-config.client.secure.cert/);
+  assert.throws(() => parseConfigFile(deep, { parseYaml, warn() {} }), {
+    message: /^invalid value \{\} for discovery-config.client.secure.cert/,
+  });
 });
 
 test("a merge key shares settings between sections, also from a key that only holds the anchor", () => {

@@ -6,12 +6,12 @@
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../state/membership/index.ts";
+import { isObject } from "../lib/json-schema.ts";
 import type { TypedFlag } from "./command-line.ts";
+import { ConfigError } from "./config-error.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 import { asksForProtection, describeUnknown, type UnknownSetting } from "./unknown-settings.ts";
 
-const refuse = (error: string) => ({ ok: false, error }) as const;
 /** The flag rows, keyed by their dotted path in the config file. */
 const rowsByPath = new Map([...flagRows.values()].map((row) => [row.file ?? row.name, row]));
 /** The sections of the config file: every proper prefix of a key's path. */
@@ -34,24 +34,23 @@ interface Reading {
  * Parses a config file into the flags that it sets. A key with an empty value (`wal-dir:`) is skipped, even if it is
  * unknown.
  */
-export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Parsed<TypedFlag[]> {
+export function parseConfigFile(text: string, { parseYaml, warn }: Reading): TypedFlag[] {
   let document: unknown;
   try {
     document = parseYaml(text);
   } catch (error) {
-    return refuse(`error parsing the config file: ${(error as Error).message.split("\n", 1)[0]}`);
+    throw new ConfigError(`error parsing the config file: ${(error as Error).message.split("\n", 1)[0]}`);
   }
-  if (isUnset(document)) return { ok: true, value: [] };
-  if (!isMap(document)) return refuse("the config file must be a map of settings");
+  if (isUnset(document)) return [];
+  if (!isObject(document)) throw new ConfigError("the config file must be a map of settings");
 
   const unknown: UnknownSetting[] = [];
   const flags = collect(document, { prefix: "", warn, unknown });
-  if (!flags.ok) return flags;
 
   for (const setting of unknown) {
     const problem = describeUnknown(setting);
-    if (asksForProtection(setting, flags.value))
-      return refuse(`${problem}: ignoring it could leave the member less protected, so correct or remove it`);
+    if (asksForProtection(setting, flags))
+      throw new ConfigError(`${problem}: ignoring it could leave the member less protected, so correct or remove it`);
     warn(`${problem} has no effect`);
   }
   return flags;
@@ -66,7 +65,7 @@ interface Place {
 }
 
 /** Collects the flags of one section. The paths in the flag table bound the recursion depth. */
-function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Place): Parsed<TypedFlag[]> {
+function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Place): TypedFlag[] {
   const flags: TypedFlag[] = [];
   for (const [written, value] of Object.entries(section)) {
     if (isUnset(value)) continue;
@@ -75,20 +74,19 @@ function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Pl
     const row = rowsByPath.get(path) ?? rowsByPath.get(path.replace(/^experimental-/, ""));
     if (row !== undefined) {
       const text = textOf(row, value);
-      if (text === undefined) return refuse(`invalid value ${JSON.stringify(value)} for ${path} in the config file`);
+      if (text === undefined)
+        throw new ConfigError(`invalid value ${JSON.stringify(value)} for ${path} in the config file`);
       // In a file, etcd reads a validity of zero as the default.
       if (row.name === "self-signed-cert-validity" && text === "0") continue;
       flags.push({ name: row.name, row, text });
     } else if (sections.has(path)) {
-      if (!isMap(value)) return refuse(`invalid ${path}`);
-      const inner = collect(value, { prefix: `${path}.`, warn, unknown });
-      if (!inner.ok) return inner;
-      flags.push(...inner.value);
+      if (!isObject(value)) throw new ConfigError(`invalid ${path}`);
+      flags.push(...collect(value, { prefix: `${path}.`, warn, unknown }));
     } else if (path.startsWith("experimental-"))
       warn(`${path} in the config file is no longer supported and is ignored`);
     else unknown.push({ prefix, key, value });
   }
-  return { ok: true, value: flags };
+  return flags;
 }
 
 /** Returns whether a value is empty or one of YAML's spellings of null. */
@@ -117,8 +115,4 @@ function plainNumber(text: string): string {
   const bare = /^[+-]?\d[\d_]*$/.test(text) ? text.replaceAll("_", "") : text;
   const isPower = /^[+-]?\d+(\.\d+)?[eE]\+?\d{1,2}$/.test(bare) && Number.isInteger(Number(bare));
   return isPower ? String(BigInt(Number(bare))) : bare;
-}
-
-function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -4,9 +4,10 @@
  * called etcd, container images define their own, and some remain from older releases. The values are not logged,
  * because some are passwords.
  */
-import type { Parsed } from "../state/membership/index.ts";
+
 import type { TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
+import { ConfigError } from "./config-error.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -30,7 +31,7 @@ interface Reading {
  * Returns the flags set by environment variables, other than those `typed` on the command line. Empty variables count
  * as unset, but even an empty one is an error if its flag is in `typed`.
  */
-export function readEnvironment(env: Environment, { typed, compat, warn }: Reading): Parsed<TypedFlag[]> {
+export function readEnvironment(env: Environment, { typed, compat, warn }: Reading): TypedFlag[] {
   const shadowing = new Set(typed.map((flag) => environmentName(flag.name)));
   const rows = new Map([...flagRows.values()].map((row) => [environmentName(row.name), row]));
   const flags: TypedFlag[] = [];
@@ -40,7 +41,7 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
     const row = rows.get(key);
     if (key === "ETCD_VERSION") {
       if (text !== "") warn(`cannot set special environment variable: ${key}=${text}`);
-    } else if (shadowing.has(key)) return { ok: false, error: shadowed(key) };
+    } else if (shadowing.has(key)) throw new ConfigError(shadowed(key));
     else if (key === "ETCD_CONFIG_FILE" || (row !== undefined && text === "")) continue;
     else if (row !== undefined && isFlagOf(compat, row)) flags.push({ name: row.name, row, text });
     else {
@@ -48,7 +49,7 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
       warn(`unrecognized environment variable: ${key}${hint}`);
     }
   }
-  return { ok: true, value: flags };
+  return flags;
 }
 
 /**

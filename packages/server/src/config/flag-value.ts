@@ -7,8 +7,9 @@
 import { clampInteger, readGoBoolean, readGoInteger } from "@etcd-ts/proto";
 import { parseGoDuration } from "../lib/go-duration.ts";
 import { parseSize } from "../lib/parse-size.ts";
-import { type MemberUrl, type Parsed, parseUrls, quote } from "../state/membership/index.ts";
+import { type MemberUrl, parseUrls, quote } from "../state/membership/index.ts";
 import { type Compat, isLegacy } from "./compat.ts";
+import { ConfigError } from "./config-error.ts";
 import type { FlagRow } from "./flag-table.ts";
 import { parseMemoryLimit } from "./memory-limit.ts";
 
@@ -21,18 +22,15 @@ export type FlagValue =
   | readonly MemberUrl[]
   | ReadonlyMap<string, boolean>;
 
-const refuse = (error: string) => ({ ok: false, error }) as const;
-const accept = <T>(value: T) => ({ ok: true, value }) as const;
-
-/** Parses `text` as the value of a flag in a release. Returns Go's error message if it is invalid. */
-export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Parsed<FlagValue> {
+/** Parses `text` as the value of a flag in a release. Throws Go's error message if it is invalid. */
+export function parseFlagValue(row: FlagRow, text: string, compat: Compat): FlagValue {
   switch (row.kind) {
     case "text":
-      return accept(text);
+      return text;
     case "switch":
       return parseSwitch(text);
     case "ignored":
-      return accept(true);
+      return true;
     case "unsigned":
     case "signed":
       return parseInteger(inUnit(row.unit, text), { signed: row.kind === "signed" });
@@ -40,18 +38,20 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
       return parseUint32(inUnit(row.unit, text));
     case "duration": {
       const ms = parseGoDuration(text);
-      return ms === undefined ? refuse("parse error") : accept(ms);
+      if (ms === undefined) throw new ConfigError("parse error");
+      return ms;
     }
     case "urls":
-      return text === "" ? accept([]) : parseUnique(text);
+      return text === "" ? [] : parseUnique(text.split(","));
     case "origins":
       return parseOrigins(text, compat);
     case "list":
-      return accept(text === "" ? [] : text.split(","));
+      return text === "" ? [] : text.split(",");
     case "set":
       return parseSet(row, text);
     case "choice":
-      return row.choices!.includes(text) ? accept(text) : refuse("invalid value");
+      if (!row.choices!.includes(text)) throw new ConfigError("invalid value");
+      return text;
     case "gates":
       return parseGates(text);
     case "memory":
@@ -82,71 +82,71 @@ export function inUnit(unit: FlagRow["unit"], text: string): string {
 /** Maximum value of `--io-threads`. Each thread takes file descriptors from the reserve of `connection-limit.ts`. */
 const threadsMax = 16;
 
-function parseThreadCount(text: string): Parsed<number | "auto"> {
+function parseThreadCount(text: string): number | "auto" {
   const word = text.trim().toLowerCase();
-  if (word === "auto") return accept("auto");
-  return /^\d*$/.test(word) && Number(word) <= threadsMax
-    ? accept(Number(word))
-    : refuse(`expected auto, or 0 to ${threadsMax}`);
+  if (word === "auto") return "auto";
+  if (/^\d*$/.test(word) && Number(word) <= threadsMax) return Number(word);
+  throw new ConfigError(`expected auto, or 0 to ${threadsMax}`);
 }
 
 /** Parses a boolean, accepting the same spellings as Go. */
-export function parseSwitch(text: string): Parsed<boolean> {
+function parseSwitch(text: string): boolean {
   const value = readGoBoolean(text);
-  return value === undefined ? refuse("parse error") : accept(value);
+  if (value === undefined) throw new ConfigError("parse error");
+  return value;
 }
 
-function parseInteger(text: string, { signed }: { signed: boolean }): Parsed<number> {
+function parseInteger(text: string, { signed }: { signed: boolean }): number {
   const value = readGoInteger(text, { base: 0, signed });
-  if (typeof value === "bigint") return accept(clampInteger(value));
-  return refuse(value === "invalid syntax" ? "parse error" : value);
+  if (typeof value === "bigint") return clampInteger(value);
+  throw new ConfigError(value === "invalid syntax" ? "parse error" : value);
 }
 
-function parseUint32(text: string): Parsed<number> {
+function parseUint32(text: string): number {
   const value = readGoInteger(text, { base: 0, signed: false, bits: 32 });
-  if (typeof value === "bigint") return accept(Number(value));
-  return refuse(`strconv.ParseUint: parsing ${quote(text)}: ${value}`);
+  if (typeof value === "bigint") return Number(value);
+  throw new ConfigError(`strconv.ParseUint: parsing ${quote(text)}: ${value}`);
 }
 
-function parseUnique(text: string): Parsed<MemberUrl[]> {
-  const parsed = parseUrls(text.split(","));
-  if (!parsed.ok) return parsed;
-  return accept(parsed.value.filter((url, i, all) => i === 0 || url.text !== all[i - 1]!.text));
+function parseUnique(texts: readonly string[]): MemberUrl[] {
+  const parsed = parseUrls(texts);
+  if (!parsed.ok) throw new ConfigError(parsed.error);
+  return parsed.value.filter((url, i, all) => i === 0 || url.text !== all[i - 1]!.text);
 }
 
 /**
  * Parses origins into the form that browsers send, without a default port. Releases before 3.0 accepted any text; later
  * ones parsed URLs, and required a port even where browsers omit it.
  */
-function parseOrigins(text: string, compat: Compat): Parsed<string[]> {
+function parseOrigins(text: string, compat: Compat): string[] {
   const origins = text.split(",").map((one) => one.trim());
   const isPlain = compat === "2.3" || isLegacy(compat) || text === "*";
-  if (text === "" || isPlain) return accept(origins.filter((one) => one !== ""));
+  if (text === "" || isPlain) return origins.filter((one) => one !== "");
   const withPorts = origins.filter((one) => !/^https?:\/\/(\[[^\]/]+\]|[^:/]+)$/.test(one));
-  const parsed = withPorts.length === 0 ? accept([]) : parseUrls(withPorts);
-  if (!parsed.ok) return parsed;
-  return accept(origins.map((one) => (/^https?:/.test(one) && URL.canParse(one) ? new URL(one).origin : one)));
+  if (withPorts.length > 0) parseUnique(withPorts);
+  return origins.map((one) => (/^https?:/.test(one) && URL.canParse(one) ? new URL(one).origin : one));
 }
 
-function parseSet({ choices }: FlagRow, text: string): Parsed<string[]> {
+function parseSet({ choices }: FlagRow, text: string): string[] {
   const values = text === "" && choices === undefined ? [] : text.split(",");
   const wrong = choices && values.find((value) => !choices.includes(value));
-  return wrong === undefined ? accept([...new Set(values)].sort()) : refuse(`invalid value ${quote(wrong)}`);
+  if (wrong !== undefined) throw new ConfigError(`invalid value ${quote(wrong)}`);
+  return [...new Set(values)].sort();
 }
 
-function parseGates(text: string): Parsed<Map<string, boolean>> {
+function parseGates(text: string): Map<string, boolean> {
   const gates = new Map<string, boolean>();
   for (const pair of text.split(",").filter((one) => one !== "")) {
     const at = pair.indexOf("=");
     const name = (at < 0 ? pair : pair.slice(0, at)).trim();
-    if (at < 0) return refuse(`missing bool value for ${name}`);
+    if (at < 0) throw new ConfigError(`missing bool value for ${name}`);
     const value = pair.slice(at + 1).trim();
-    const on = parseSwitch(value);
-    if (!on.ok)
-      return refuse(
+    const on = readGoBoolean(value);
+    if (on === undefined)
+      throw new ConfigError(
         `invalid value of ${name}=${value}, err: strconv.ParseBool: parsing ${quote(value)}: invalid syntax`,
       );
-    gates.set(name, on.value);
+    gates.set(name, on);
   }
-  return accept(gates);
+  return gates;
 }

@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ConfigError } from "./config-error.ts";
 import { parseGatewayCommand } from "./gateway-command.ts";
 
 function parse(...words: string[]) {
-  const parsed = parseGatewayCommand(words);
-  return parsed.ok ? parsed.value : parsed.error;
+  try {
+    return parseGatewayCommand(words);
+  } catch (error) {
+    assert.ok(error instanceof ConfigError);
+    return error.message;
+  }
 }
 
 test("etcd gateway start has the same defaults as in Go etcd", () => {

@@ -1,7 +1,8 @@
 /** The flags of `etcd gateway start`, a TCP proxy in front of the members. Source: etcd 3.7's command of that name. */
+
+import { readGoBoolean } from "@etcd-ts/proto";
 import { parseGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../state/membership/index.ts";
-import { parseSwitch } from "./flag-value.ts";
+import { ConfigError } from "./config-error.ts";
 import { parseSubcommandLine, splitListFlag } from "./subcommand-line.ts";
 
 /** Settings of a gateway, read from its command line. */
@@ -42,14 +43,9 @@ const defaults = {
 } as const;
 type FlagName = keyof typeof defaults;
 
-const refuse = (error: string) => ({ ok: false, error }) as const;
-
 /** Parses the arguments after `etcd gateway`; returns "help" if help is requested. */
-export function parseGatewayCommand(
-  words: readonly string[],
-  warn?: (line: string) => void,
-): Parsed<GatewayConfig | "help"> {
-  if (words.includes("--help") || words.includes("-h") || words.length === 0) return { ok: true, value: "help" };
+export function parseGatewayCommand(words: readonly string[], warn?: (line: string) => void): GatewayConfig | "help" {
+  if (words.includes("--help") || words.includes("-h") || words.length === 0) return "help";
   const texts: Record<FlagName, string> = { ...defaults };
   const endpoints: string[] = [];
   const asked = parseSubcommandLine(words, {
@@ -61,42 +57,41 @@ export function parseGatewayCommand(
       // A repeated list flag adds to the list.
       if (name === "endpoints") endpoints.push(text);
       texts[name] = name === "endpoints" ? endpoints.join(",") : text;
-      return undefined;
     },
   });
-  if (!asked.ok) return asked;
-  return asked.value === "start" ? readValues(texts) : refuse(`unknown command "${words[0]}" for "etcd gateway"`);
+  if (asked !== "start") throw new ConfigError(`unknown command "${words[0]}" for "etcd gateway"`);
+  return readValues(texts);
 }
 
-function readValues(texts: Record<FlagName, string>): Parsed<GatewayConfig> {
+function readValues(texts: Record<FlagName, string>): GatewayConfig {
   const listenAddr = hostAndPort(texts["listen-addr"]);
-  if (listenAddr === undefined) return refuse(`failed to validate listen address: ${texts["listen-addr"]}`);
+  if (listenAddr === undefined) throw new ConfigError(`failed to validate listen address: ${texts["listen-addr"]}`);
   const endpoints = [];
   for (const text of splitListFlag(texts.endpoints)) {
     const endpoint = hostAndPort(text.replace(/^(?:[a-z]+:)?\/\/(?:[^/?#]*@)?([^/?#]+).*$/i, "$1"));
-    if (endpoint === undefined) return refuse(`error parsing endpoint "${text}"`);
+    if (endpoint === undefined) throw new ConfigError(`error parsing endpoint "${text}"`);
     endpoints.push(endpoint);
   }
-  if (endpoints.length === 0 && texts["discovery-srv"] === "") return refuse("no endpoints found");
+  if (endpoints.length === 0 && texts["discovery-srv"] === "") throw new ConfigError("no endpoints found");
 
   const isOwn = endpoints.some(({ host, port }) => host === listenAddr.host && port === listenAddr.port);
   if (isOwn && texts["discovery-srv"] === "") {
-    return refuse(`endpoint ${texts["listen-addr"]} should not be the gateway's listen address`);
+    throw new ConfigError(`endpoint ${texts["listen-addr"]} should not be the gateway's listen address`);
   }
   const retryDelay = parseGoDuration(texts["retry-delay"]);
-  if (retryDelay === undefined) return refuse(`invalid duration "${texts["retry-delay"]}" for --retry-delay`);
-  const insecure = parseSwitch(texts["insecure-discovery"]);
-  if (!insecure.ok) return refuse(`invalid value "${texts["insecure-discovery"]}" for --insecure-discovery`);
-  const value = {
+  if (retryDelay === undefined) throw new ConfigError(`invalid duration "${texts["retry-delay"]}" for --retry-delay`);
+  const insecureDiscovery = readGoBoolean(texts["insecure-discovery"]);
+  if (insecureDiscovery === undefined)
+    throw new ConfigError(`invalid value "${texts["insecure-discovery"]}" for --insecure-discovery`);
+  return {
     listenAddr,
     endpoints,
     discoverySrv: texts["discovery-srv"],
     discoverySrvName: texts["discovery-srv-name"],
-    insecureDiscovery: insecure.value,
+    insecureDiscovery,
     trustedCaFile: texts["trusted-ca-file"],
     retryDelayMs: retryDelay,
   };
-  return { ok: true, value };
 }
 
 function hostAndPort(text: string): { host: string; port: number } | undefined {

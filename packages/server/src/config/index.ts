@@ -1,5 +1,6 @@
 export { openSslCipherName } from "./cipher-suites.ts";
 export { isLegacy, reportedVersions } from "./compat.ts";
+export { inContext } from "./config-error.ts";
 export type { DiscoveryConfig, V3DiscoveryConfig } from "./discovery-config.ts";
 export { type FlagKind, type FlagRow, flagRows } from "./flag-table.ts";
 export { inUnit, parseFlagValue } from "./flag-value.ts";

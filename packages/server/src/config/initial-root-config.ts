@@ -1,6 +1,7 @@
 /** Reads the flags that give a new cluster its root user, and refuses settings with which nobody could log in. */
 
-import { isSecure, type Parsed, quote } from "../state/membership/index.ts";
+import { isSecure, quote } from "../state/membership/index.ts";
+import { ConfigError } from "./config-error.ts";
 import { type Environment, rootVariables } from "./environment.ts";
 import type { Settings } from "./settings.ts";
 
@@ -16,25 +17,25 @@ export interface InitialRootConfig {
 export function readInitialRoot(
   settings: Settings,
   { warn, env }: { readonly warn: (line: string) => void; readonly env: Environment },
-): Parsed<InitialRootConfig | undefined> {
+): InitialRootConfig | undefined {
   const method = settings.text("initial-root-auth");
   const passwordFile = settings.text("initial-root-password-file") || env[rootVariables.file] || undefined;
   const password = (passwordFile === undefined && env[rootVariables.password]) || undefined;
   const hasPassword = passwordFile !== undefined || password !== undefined;
-  if (method === "" && !hasPassword) return { ok: true, value: undefined };
+  if (method === "" && !hasPassword) return undefined;
 
   if (method !== "" && method !== "certificate") {
     const advice = 'use "certificate", or --initial-root-password-file for a password';
-    return { ok: false, error: `unknown --initial-root-auth ${quote(method)}: ${advice}` };
+    throw new ConfigError(`unknown --initial-root-auth ${quote(method)}: ${advice}`);
   }
   const lockout = method === "" ? undefined : certificateLockout(settings, hasPassword);
-  if (lockout !== undefined) return { ok: false, error: `--initial-root-auth certificate ${lockout}` };
+  if (lockout !== undefined) throw new ConfigError(`--initial-root-auth certificate ${lockout}`);
 
   if (settings.text("replica-of") !== "") {
     warn("--initial-root-auth and --initial-root-password-file are ignored: a replica has the users of its primary");
-    return { ok: true, value: undefined };
+    return undefined;
   }
-  return { ok: true, value: password === undefined ? { passwordFile } : { passwordFile, password: () => password } };
+  return password === undefined ? { passwordFile } : { passwordFile, password: () => password };
 }
 
 /**

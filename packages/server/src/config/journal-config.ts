@@ -2,8 +2,9 @@
  * Reads the flags of the PostgreSQL journal. The URL is parsed by the adapter, and never quoted here: it may hold a
  * password.
  */
-import type { Parsed } from "../state/membership/index.ts";
+
 import { isLegacy } from "./compat.ts";
+import { ConfigError } from "./config-error.ts";
 import type { Settings } from "./settings.ts";
 
 /** The settings of the PostgreSQL journal, which holds the replicated log in place of Raft. */
@@ -19,20 +20,19 @@ export interface JournalConfig {
 }
 
 /** Returns the journal's settings, or `undefined` if the member uses Raft. */
-export function readJournal(settings: Settings, warn: (line: string) => void): Parsed<JournalConfig | undefined> {
+export function readJournal(settings: Settings, warn: (line: string) => void): JournalConfig | undefined {
   const url = settings.text("journal-url");
   if (url === "") {
     if (settings.isSet("journal-url")) warn("--journal-url is empty, so this member uses Raft");
-    return { ok: true, value: undefined };
+    return undefined;
   }
   const conflict = isLegacy(settings.compat)
     ? `compat ${settings.compat}`
     : settings.setRows().find((row) => row.onJournal === "refused" && !settings.hasDefault(row))?.name;
-  if (conflict !== undefined)
-    return { ok: false, error: `--${conflict} needs Raft, and cannot be used with --journal-url` };
+  if (conflict !== undefined) throw new ConfigError(`--${conflict} needs Raft, and cannot be used with --journal-url`);
   const checkpointIntervalMs = settings.number("journal-checkpoint-interval");
-  if (checkpointIntervalMs < 0) return { ok: false, error: "--journal-checkpoint-interval must not be negative" };
+  if (checkpointIntervalMs < 0) throw new ConfigError("--journal-checkpoint-interval must not be negative");
   for (const { name, onJournal } of settings.setRows())
     if (onJournal === "ignored") warn(`--${name} has no effect with --journal-url`);
-  return { ok: true, value: { url, checkpointIntervalMs } };
+  return { url, checkpointIntervalMs };
 }

@@ -3,18 +3,18 @@
  * through the function passed in, prints nothing and never exits. The caller acts on the result.
  */
 
-import { decodeDocument } from "@etcd-ts/proto";
+import { decodeDocument, readGoBoolean } from "@etcd-ts/proto";
 import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
 import { suggestFlags } from "../lib/similar-names.ts";
-import { type Parsed, quote } from "../state/membership/index.ts";
+import { quote } from "../state/membership/index.ts";
 import { buildConfig } from "./build-config.ts";
 import { checkSettings } from "./checks.ts";
-import { lastValue, namesOf, parseCommandLine, type Refusal, type TypedFlag } from "./command-line.ts";
+import { lastValue, namesOf, parseCommandLine, type TypedFlag } from "./command-line.ts";
 import { compats, findCompat, isLegacy, type LegacyCompat, reportedVersions } from "./compat.ts";
+import { ConfigError, inContext, mistyped } from "./config-error.ts";
 import { type ParseYaml, parseConfigFile } from "./config-file.ts";
 import { type Environment, environmentName, readEnvironment } from "./environment.ts";
 import { flagRows } from "./flag-table.ts";
-import { parseSwitch } from "./flag-value.ts";
 import { type BuildInfo, helpText, usageText, versionText } from "./help.ts";
 import { isFlagOf02, legacyRow, modernFlags } from "./legacy-flags.ts";
 import { resolveRelativePaths } from "./relative-paths.ts";
@@ -54,19 +54,27 @@ const file: SettingSource = (row) => `${row.file ?? row.name} in the config file
 
 /** Parses all settings, and returns the configuration or the first error. */
 export function parseConfig(input: ConfigInput): ConfigResult {
+  try {
+    return readConfig(input);
+  } catch (refusal) {
+    if (!(refusal instanceof ConfigError)) throw refusal;
+
+    const { isMistyped, unknownFlag } = refusal.form;
+    const error = redactQuotedDatabaseUrls(refusal.message);
+    if (!isMistyped) return { ok: false, error, exitCode: 1 };
+    return { ok: false, error, exitCode: 2, usage: suggestFlags(unknownFlag, flagRows.values()) + usageText };
+  }
+}
+
+function readConfig(input: ConfigInput): ConfigResult {
   const legacy = legacyCompat(input);
-  const words = parseCommandLine(input.argv, legacy && legacyRow);
-  if (!words.ok) return refused(words.error, words);
+  const typed = parseCommandLine(input.argv, legacy && legacyRow);
   const compat = findCompat(requestedCompat(input) ?? "");
-  if (words.value.kind === "help") return { help: helpText(compat ?? legacy ?? "3.7") };
-  const typed = words.value.flags;
-  const version = lastValue(typed, "version");
-  const wantsVersion = parseSwitch(version ?? "false");
-  if (!wantsVersion.ok)
-    return refused(`invalid boolean value ${quote(version!)} for -version: ${wantsVersion.error}`, {
-      isMistyped: true,
-    });
-  if (wantsVersion.value) {
+  if (typed === "help") return { help: helpText(compat ?? legacy ?? "3.7") };
+  const version = lastValue(typed, "version") ?? "false";
+  const wantsVersion = readGoBoolean(version);
+  if (wantsVersion === undefined) throw mistyped(`invalid boolean value ${quote(version)} for -version: parse error`);
+  if (wantsVersion) {
     const named = compat === undefined ? input.build.version : reportedVersions[compat];
     return { version: versionText({ ...input.build, version: named }) };
   }
@@ -88,27 +96,25 @@ function legacyCompat({ argv, env }: ConfigInput): LegacyCompat | undefined {
 }
 
 function fromFile(path: string, typed: readonly TypedFlag[], input: ConfigInput): ConfigResult {
-  let bytes: Uint8Array;
-  try {
-    bytes = input.readFile(path);
-  } catch (error) {
-    return refused(`cannot read the config file ${path}: ${(error as Error).message}`);
-  }
-  const text = decodeText(bytes);
-  if (!text.ok) return refused(`cannot read the config file ${path}: ${text.error}`);
+  const text = inContext(`cannot read the config file ${path}`, () => decodeText(input.readFile(path)));
   const warnings: string[] = [];
-  const flags = parseConfigFile(text.value, { ...input, warn: (line) => warnings.push(line) });
-  if (!flags.ok) return refused(`${flags.error} (${path})`);
-  const resolved = resolveRelativePaths(flags.value, path);
-  if (!resolved.ok) return refused(resolved.error);
-  const lost = lostRootSetting(typed, resolved.value, input.env);
+  let flags: TypedFlag[];
+  try {
+    flags = parseConfigFile(text, { ...input, warn: (line) => warnings.push(line) });
+  } catch (error) {
+    throw error instanceof ConfigError ? new ConfigError(`${error.message} (${path})`) : error;
+  }
+  const resolved = resolveRelativePaths(flags, path);
+  const lost = lostRootSetting(typed, resolved, input.env);
   if (lost !== undefined)
-    return refused(`--${lost} would be ignored, and anybody could connect: set ${lost} in the config file ${path}`);
+    throw new ConfigError(
+      `--${lost} would be ignored, and anybody could connect: set ${lost} in the config file ${path}`,
+    );
   const note =
     "loaded server configuration, other configuration command line flags " +
     `and environment variables will be ignored if provided: ${path}`;
   return finish(
-    resolved.value.map((flag) => ({ flag, source: file })),
+    resolved.map((flag) => ({ flag, source: file })),
     { input, warnings: [note, ...warnings] },
   );
 }
@@ -137,9 +143,8 @@ function fromFlags(
       : [...modernFlags(words, { compat: legacy, warn }), { name: "compat", row: legacyRow("compat"), text: legacy }];
   const compat = findCompat(requestedCompat(input) ?? "") ?? legacy ?? "3.7";
   const variables = readEnvironment(input.env, { typed, compat, warn });
-  if (!variables.ok) return refused(variables.error);
   const own = typed.filter((flag) => flag.row !== undefined).map((flag) => ({ flag, source: commandLine }));
-  return finish([...own, ...variables.value.map((flag) => ({ flag, source: environment }))], { input, warnings });
+  return finish([...own, ...variables.map((flag) => ({ flag, source: environment }))], { input, warnings });
 }
 
 function finish(
@@ -151,18 +156,16 @@ function finish(
   const named = given.findLast(({ flag }) => flag.name === "compat")?.flag.text ?? "3.7";
   const compat = findCompat(named);
   if (compat === undefined)
-    return refused(`--compat ${named} is not a supported release (available: ${compats.join(", ")})`);
+    throw new ConfigError(`--compat ${named} is not a supported release (available: ${compats.join(", ")})`);
   const settings = resolveSettings(given, { compat, warn });
-  if (!settings.ok) return refused(settings.error, settings);
-  const refusal = checkSettings(settings.value, { isFile: given.some(({ source }) => source === file) });
-  if (refusal !== undefined) return refused(refusal);
+  const refusal = checkSettings(settings, { isFile: given.some(({ source }) => source === file) });
+  if (refusal !== undefined) throw new ConfigError(refusal);
 
   const { env, defaultHost } = input;
-  const config = buildConfig(settings.value, { warn, env, defaultHost, greets: greets(given, input) });
-  if (!config.ok) return refused(config.error, config);
+  const config = buildConfig(settings, { warn, env, defaultHost, greets: greets(given, input) });
 
   const opensLegacyPorts = input.isNpmStart === true && isUnconfigured(given, input);
-  return { ok: true, config: { ...config.value, opensLegacyPorts }, warnings };
+  return { ok: true, config: { ...config, opensLegacyPorts }, warnings };
 }
 
 /**
@@ -179,18 +182,12 @@ function isUnconfigured(given: readonly SourcedFlag[], { argv }: ConfigInput): b
   return argv.length === 0 && given.length === 0;
 }
 
-function refused(reason: string, { isMistyped, unknownFlag }: Partial<Refusal> = {}): ConfigResult {
-  const error = redactQuotedDatabaseUrls(reason);
-  if (!isMistyped) return { ok: false, error, exitCode: 1 };
-  return { ok: false, error, exitCode: 2, usage: suggestFlags(unknownFlag, flagRows.values()) + usageText };
-}
-
 /**
  * Decodes UTF-8, or UTF-16 with or without a byte order mark (YAML starts with an ASCII character, so a zero byte
  * identifies it; YAML 1.2.2, section 5.2). Line endings become `\n`. Invalid bytes are rejected with their line number,
  * because replacing them would silently change settings.
  */
-function decodeText(bytes: Uint8Array): Parsed<string> {
+function decodeText(bytes: Uint8Array): string {
   const [first, second] = bytes;
   const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
   const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== undefined && second !== 0);
@@ -199,12 +196,11 @@ function decodeText(bytes: Uint8Array): Parsed<string> {
     const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
     const lines = text.replace(/\r\n?/g, "\n");
     // Text copied from a web page may have non-breaking spaces around its keys, which look like normal spaces.
-    const value = lines.replace(/^[ \u00a0]*(- )?[\w-]*:?[ \u00a0]+/gm, (start) => start.replaceAll("\u00a0", " "));
-    return { ok: true, value };
+    return lines.replace(/^[ \u00a0]*(- )?[\w-]*:?[ \u00a0]+/gm, (start) => start.replaceAll("\u00a0", " "));
   } catch {
     const good = decodeDocument(bytes).split("\ufffd", 1)[0]!;
     const line = good.split(/\r\n?|\n/).length;
     const reason = encoding === "utf-8" ? `line ${line} is not UTF-8` : "it is not valid UTF-16";
-    return { ok: false, error: `${reason}: save the file as UTF-8` };
+    throw new ConfigError(`${reason}: save the file as UTF-8`);
   }
 }

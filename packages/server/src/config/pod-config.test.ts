@@ -14,23 +14,20 @@ const env = {
 
 test("a pod's ordinal is the last number in its name, and the Kubernetes API server may have an IPv6 address", () => {
   const pod = readPodConfig(env);
-  assert.ok(pod.ok);
-  assert.equal(pod.value.peerUrlOf(pod.value.ordinal), "https://my-etcd-1-12.members:2380");
-  assert.equal(pod.value.scaleUrl, "https://[fd00::1]:443/apis/apps/v1/namespaces/shop/statefulsets/my-etcd-1/scale");
+  assert.equal(pod.peerUrlOf(pod.ordinal), "https://my-etcd-1-12.members:2380");
+  assert.equal(pod.scaleUrl, "https://[fd00::1]:443/apis/apps/v1/namespaces/shop/statefulsets/my-etcd-1/scale");
 });
 
 test("readPodConfig() refuses an invalid environment variable, and names the variable in the error", () => {
   const wrong = { POD_NAME: "etcd", POD_NAMESPACE: "", MEMBER_PEER_URL: "http://a:2380", RESTORE_ARGS: "s3://b" };
   for (const [name, value] of Object.entries(wrong)) {
-    const pod = readPodConfig({ ...env, [name]: value });
-    assert.ok(!pod.ok && pod.error.includes(name), name);
+    assert.throws(() => readPodConfig({ ...env, [name]: value }), { message: new RegExp(name) });
   }
 });
 
 test("only the host name in a pod's peer URL stands for that pod", () => {
   const pod = readPodConfig(env);
-  assert.ok(pod.ok);
-  assert.equal(pod.value.podOf("my-etcd-1-3.members"), "my-etcd-1-3");
+  assert.equal(pod.podOf("my-etcd-1-3.members"), "my-etcd-1-3");
   for (const host of ["my-etcd-1-3.members.other", "my-etcd-1-3", "other-3.members", "members"])
-    assert.equal(pod.value.podOf(host), undefined, host);
+    assert.equal(pod.podOf(host), undefined, host);
 });

@@ -1,5 +1,5 @@
 /** Reads the environment variables through which the Helm chart and Kubernetes describe a pod to `etcd statefulset`. */
-import type { Parsed } from "../state/membership/index.ts";
+import { ConfigError } from "./config-error.ts";
 
 /** A pod of a StatefulSet, and the settings for reaching the Kubernetes API. */
 export interface PodConfig {
@@ -35,22 +35,21 @@ const required = [
   "KUBERNETES_SERVICE_PORT",
 ] as const;
 
-const refuse = (reason: string) =>
-  ({ ok: false, error: `etcd statefulset runs in the Helm chart's pods: ${reason}` }) as const;
+const invalid = (reason: string) => new ConfigError(`etcd statefulset runs in the Helm chart's pods: ${reason}`);
 
 /**
  * Returns the pod's configuration from the environment. In `MEMBER_PEER_URL` and `MEMBER_CLIENT_URL`, `{ordinal}`
  * stands for a pod's ordinal.
  */
-export function readPodConfig(env: Readonly<Record<string, string | undefined>>): Parsed<PodConfig> {
+export function readPodConfig(env: Readonly<Record<string, string | undefined>>): PodConfig {
   const missing = required.filter((name) => !env[name]);
-  if (missing.length > 0) return refuse(`${missing.join(", ")} must be set`);
+  if (missing.length > 0) throw invalid(`${missing.join(", ")} must be set`);
   const value = (name: (typeof required)[number]) => env[name]!;
   const [name, statefulSet, digits] = /^(.+)-(\d+)$/.exec(value("POD_NAME")) ?? [];
-  if (name === undefined) return refuse(`POD_NAME ${value("POD_NAME")} has no ordinal`);
-  if (!value("MEMBER_PEER_URL").includes("{ordinal}")) return refuse("MEMBER_PEER_URL must contain {ordinal}");
+  if (name === undefined) throw invalid(`POD_NAME ${value("POD_NAME")} has no ordinal`);
+  if (!value("MEMBER_PEER_URL").includes("{ordinal}")) throw invalid("MEMBER_PEER_URL must contain {ordinal}");
   const restoreArgs = env["RESTORE_ARGS"] === undefined ? undefined : parseWords(env["RESTORE_ARGS"]);
-  if (restoreArgs?.length === 0) return refuse("RESTORE_ARGS must be a JSON array of strings");
+  if (restoreArgs?.length === 0) throw invalid("RESTORE_ARGS must be a JSON array of strings");
   const ordinal = Number(digits);
   const peerUrlOf = (at: number) => value("MEMBER_PEER_URL").replaceAll("{ordinal}", String(at));
   const podOf = (peerHost: string) => {
@@ -73,7 +72,7 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
   const password = env["INITIAL_ROOT_PASSWORD"];
   const rootPassword = password === undefined ? undefined : () => password;
   const access = { namespace: value("POD_NAMESPACE"), scaleUrl, podsUrl, serviceAccountDir };
-  return { ok: true, value: { ordinal, flags, peerUrlOf, podOf, restoreArgs, rootPassword, ...access } };
+  return { ordinal, flags, peerUrlOf, podOf, restoreArgs, rootPassword, ...access };
 }
 
 function parseWords(json: string): string[] {

@@ -3,11 +3,11 @@
  * Without it, relative paths start at the working directory, as in etcd.
  */
 
-import type { Parsed } from "../state/membership/index.ts";
+import { readGoBoolean } from "@etcd-ts/proto";
 import type { TypedFlag } from "./command-line.ts";
 import { lastValue } from "./command-line.ts";
+import { ConfigError } from "./config-error.ts";
 import { flagRows } from "./flag-table.ts";
-import { parseSwitch } from "./flag-value.ts";
 
 const pathFlags = /-(file|dir)$|^discovery-(cert|key|cacert)$|^audit-log$|^log-outputs$/;
 const pathLists = new Set(["backup-key-file", "log-outputs"]);
@@ -18,9 +18,8 @@ const logStreams = /^(default|stdout|stderr|systemd\/journal|file:.*)$/;
  * Returns `flags` with relative paths resolved against the folder of `configPath`, if `paths-relative-to-config-file`
  * is true.
  */
-export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: string): Parsed<readonly TypedFlag[]> {
-  const optIn = parseSwitch(lastValue(flags, "paths-relative-to-config-file") ?? "false");
-  if (!optIn.ok || !optIn.value) return { ok: true, value: flags };
+export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: string): readonly TypedFlag[] {
+  if (!readGoBoolean(lastValue(flags, "paths-relative-to-config-file") ?? "false")) return flags;
 
   const folder = configPath.slice(0, configPath.lastIndexOf("/") + 1);
   const resolved: TypedFlag[] = [];
@@ -36,11 +35,11 @@ export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: st
     const paths = isList ? flag.text.split(",") : [flag.text];
     if (isList && folder.includes(",") && paths.some(isRelative)) {
       const error = `${flag.name} is a comma-separated list, so it cannot be relative to ${folder}: rename that folder`;
-      return { ok: false, error };
+      throw new ConfigError(error);
     }
     resolved.push({ ...flag, text: paths.map((path) => (isRelative(path) ? folder + path : path)).join(",") });
   }
-  return { ok: true, value: resolved };
+  return resolved;
 }
 
 /** Makes the default data directory explicit, because it is a relative path too. */

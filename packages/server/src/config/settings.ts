@@ -2,10 +2,12 @@
  * The value of every flag: the one that was set, or else the emulated release's default. A flag that is known but whose
  * feature is not implemented may only have its default value.
  */
-import type { MemberUrl, Parsed } from "../state/membership/index.ts";
+
+import type { MemberUrl } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
-import { notDefined, type Refusal, type TypedFlag } from "./command-line.ts";
+import { notDefined, type TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
+import { ConfigError, inContext, mistyped } from "./config-error.ts";
 import { type FlagName, type FlagRow, flagRows } from "./flag-table.ts";
 import { type FlagValue, parseFlagValue } from "./flag-value.ts";
 import type { MemoryLimit } from "./memory-limit.ts";
@@ -14,8 +16,6 @@ interface Setting {
   readonly value: FlagValue;
   readonly isSet: boolean;
 }
-
-const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /** Typed access to every flag's value. A name or kind that the table does not have fails to compile. */
 export class Settings {
@@ -91,23 +91,27 @@ export interface SourcedFlag {
 export function resolveSettings(
   given: readonly SourcedFlag[],
   { compat, warn }: { compat: Compat; warn: (line: string) => void },
-): Parsed<Settings> | Refusal {
+): Settings {
   const settings = new Map<string, Setting>();
   const names = new Set(given.map(({ flag }) => flag.name));
   for (const row of flagRows.values()) settings.set(row.name, { value: defaultOf(row, compat), isSet: false });
   for (const { flag, source } of given) {
     const row = flag.row!;
-    if (row.only04 && !isLegacy(compat)) return notDefined(row.name);
-    const parsed = parseFlagValue(row, flag.text, compat);
-    if (!parsed.ok) return invalid(flag, { source, reason: parsed.error });
+    if (row.only04 && !isLegacy(compat)) throw notDefined(row.name);
+    const parsed = inContext(describeInvalid(flag, source), () => parseFlagValue(row, flag.text, compat), {
+      isMistyped: source === commandLine,
+    });
     if (compat === "3.7" && flag.text === row.pastChoice && source === commandLine)
-      return invalid(flag, { source, reason: `invalid value ${quote(flag.text)}` });
-    const unavailable = checkAvailable(row, { value: parsed.value, compat, text: flag.text });
-    if (unavailable !== undefined) return refuse(unavailable);
-    const note = noteOn(row, { value: parsed.value, compat });
+      throw mistyped(`${describeInvalid(flag, source)}: invalid value ${quote(flag.text)}`);
+    if (row.status === "later" && !isDefault(row, { value: parsed, compat }))
+      throw new ConfigError(
+        `--${row.name} is not available yet in this server (set to ${quote(flag.text)}; ` +
+          `only its default ${quote(defaultText(row, compat))} is accepted)`,
+      );
+    const note = noteOn(row, { value: parsed, compat });
     if (note !== undefined) warn(note);
     // `--listen-client-urls ""` counts as set and keeps the default, as in etcd.
-    const own = row.kind === "urls" && flag.text === "" ? defaultOf(row, compat) : parsed.value;
+    const own = row.kind === "urls" && flag.text === "" ? defaultOf(row, compat) : parsed;
     const before = settings.get(row.name)?.value;
     const value = own instanceof Map && before instanceof Map ? new Map([...before, ...own]) : own;
     // If a flag is set under both its current and its deprecated name, the current one wins: the other may be a
@@ -115,13 +119,11 @@ export function resolveSettings(
     if (row.twinOf === undefined || !names.has(row.twinOf))
       settings.set(row.twinOf ?? row.name, { value, isSet: true });
   }
-  return { ok: true, value: new Settings(compat, settings) };
+  return new Settings(compat, settings);
 }
 
 function defaultOf(row: FlagRow, compat: Compat): FlagValue {
-  const parsed = parseFlagValue(row, defaultText(row, compat), compat);
-  if (!parsed.ok) throw new Error(`the default of --${row.name} does not parse: ${parsed.error}`);
-  return parsed.value;
+  return parseFlagValue(row, defaultText(row, compat), compat);
 }
 
 /** Returns a flag's default in command-line syntax. */
@@ -132,25 +134,10 @@ export function defaultText(row: FlagRow, compat: Compat): string {
   return { "2.3": of23, "3.4": of34, "3.7": row.value }[compat];
 }
 
-function invalid({ row, text }: TypedFlag, { source, reason }: { source: SettingSource; reason: string }): Refusal {
-  const isMistyped = source === commandLine;
-  const subject =
-    row!.kind === "switch" && isMistyped
-      ? `boolean value ${quote(text)} for -${row!.name}`
-      : `value ${quote(text)} for ${source(row!)}`;
-  return { ok: false, error: `invalid ${subject}: ${reason}`, isMistyped };
-}
-
-function checkAvailable(
-  row: FlagRow,
-  { value, compat, text }: { value: FlagValue; compat: Compat; text: string },
-): string | undefined {
-  if (row.status !== "later" || isDefault(row, { value, compat })) return undefined;
-  const fallback = quote(defaultText(row, compat));
-  return (
-    `--${row.name} is not available yet in this server (set to ${quote(text)}; ` +
-    `only its default ${fallback} is accepted)`
-  );
+function describeInvalid({ row, text }: TypedFlag, source: SettingSource): string {
+  return row!.kind === "switch" && source === commandLine
+    ? `invalid boolean value ${quote(text)} for -${row!.name}`
+    : `invalid value ${quote(text)} for ${source(row!)}`;
 }
 
 function noteOn(row: FlagRow, { value, compat }: { value: FlagValue; compat: Compat }): string | undefined {

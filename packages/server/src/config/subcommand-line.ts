@@ -3,7 +3,7 @@
  * `--name=value`, before or after the command `start`. A boolean flag takes a value only after `=`. The server's own
  * flags use the syntax of Go's `flag` package instead; see `command-line.ts`.
  */
-import type { Parsed } from "../state/membership/index.ts";
+import { ConfigError } from "./config-error.ts";
 
 /** The flags of one subcommand. */
 export interface SubcommandFlags<Name extends string> {
@@ -11,44 +11,40 @@ export interface SubcommandFlags<Name extends string> {
   readonly command: string;
   isFlag(name: string): name is Name;
   isSwitch(name: Name): boolean;
-  /** Called for each flag in order. Returns an error message if the value is invalid. */
-  set(name: Name, text: string): string | undefined;
+  /** Called for each flag in order. Throws if the value is invalid. */
+  set(name: Name, text: string): void;
   /** Receives a warning for each argument that is ignored. */
   readonly warn?: ((line: string) => void) | undefined;
 }
 
-const refuse = (error: string) => ({ ok: false, error }) as const;
-
-/** Passes each flag to `flags.set` and returns the requested command. Stops at the first error or help flag. */
+/** Passes each flag to `flags.set` and returns the requested command. Stops at a help flag; throws at an error. */
 export function parseSubcommandLine<Name extends string>(
   words: readonly string[],
   flags: SubcommandFlags<Name>,
-): Parsed<"start" | "help" | "no command"> {
+): "start" | "help" | "no command" {
   let isStart = false;
   for (let at = 0; at < words.length; at++) {
     const word = words[at]!;
-    if (word === "--help" || word === "-h") return { ok: true, value: "help" };
+    if (word === "--help" || word === "-h") return "help";
     if (!isStart && !word.startsWith("-")) {
-      if (word !== "start") return refuse(`unknown command "${word}" for "${flags.command}"`);
+      if (word !== "start") throw new ConfigError(`unknown command "${word}" for "${flags.command}"`);
       isStart = true;
       continue;
     }
 
     if (isStart && (word === "--" || !word.startsWith("-"))) {
-      const problem = problemOfStrayWord(words, at);
-      if (problem !== undefined) return refuse(problem);
+      checkStrayWord(words, at);
       flags.warn?.(`ignoring the argument ${JSON.stringify(word)}, which is not a flag`);
       continue;
     }
 
     const [, name = "", value] = /^--([^=]+)(?:=([\s\S]*))?$/.exec(word) ?? [];
-    if (!flags.isFlag(name)) return refuse(`unknown flag: ${word}`);
+    if (!flags.isFlag(name)) throw new ConfigError(`unknown flag: ${word}`);
     const text = value ?? (flags.isSwitch(name) ? "true" : words[++at]);
-    if (text === undefined) return refuse(`flag needs an argument: --${name}`);
-    const error = flags.set(name, text);
-    if (error !== undefined) return refuse(error);
+    if (text === undefined) throw new ConfigError(`flag needs an argument: --${name}`);
+    flags.set(name, text);
   }
-  return { ok: true, value: isStart ? "start" : "no command" };
+  return isStart ? "start" : "no command";
 }
 
 /** Splits the value of a list flag, whose items may be quoted. Empty items are dropped. */
@@ -58,16 +54,15 @@ export function splitListFlag(text: string): string[] {
 }
 
 /**
- * Returns an error message if ignoring the stray argument at `at`, as etcd does, could silently drop a flag or a
+ * Throws if ignoring the stray argument at `at`, as etcd does, could silently drop a flag or a
  * security setting.
  */
-function problemOfStrayWord(words: readonly string[], at: number): string | undefined {
+function checkStrayWord(words: readonly string[], at: number): void {
   const word = words[at]!;
   const previous = words[at - 1] ?? "";
 
   if (word === "--" && words.slice(at + 1).some((later) => later.startsWith("-")))
-    return 'the flags after "--" would be ignored: remove it';
+    throw new ConfigError('the flags after "--" would be ignored: remove it');
   if (/^--insecure[^=]*$/.test(previous) && /^(0|f|false)$/i.test(word))
-    return `the value after ${previous} would be ignored: write ${previous}=${word}`;
-  return undefined;
+    throw new ConfigError(`the value after ${previous} would be ignored: write ${previous}=${word}`);
 }

@@ -1,5 +1,5 @@
 /** Reads the flags about distributed tracing. */
-import type { Parsed } from "../state/membership/index.ts";
+import { ConfigError } from "./config-error.ts";
 import type { Settings } from "./settings.ts";
 
 const samplesMax = 1_000_000;
@@ -19,21 +19,17 @@ export interface TracingConfig {
  * Returns the tracing settings, or `undefined` if tracing is off. As in etcd, the tracing flags are validated only if
  * it is on.
  */
-export function readTracing(settings: Settings): Parsed<TracingConfig | undefined> {
-  if (!settings.switch("enable-distributed-tracing")) return { ok: true, value: undefined };
+export function readTracing(settings: Settings): TracingConfig | undefined {
+  if (!settings.switch("enable-distributed-tracing")) return undefined;
   const samplesPerMillion = settings.number("distributed-tracing-sampling-rate");
   // Strip a gRPC resolver prefix such as `dns:///`, which etcd accepts because it passes the address to gRPC.
   const address = settings.text("distributed-tracing-address").replace(/^(dns|passthrough):\/\/\//, "");
-  const doubt =
-    samplesPerMillion < 0
-      ? "tracing sampling rate must be positive"
-      : samplesPerMillion > samplesMax
-        ? `tracing sampling rate must be less than ${samplesMax}`
-        : /^[^/]+:\d+$/.test(address)
-          ? undefined
-          : `--distributed-tracing-address must be host:port, not ${JSON.stringify(address)}`;
-  if (doubt !== undefined) return { ok: false, error: `distributed tracing configurition is not valid: (${doubt})` };
+  const invalid = (why: string) => new ConfigError(`distributed tracing configurition is not valid: (${why})`);
+  if (samplesPerMillion < 0) throw invalid("tracing sampling rate must be positive");
+  if (samplesPerMillion > samplesMax) throw invalid(`tracing sampling rate must be less than ${samplesMax}`);
+  if (!/^[^/]+:\d+$/.test(address))
+    throw invalid(`--distributed-tracing-address must be host:port, not ${JSON.stringify(address)}`);
   const serviceName = settings.text("distributed-tracing-service-name");
   const instanceId = settings.text("distributed-tracing-instance-id");
-  return { ok: true, value: { address, serviceName, instanceId, samplesPerMillion } };
+  return { address, serviceName, instanceId, samplesPerMillion };
 }

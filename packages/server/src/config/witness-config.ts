@@ -1,6 +1,7 @@
 /** Reads and validates the `--witness-url` flag. */
+
 import { parseArchiveUrl } from "../features/backup/archive/index.ts";
-import type { Parsed } from "../state/membership/index.ts";
+import { ConfigError, inContext } from "./config-error.ts";
 import type { Settings } from "./settings.ts";
 
 const conflicts = [
@@ -9,16 +10,11 @@ const conflicts = [
 ] as const;
 
 /** Returns the URL of `--witness-url`, or undefined without it. */
-export function readWitnessUrl(settings: Settings): Parsed<string | undefined> {
+export function readWitnessUrl(settings: Settings): string | undefined {
   const url = settings.text("witness-url");
-  if (url === "") return { ok: true, value: undefined };
+  if (url === "") return undefined;
   for (const [flag, reason] of conflicts)
-    if (settings.text(flag) !== "")
-      return { ok: false, error: `--witness-url does not work with --${flag}: ${reason}` };
-  try {
-    parseArchiveUrl(url);
-  } catch (error) {
-    return { ok: false, error: `invalid --witness-url: ${(error as Error).message}` };
-  }
-  return { ok: true, value: url };
+    if (settings.text(flag) !== "") throw new ConfigError(`--witness-url does not work with --${flag}: ${reason}`);
+  inContext("invalid --witness-url", () => parseArchiveUrl(url));
+  return url;
 }

@@ -50,3 +50,8 @@ export function fieldsOf(input: Uint8Array | string = ""): Record<string, unknow
     return {};
   }
 }
+
+/** Returns whether a parsed JSON value is an object, as opposed to an array, null or a scalar. */
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
