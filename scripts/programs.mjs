@@ -83,6 +83,8 @@ export const programs = {
     page: compiled("bench/dist/speed/performance-page/main.js"),
     // [--only puts|usage] [--baseline BINARY] [--rounds N] [--puts N] [--keys N] [--value-bytes N]
     quotas: compiled("bench/dist/features/quotas/main.js"),
+    // [--only SECTION,…] [--rounds N] [--scale X]
+    release: compiled("bench/dist/speed/release.js"),
     // [--etcd BINARY] [--benchmark BINARY] [--only ROW,…] [--rounds N] [--scale X] [--exec BINARY]
     shapes: compiled("bench/dist/speed/shapes/main.js"),
     // [--keys N] [--pods] [--members N] [--exec BINARY]

@@ -46,3 +46,4 @@ export {
 export { makeCa, makeCert } from "./programs/process/index.ts";
 export { memberBehind, startProxy } from "./programs/proxy/index.ts";
 export { type Arena, openArena } from "./resilience/chaos/index.ts";
+export { buildRelease, releasedCommits } from "./upgrade/index.ts";

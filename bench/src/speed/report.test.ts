@@ -11,11 +11,11 @@ test("median() returns the middle value or the mean of the two middle values, an
   assert.equal(median([]), undefined);
 });
 
-test("rowOf() takes each server's median over the rounds, and the ratio of etcd-ts to Go etcd", () => {
+test("rowOf() takes each server's median over the rounds, and the median of the rounds' ratios", () => {
   const row = rowOf("put-1", { ours: [round(10), round(30), round(20)], etcd: [round(10), round(5), round(90)] });
   assert.equal(row.ours.throughput, 20);
   assert.equal(row.etcd.throughput, 10);
-  assert.equal(row.ratio.throughput, 2);
+  assert.equal(row.ratio.throughput?.value, 1);
   assert.equal(row.ratio.rssMb, undefined);
 });
 

@@ -5,6 +5,7 @@
 import { brief } from "../measuring/comparison.ts";
 import type { Figures, Measurement } from "../measuring/measurement.ts";
 import { median } from "../measuring/median.ts";
+import { type PairedRatio, pairedRatio, ratioText } from "../measuring/paired-ratio.ts";
 import type { Side } from "../measuring/servers.ts";
 
 /** Figures of both servers under one load. */
@@ -12,7 +13,7 @@ export interface Row {
   readonly load: string;
   readonly ours: Figures;
   readonly etcd: Figures;
-  readonly ratio: Figures;
+  readonly ratio: Partial<Record<keyof Figures, PairedRatio>>;
   /**
    * The servers for which the load generator used over 0.9 cores in the median round. These servers may be faster than
    * reported.
@@ -25,13 +26,16 @@ const names = ["throughput", "p50Ms", "p99Ms", "cpuUsPerOp", "rssMb"] as const s
 /** The fraction of a CPU core at which the load generator counts as the bottleneck. */
 const busyMost = 0.9;
 
-/** Returns the row for one load: each server's medians over all rounds, and their ratios. */
+/** Returns the row for one load: each server's medians over all rounds, and their paired ratios. */
 export function rowOf(load: string, rounds: { ours: readonly Measurement[]; etcd: readonly Measurement[] }): Row {
   const ours = medianFigures(rounds.ours);
   const etcd = medianFigures(rounds.etcd);
   const isBound = (of: readonly Measurement[]): boolean => (median(of.map((m) => m.generatorBusy)) ?? 0) > busyMost;
   const generatorBound = (["ours", "etcd"] as const).filter((who) => isBound(rounds[who]));
-  const ratio = Object.fromEntries(names.map((name) => [name, divide(ours[name], etcd[name])]));
+  const series = (side: Side, name: keyof Figures) => rounds[side].map(({ figures }) => figures[name]);
+  const ratio = Object.fromEntries(
+    names.map((name) => [name, pairedRatio(series("ours", name), series("etcd", name))]),
+  );
   return { load, ours, etcd, ratio, generatorBound };
 }
 
@@ -39,10 +43,6 @@ function medianFigures(measurements: readonly Measurement[]): Figures {
   const of = (name: keyof Figures): number | undefined =>
     median(measurements.map(({ figures }) => figures[name]).filter((value) => value !== undefined));
   return Object.fromEntries(names.map((name) => [name, of(name)]));
-}
-
-function divide(left: number | undefined, right: number | undefined): number | undefined {
-  return left === undefined || right === undefined || right === 0 ? undefined : left / right;
 }
 
 /** The heading of the table, as Markdown. */
@@ -54,7 +54,7 @@ export const tableHead = [
 /** One line of the table, as Markdown. */
 export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): string {
   const pair = (name: keyof Figures): string => `${cellOf(ours[name])} / ${cellOf(etcd[name])}`;
-  const times = (name: keyof Figures): string => (ratio[name] === undefined ? "" : ` (${brief(ratio[name])})`);
+  const times = (name: keyof Figures): string => ratioText(ratio[name]);
   const mark = (side: Side): string => (generatorBound.includes(side) ? "¹" : "");
   const throughputs = `${cellOf(ours.throughput)}${mark("ours")} / ${cellOf(etcd.throughput)}${mark("etcd")}`;
   const cells = [

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { positive, runCommand } from "../../measuring/command.ts";
 import { replaceSection } from "./page-sections.ts";
-import { chartFile, type SectionOptions, sections } from "./sections.ts";
+import { chartFile, type SectionOptions, sections, sectionsNamed } from "./sections.ts";
 
 const defaultPage = fileURLToPath(new URL("../../../../docs/performance.md", import.meta.url));
 
@@ -22,7 +22,7 @@ export function main(args: string[], ours: string): Promise<number> {
       options: {
         etcd: { type: "string", default: "etcd" },
         only: { type: "string", default: Object.keys(sections).join(",") },
-        rounds: { type: "string", default: "3" },
+        rounds: { type: "string", default: "5" },
         scale: { type: "string", default: "1" },
         page: { type: "string", default: defaultPage },
       },
@@ -34,13 +34,8 @@ export function main(args: string[], ours: string): Promise<number> {
     };
 
     // Bad arguments must fail now, not after minutes of measuring.
-    const names = values.only.split(",");
-    for (const name of names) {
-      if (!Object.hasOwn(sections, name)) {
-        throw new Error(`unknown section "${name}" in --only; choose from ${Object.keys(sections).join(",")}`);
-      }
-      replaceSection(readFileSync(values.page, "utf8"), { name, content: "" });
-    }
+    const names = sectionsNamed(values.only);
+    for (const name of names) replaceSection(readFileSync(values.page, "utf8"), { name, content: "" });
     const setup = describeSetup(values.etcd);
 
     const failed: string[] = [];

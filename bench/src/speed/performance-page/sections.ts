@@ -40,6 +40,15 @@ export const sections: Readonly<Record<string, (options: SectionOptions) => Prom
   "one-member": oneMember,
 };
 
+/** Returns the names in a list that is separated by commas. Throws if one is no section's. */
+export function sectionsNamed(list: string): string[] {
+  const names = list.split(",");
+  const unknown = names.find((name) => !Object.hasOwn(sections, name));
+  if (unknown === undefined) return names;
+
+  throw new Error(`unknown section "${unknown}" in --only; choose from ${Object.keys(sections).join(",")}`);
+}
+
 async function day({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
   const seconds = Math.ceil(60 * scale);
   const { fresh, warm } = await runDays(binaries, { load: ordinaryLoad, rounds, seconds, measuresWarm: true });
@@ -80,7 +89,7 @@ async function threeMembers(options: SectionOptions): Promise<Section> {
 }
 
 async function production({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
-  const rows = ["put-8-cold", "put-8", "put-64", "page-500", "put-256k", "kubernetes"];
+  const rows = ["put-8-cold", "put-8", "put-64", "page-500", "put-256k", "kubernetes", "burst", "burst-after-pause"];
   const lines: string[] = [];
   await compareShapes({ binaries, rounds, scale, rows, tool: undefined }, (line) => lines.push(line));
 

@@ -9,13 +9,12 @@ import type { ProcessCluster } from "@etcd-ts/test";
 import { positive, runCommand } from "../../measuring/command.ts";
 import { brief } from "../../measuring/comparison.ts";
 import { median } from "../../measuring/median.ts";
+import { pairedRatio, ratioText } from "../../measuring/paired-ratio.ts";
 import { anonymousMbOf, cpuUsOf, type Side } from "../../measuring/servers.ts";
 import { startForSaturation } from "./mutual-tls.ts";
 import { type ScenarioOptions, type Step, scenariosOf, stepsFor } from "./scenarios.ts";
 
 const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
-/** The idle time before a step that only reads memory use. Steps with a load read it as soon as the load ends. */
-const restMs = 2000;
 const tableHead = [
   "| load | per second (ratio) | p99, ms | CPU µs per request | anonymous MB per member |",
   "| --- | --- | --- | --- | --- |",
@@ -81,7 +80,7 @@ async function runRound(
   const sides = isReversed ? [1, 0] : [0, 1];
   try {
     for (const [step, rounds] of results) {
-      if (step.run === undefined) await sleep(restMs);
+      await sleep(step.pauseMs ?? 0);
       for (const side of sides) {
         const cluster = clusters.get(side) ?? (await startForSaturation(binaries[side]!, { members }));
         clusters.set(side, cluster);
@@ -104,9 +103,9 @@ async function runStep(step: Step, cluster: ProcessCluster): Promise<Figures> {
 
 function tableLine(row: string, rounds: Rounds): string {
   const cells = columns.map((column) => {
-    const [ours, etcd] = rounds.map((side) => median(side.flatMap((figures) => figures[column] ?? [])));
-    if (ours === undefined || etcd === undefined) return "";
-    return `${brief(ours)} / ${brief(etcd)} (${(ours / etcd).toFixed(2)})`;
+    const [ours = [], etcd = []] = rounds.map((side) => side.flatMap((figures) => figures[column] ?? []));
+    if (ours.length === 0) return "";
+    return `${brief(median(ours)!)} / ${brief(median(etcd)!)}${ratioText(pairedRatio(ours, etcd))}`;
   });
   return `| ${[row, ...cells].join(" | ")} |`;
 }

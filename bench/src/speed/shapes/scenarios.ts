@@ -10,6 +10,8 @@ export interface Step {
   readonly row?: string;
   /** Whether later rows depend on this step, so that it runs even when its own row is not selected. */
   readonly isRequired?: boolean;
+  /** The time for which both servers are idle before the step. */
+  readonly pauseMs?: number;
   run?(cluster: ProcessCluster): Promise<LoadResult>;
 }
 
@@ -48,21 +50,28 @@ export function scenariosOf({ tool, scale }: ScenarioOptions): Scenario[] {
     { row: "put-64", run: simple({ ...put, clients: 64, total: 8000 }) },
     { row: "page-500", run: simple({ kind: "page", limit: 500, clients: 4, total: 600 }) },
     { row: "put-256k", run: simple({ ...put, valueBytes: 256 * 1024, clients: 8, total: 400 }) },
-    { row: "memory-3" },
+    { row: "memory-3", pauseMs: 2000 },
   ];
   const fill: Step[] = [
     { row: "fill-1", run: simple({ ...put, keyCount: 2 ** 30, clients: 64, total: 50_000 }) },
-    { row: "memory-1" },
+    { row: "memory-1", pauseMs: 2000 },
   ];
   const apiServers: Step[] = [
     { isRequired: true, run: kubernetes(10_000) },
     { row: "kubernetes", run: kubernetes(15_000) },
-    { row: "memory-kubernetes" },
+    { row: "memory-kubernetes", pauseMs: 2000 },
+  ];
+  const burst = { kind: "put", valueBytes: 2048, keyCount: 500, clients: 8 } as const;
+  const bursts: Step[] = [
+    { isRequired: true, run: simple({ ...burst, total: 50_000 }) },
+    { row: "burst", isRequired: true, run: simple({ ...burst, total: 3000 }) },
+    { row: "burst-after-pause", pauseMs: scaled(45_000), run: simple({ ...burst, total: 3000 }) },
   ];
   return [
     { members: 3, steps: threeMembers },
     { members: 1, steps: fill },
     { members: 3, steps: apiServers },
+    { members: 3, steps: bursts },
   ];
 }
 

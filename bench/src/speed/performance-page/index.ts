@@ -1,0 +1,1 @@
+export { sections, sectionsNamed } from "./sections.ts";
