@@ -11,6 +11,7 @@ import {
   questionsOfRunning,
   recordFor,
   revisionAbove,
+  standingOf,
   type TimelineReason,
 } from "@etcd-ts/server/testing";
 import {
@@ -19,6 +20,7 @@ import {
   indexOf,
   linesOf,
   newPath,
+  promise,
   type Site,
   startsWith,
   type Upload,
@@ -49,8 +51,35 @@ export function uploadOf(world: World, at: number, path: string | undefined): Up
   return archiveAt(world, at).uploads.find(({ disk }) => disk.path === path);
 }
 
-function writeRecord(world: World, at: number, record: ProductionRecord): void {
-  changeArchive(world, at, { record, named: [...new Set([...archiveAt(world, at).named, record.timeline])] });
+/** Stores a record. Only those with the highest number are read. */
+export function writeRecord(world: World, at: number, record: ProductionRecord): void {
+  const { newest, named } = archiveAt(world, at);
+  const others = newest.filter(({ number, timeline }) => number !== record.number || timeline !== record.timeline);
+  const number = Math.max(record.number, newest[0]?.number ?? 0);
+
+  const all = [...others, record];
+  changeArchive(world, at, {
+    newest: all.filter((one) => one.number === number),
+    named: [...new Set([...named, record.timeline])],
+  });
+}
+
+/** Stores a record that no person has asked for. Only production may do that, and not beside another that runs. */
+function takeOver(world: World, at: number, record: ProductionRecord): void {
+  for (const one of currentTimelines(linesOf(archiveAt(world, at)))) {
+    if (one.path === record.timeline || writesOf(uploadOf(world, at, one.path)!.disk).length === 0) continue;
+
+    // A stated limit: an old primary has an archive of its own.
+    const isApart = world.sites[at]!.archive !== world.sites[world.production]!.archive;
+    promise(
+      1,
+      at === world.production || isApart || world.hasMistake,
+      "a cluster that is not production has taken the default",
+    );
+    const isRunning = isWritten(world, at, one) && uploadOf(world, at, one.path)!.movedAtIndex === undefined;
+    promise(3, !isRunning || record.origin === "key change", "a running cluster has lost the default");
+  }
+  writeRecord(world, at, record);
 }
 
 /** Returns a disk that has left its timeline for a new one of the same cluster. */
@@ -71,10 +100,11 @@ export function upload(world: World, at: number, { isStopped = false } = {}): vo
     world.sites = world.sites.with(at, { ...world.sites[at]!, disk });
   }
 
-  const { uploads, record } = archiveAt(world, at);
+  const { uploads, newest } = archiveAt(world, at);
   const known = uploads.findIndex((one) => one.disk.path === disk.path);
-  const heldNumber = record?.timeline === disk.path ? record.number : (uploads[known]?.heldNumber ?? 0);
+  const heldNumber = newest.find(({ timeline }) => timeline === disk.path)?.number ?? uploads[known]?.heldNumber ?? 0;
   const last = uploads[known];
+  world.isOverwritten ||= last?.site === world.production && at !== world.production;
   const movedAtIndex = disk.site === at ? undefined : (last?.movedAtIndex ?? (last ? indexOf(last.disk) : 0));
   const next = { disk, site: at, ranMs: world.nowMs, isStopped, heldNumber, movedAtIndex };
   changeArchive(world, at, { uploads: known < 0 ? [...uploads, next] : uploads.with(known, next) });
@@ -105,21 +135,21 @@ export function claim(world: World, at: number): void {
     hasMoved,
     isSilent: (one) => !isWritten(world, at, one),
   });
-  if (typeof next === "object") writeRecord(world, at, next);
+  if (typeof next === "object") takeOver(world, at, next);
 }
 
-/** Runs `set-default` for a timeline of a site's archive. */
-export function setDefault(world: World, at: number, path: string): void {
+/** Returns the record that `set-default` writes for a timeline of a site's archive. */
+export function choiceOf(world: World, at: number, path: string): ProductionRecord {
   const all = linesOf(archiveAt(world, at));
   const { disk, site } = uploadOf(world, at, path)!;
   const chosen = { ...all.find((one) => one.path === path)!, place: { peerUrls: urlsOf(disk, site) } };
-  writeRecord(world, at, recordFor(chosen, all, { origin: "set-default", ends: endsOf(all) }));
+  return recordFor(chosen, all, { origin: "set-default", ends: endsOf(all) });
 }
 
 /** Returns whether `backup-status` passes on a running cluster. */
 export function isGreen(world: World, at: number): boolean {
   const { all, own } = viewAt(world, at);
-  return own.record !== undefined && questionsOfRunning(own, all).length === 0;
+  return standingOf(own, all) === "default" && questionsOfRunning(own, all).length === 0;
 }
 
 /** Returns the raised revision of a site. The clock is left out, so that the known revisions must suffice. */
@@ -141,7 +171,7 @@ export function resume(world: World, at: number, disk: Disk): Disk | undefined {
   if (found === undefined) return disk;
   if (found.differs || isAhead) return undefined;
 
-  if (found.record !== undefined) writeRecord(world, at, found.record);
+  if (found.record !== undefined) takeOver(world, at, found.record);
   return { ...disk, log: [...disk.log, 0], revision: raised(world, at, disk.revision) };
 }
 
@@ -167,16 +197,24 @@ export function restored(world: World, at: number, from: { readonly disk: Disk; 
 /** Returns the default timeline of a site's archive, unless a restore there needs a choice. */
 export function undisputed(world: World, at: number): Upload | undefined {
   const all = linesOf(archiveAt(world, at));
-  const [only] = currentTimelines(all);
-  const isOpen = only === undefined || openQuestions(only, all, { peerUrls: urlsOf({ peer: 0 }, at) }).length > 0;
+  const [only, rival] = currentTimelines(all);
+  const isOpen =
+    only === undefined ||
+    rival !== undefined ||
+    openQuestions(only, all, { peerUrls: urlsOf({ peer: 0 }, at) }).length > 0;
   return isOpen ? undefined : uploadOf(world, at, only.path);
+}
+
+/** Returns the disk of a new cluster without data. */
+export function bootstrapped(world: World, at: number): Disk {
+  const data = { base: [], log: [], revision: 1, writtenMs: 0, site: at, peer: 0 };
+  return { path: newPath(world), branch: { reason: "bootstrap" }, ...data };
 }
 
 /** Returns the data with which empty members start; undefined if they wait. */
 export function startEmpty(world: World, at: number): Disk | undefined {
   const all = linesOf(archiveAt(world, at));
-  const empty = { base: [], log: [], revision: 1, writtenMs: 0, site: at, peer: 0 };
-  if (all.length === 0) return { path: newPath(world), branch: { reason: "bootstrap" }, ...empty };
+  if (all.length === 0) return bootstrapped(world, at);
 
   const source = undisputed(world, at);
   if (source === undefined || currentTimelines(all).some((one) => isWritten(world, at, one))) return undefined;

@@ -1,35 +1,40 @@
 /** The events of the model, and the four promises that are checked while they happen. */
-import { currentTimelines, obsoleteTimelines } from "@etcd-ts/server/testing";
+import { obsoleteTimelines } from "@etcd-ts/server/testing";
 import {
   archiveAt,
+  bootstrapped,
   changeArchive,
   changeSite,
+  choiceOf,
   claim,
   isGreen,
   leaving,
   raised,
   restored,
   resume,
-  setDefault,
   startEmpty,
   undisputed,
   upload,
   uploadOf,
   viewAt,
+  writeRecord,
 } from "./clusters.ts";
-import { type Disk, eventMs, indexOf, linesOf, type Question, startsWith, type World, writesOf } from "./world.ts";
-
-/** Thrown if a promise is broken. */
-export class BrokenPromise extends Error {
-  override readonly name = "BrokenPromise";
-}
+import {
+  type Disk,
+  defaultOf,
+  eventMs,
+  indexOf,
+  linesOf,
+  promise,
+  type Question,
+  startsWith,
+  urlsOf,
+  type World,
+  writesOf,
+} from "./world.ts";
 
 /** Changes a world at a site, and returns false if the event cannot happen. */
 type Event = (world: World, at: number) => boolean;
-
-function promise(number: number, holds: boolean, breach: string): void {
-  if (!holds) throw new BrokenPromise(`promise ${number}: ${breach}`);
-}
 
 const has = (disk: Disk, writes: readonly number[]) => writes.every((write) => writesOf(disk).includes(write));
 
@@ -37,6 +42,7 @@ const has = (disk: Disk, writes: readonly number[]) => writes.every((write) => w
 function mistake(world: World): boolean {
   const isFirst = !world.hasMistake;
   world.hasMistake = true;
+  world.hasDoubt = true;
   return isFirst;
 }
 
@@ -70,15 +76,18 @@ function choose(
   settle(world);
   if (isGreen(world, at) || isPending) return true;
 
-  promise(4, mayAsk || world.hasDoubt || world.hasMistake, "a chosen cluster needs set-default without a reason");
-  setDefault(world, at, world.sites[at]!.disk!.path);
+  promise(4, mayAsk || world.hasDoubt, "a chosen cluster needs set-default without a reason");
+  decide(world, at, world.sites[at]!.disk!.path);
   promise(4, isGreen(world, at), "set-default does not make the status green");
   return true;
 }
 
+/** Runs `set-default`. That ends every doubt, unless another cluster goes on. */
 function decide(world: World, at: number, path: string): void {
   world.questions = [];
-  setDefault(world, at, path);
+  world.isMoveUnrecorded = false;
+  world.hasDoubt &&= world.sites[1 - at]!.isRunning || world.archives[1 - world.sites[at]!.archive]!.uploads.length > 0;
+  writeRecord(world, at, choiceOf(world, at, path));
 }
 
 function append(world: World, at: number, entry: number): boolean {
@@ -99,7 +108,7 @@ function append(world: World, at: number, entry: number): boolean {
 /** Notes a write of another cluster than production, unless it can only be a drill's. */
 function noteQuestion(world: World, at: number, write: number): void {
   const { disk, archive } = world.sites[at]!;
-  const path = archiveAt(world, at).record?.timeline;
+  const path = defaultOf(archiveAt(world, at));
   const isOfOutage = !world.formerPaths.includes(`${archive} ${disk!.path}`) && disk!.branch.reason !== "divergence";
   const isDown = !world.sites.some((site) => site.isRunning && site.disk?.path === path);
 
@@ -114,18 +123,20 @@ function noteQuestion(world: World, at: number, write: number): void {
 /** Checks that no default lacks such a write in silence, and notes which timelines are production's. */
 function checkQuestions(world: World): void {
   const { archive, isRunning, disk } = world.sites[world.production]!;
-  const path = archiveAt(world, world.production).record?.timeline;
+  const path = defaultOf(archiveAt(world, world.production));
   if (isRunning && disk?.path === path && !world.formerPaths.includes(`${archive} ${path}`))
     world.formerPaths = [...world.formerPaths, `${archive} ${path}`];
   if (world.questions.length === 0) return;
 
   const hasRunAgain = (one: Question) =>
-    world.sites.some((site) => site.isRunning && site.disk?.path === world.archives[one.archive]!.record?.timeline);
+    world.sites.some((site) => site.isRunning && site.disk?.path === defaultOf(world.archives[one.archive]!));
   world.questions = world.questions.filter((one) => !(one.isOfOutage && hasRunAgain(one)));
 
   const source = undisputed(world, world.production);
   const writes = world.questions.flatMap((one) => (one.archive === archive ? one.write : []));
   promise(1, source === undefined || has(source.disk, writes), "a write was given up without a person");
+  if (isRunning && !has(disk!, writes))
+    promise(3, !isGreen(world, world.production), "a question leaves a status green");
 }
 
 /** Returns whether a cluster is a restored copy beside a running production. */
@@ -138,23 +149,36 @@ function isDrill(world: World, at: number): boolean {
 function startOn(world: World, at: number, disk: Disk): boolean {
   if (world.sites[at]!.isRunning) return false;
 
+  // The manual says to stop a retired cluster for good, so after a forgotten `set-default` this is a second mistake.
+  if (world.isMoveUnrecorded && at !== world.production) return false;
+
+  // A stated limit: a clone has replaced the heartbeats from production's address, and no record names that.
+  const isRecorded = archiveAt(world, at).newest.some(({ peerUrls }) => peerUrls.includes(urlsOf(disk, at)[0]!));
+  if (at === world.production && world.isOverwritten && !isRecorded && !has(disk, world.owed)) return false;
+
   // A second cluster with production's timeline or addresses in its data is a clone.
-  const isClone = at !== world.production && (disk.site !== at || disk.path === archiveAt(world, at).record?.timeline);
+  const isClone = at !== world.production && (disk.site !== at || disk.path === defaultOf(archiveAt(world, at)));
   const isDrillsDisk = at === world.production && !world.formerPaths.some((one) => one.endsWith(disk.path));
   const last = uploadOf(world, at, disk.path);
-  const bringsWrites = last === undefined || (at !== world.production && !has(last.disk, writesOf(disk)));
+  const bringsWrites =
+    last === undefined ||
+    (at !== world.production && !(has(last.disk, writesOf(disk)) && startsWith(disk.log, last.disk.log)));
   if (isClone || disk.site !== at || isDrillsDisk || bringsWrites) world.hasDoubt = true;
 
   // The manual says to give a disk at another address its own --backup-url.
   if ((disk.movedTo ?? disk.site) !== at && !mistake(world)) return false;
 
+  if (world.sites[1 - at]!.isRunning) upload(world, 1 - at);
   const data = resume(world, at, disk);
+  const isRestart = disk === world.sites[at]!.disk && last?.disk === disk && last.site === at;
+  promise(4, !isRestart || world.hasDoubt || data === disk, "a plain restart waits, or raises the revision");
+
   const movedTo = disk.site === at ? undefined : at;
   if (data !== undefined) return serve(world, at, movedTo === data.movedTo ? data : { ...data, movedTo });
 
   const isCurrent =
     last !== undefined && startsWith(disk.log, last.disk.log) && `${writesOf(disk)}` === `${world.owed}`;
-  const isExcused = at !== world.production || world.hasDoubt || world.hasMistake;
+  const isExcused = at !== world.production || world.hasDoubt;
   promise(4, isExcused || !isCurrent || !isLineIntact(world, at, disk), "production's newest data waits");
 
   // The wait changes nothing, unless the operator then keeps this data.
@@ -177,7 +201,7 @@ function recover(world: World, at: number, disk: Disk | undefined): boolean {
  * Returns whether the archive shows, without a given-up write or a missing timeline, that the default has this data.
  */
 function isLineIntact(world: World, at: number, disk: Disk): boolean {
-  let one = uploadOf(world, at, archiveAt(world, at).record?.timeline);
+  let one = uploadOf(world, at, defaultOf(archiveAt(world, at)));
   while (one !== undefined && one.disk.path !== disk.path && `${writesOf(one.disk)}` === `${writesOf(disk)}`)
     one = uploadOf(world, at, one.disk.branch.parent?.timeline);
   return one?.disk.path === disk.path && has(one.disk, writesOf(disk));
@@ -193,7 +217,7 @@ function startWithoutData(world: World, at: number): boolean {
   if (disk !== undefined) return serve(Object.assign(world, { production: at }), at, disk);
   if (at !== world.production || world.sites[1 - at]!.isRunning) return false;
 
-  promise(4, world.hasDoubt || world.hasMistake, "empty members wait without a reason");
+  promise(4, world.hasDoubt, "empty members wait without a reason");
 
   // The operator pastes the command for the timeline with production's writes.
   const own = archiveAt(world, at).uploads.findLast((one) => `${writesOf(one.disk)}` === `${world.owed}`);
@@ -232,8 +256,10 @@ function move(world: World, at: number, { setsDefault }: { readonly setsDefault:
   if (!setsDefault && !(writesOf(disk!).every((write) => world.owed.includes(write)) && mistake(world))) return false;
 
   if (world.sites[old]!.isRunning) stop(world, old);
+  upload(world, at);
   Object.assign(world, { production: at, owed: writesOf(disk!), seenRevision: disk!.revision });
-  if (setsDefault) decide(world, at, disk!.path);
+  world.isMoveUnrecorded = !setsDefault;
+  if (setsDefault) decide(world, at, world.sites[at]!.disk!.path);
   return true;
 }
 
@@ -295,18 +321,29 @@ export const events: Readonly<Record<string, Event>> = {
   ),
   prune(world, at) {
     const all = linesOf(archiveAt(world, at));
-    const [production] = currentTimelines(all);
+    const production = all.find(({ path }) => path === defaultOf(archiveAt(world, at)));
     if (at !== world.production || production === undefined) return false;
 
     const paths = obsoleteTimelines(production, all, { nowMs: world.nowMs, ageMs: 1 }).map(({ path }) => path);
     const uploads = archiveAt(world, at).uploads.filter(({ disk }) => !paths.includes(disk.path));
     changeArchive(world, at, { uploads });
-    promise(
-      1,
-      uploads.some(({ disk }) => has(disk, world.owed)),
-      "prune has deleted production's writes",
-    );
+    const isKept = uploads.some(({ disk }) => has(disk, world.owed));
+    promise(1, isKept, "prune has deleted production's writes");
     return paths.length > 0;
+  },
+};
+
+/** The events that only begin a search. */
+const setUpEvents: Readonly<Record<string, Event>> = {
+  bootstrap: (world, at) => serve(world, at, bootstrapped(world, at)),
+  loseRecords(world, at) {
+    changeArchive(world, at, { newest: [], named: [] });
+    return true;
+  },
+  setBoth(world, at) {
+    const records = archiveAt(world, at).uploads.map(({ disk }) => choiceOf(world, at, disk.path));
+    for (const record of records) writeRecord(world, at, record);
+    return mistake(world);
   },
 };
 
@@ -321,8 +358,8 @@ export function after(before: World, event: string): World | undefined {
   const name = event.slice(0, -2);
   const at = Number(event.at(-1));
   const world = { ...before, nowMs: before.nowMs + eventMs };
-  if (!(events[name]?.(world, at) ?? startOn(world, at, world.images[Number(name.slice("image".length))]!)))
-    return undefined;
+  const change = events[name] ?? setUpEvents[name];
+  if (!(change?.(world, at) ?? startOn(world, at, world.images[Number(name.slice("image".length))]!))) return undefined;
 
   settle(world);
   checkQuestions(world);
@@ -330,10 +367,9 @@ export function after(before: World, event: string): World | undefined {
     if (!isRunning) continue;
 
     const green = isGreen(world, site);
-    const source = uploadOf(world, site, archiveAt(world, site).record?.timeline);
+    const source = uploadOf(world, site, defaultOf(archiveAt(world, site)));
     promise(3, !green || has(source!.disk, writesOf(disk!)), "a status is green, but a restore lacks its writes");
-    if (site === world.production)
-      promise(4, green || world.hasDoubt || world.hasMistake, "production's status is red");
+    if (site === world.production) promise(4, green || world.hasDoubt, "production's status is red");
   }
   return world;
 }

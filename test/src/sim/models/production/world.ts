@@ -38,10 +38,10 @@ export interface Upload {
   readonly movedAtIndex: number | undefined;
 }
 
-/** The timelines and records of an archive. Only the newest record's content matters. */
+/** The timelines and records of an archive. Only the newest records' content matters. */
 export interface Archive {
   readonly uploads: readonly Upload[];
-  readonly record: ProductionRecord | undefined;
+  readonly newest: readonly ProductionRecord[];
   readonly named: readonly string[];
 }
 
@@ -68,9 +68,13 @@ export interface World {
   production: number;
   owed: readonly number[];
   seenRevision: number;
-  /** Whether a cluster has taken a write that may be taken for production's, although it is not. */
+  /** Whether a mistake, or a write that may be taken for production's, still excuses a wait. */
   hasDoubt: boolean;
   hasMistake: boolean;
+  /** Whether production has moved, and `set-default` has not been run since. */
+  isMoveUnrecorded: boolean;
+  /** Whether a clone has uploaded to a timeline whose last heartbeat was from production's site. */
+  isOverwritten: boolean;
   /** The timelines that have been production's, and the writes of other clusters that only a person may give up. */
   formerPaths: readonly string[];
   questions: readonly Question[];
@@ -87,7 +91,7 @@ const times = new Map<string, number>();
 
 /** Returns the state before any cluster has started. */
 export function emptyWorld(): World {
-  const archive = { uploads: [], record: undefined, named: [] };
+  const archive = { uploads: [], newest: [], named: [] };
   const site = { archive: 0, disk: undefined, isRunning: false };
   const clients = { production: 0, owed: [], seenRevision: 0, hasDoubt: false, hasMistake: false };
   const nowMs = Date.UTC(2027, 0, 1);
@@ -97,6 +101,8 @@ export function emptyWorld(): World {
     images: [],
     formerPaths: [],
     questions: [],
+    isMoveUnrecorded: false,
+    isOverwritten: false,
     ...clients,
     nowMs,
     writeCount: 0,
@@ -131,21 +137,21 @@ export function startsWith(list: readonly number[], prefix: readonly number[]): 
   return prefix.every((item, at) => list[at] === item);
 }
 
-const lines = new WeakMap<Upload, { readonly record: ProductionRecord | undefined; readonly line: Line }>();
-
-/** Returns the timelines of an archive, as a reader lists them. */
-export function linesOf({ uploads, record, named }: Archive): Line[] {
-  return uploads.map((upload) => {
-    const known = lines.get(upload);
-    if (known !== undefined && known.record === record) return known.line;
-
-    const line = lineOf(upload, record === undefined ? [] : [record], named);
-    lines.set(upload, { record, line });
-    return line;
-  });
+/** Returns the default timeline of an archive, if it has one. */
+export function defaultOf({ newest }: Archive): string | undefined {
+  return newest.length === 1 ? newest[0]!.timeline : undefined;
 }
 
-function lineOf(upload: Upload, newest: readonly ProductionRecord[], named: readonly string[]): Line {
+const listings = new WeakMap<Archive, Line[]>();
+
+/** Returns the timelines of an archive, as a reader lists them. */
+export function linesOf(archive: Archive): Line[] {
+  const all = listings.get(archive) ?? archive.uploads.map((upload) => lineOf(upload, archive));
+  listings.set(archive, all);
+  return all;
+}
+
+function lineOf(upload: Upload, { newest, named }: Archive): Line {
   const { disk, site, ranMs, isStopped, heldNumber } = upload;
   const { path, branch, log, revision, writtenMs } = disk;
   const last = log.findLastIndex((entry) => entry > 0);
@@ -160,7 +166,7 @@ function lineOf(upload: Upload, newest: readonly ProductionRecord[], named: read
     lastWrite: { index: last < 0 ? 0 : last + 2, timeMs: writtenMs },
     hasSnapshot: true,
     beganEmpty: branch.reason === "bootstrap",
-    startMs: times.get(path.slice(0, path.lastIndexOf("-")).split("/")[1]!)!,
+    startMs: times.get(path.slice(path.indexOf("/") + 1, path.lastIndexOf("-")))!,
     ranMs,
     mayHaveRunMs: isStopped ? ranMs : ranMs + 90_000,
     isStopped,
@@ -177,4 +183,14 @@ export function keyOf(world: World): string {
   const large = /\d{10,}/g;
   const sorted = [...new Set(text.match(large))].sort((a, b) => Number(a) - Number(b));
   return text.replace(large, (number) => `#${sorted.indexOf(number)}`);
+}
+
+/** Thrown if a promise is broken. */
+export class BrokenPromise extends Error {
+  override readonly name = "BrokenPromise";
+}
+
+/** Throws `BrokenPromise` unless the promise with this number holds. */
+export function promise(number: number, holds: boolean, breach: string): void {
+  if (!holds) throw new BrokenPromise(`promise ${number}: ${breach}`);
 }

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ScriptedArchive } from "../testing/index.ts";
+import { ScriptedArchive, scriptedMs } from "../testing/index.ts";
 import { chooseTimeline, earlierStateOf } from "./choose-timeline.ts";
 import { openQuestions } from "./production.ts";
+import { obsoleteTimelines } from "./prune-timeline.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** Returns production, and a second cluster that was restored beside it at minute 10 and has written at minute 11. */
@@ -149,4 +150,22 @@ test("timelines that were lost before their first snapshot are restored from whe
   const overview = await archive.overviewOf(lost);
   const withDeletedSnapshot = { ...overview, heartbeat: { ...overview.heartbeat!, checkpoints: "1@5 1@5" } };
   assert.equal(earlierStateOf(withDeletedSnapshot, all), undefined);
+});
+
+test("members at a moved cluster's address must ask about its writes, even if the retired one has run since", async () => {
+  const { archive, first, second } = await withSecondCluster();
+  await archive.runUntil(first, { at: 30, stops: true });
+  await expectLater(archive, []);
+  await expectLater(archive, [second], "http://second");
+});
+
+test("prune keeps an undecided promotion, and the timelines that continue it", async () => {
+  const archive = new ScriptedArchive();
+  const primary = await archive.begin({ at: 0 });
+  const promoted = await archive.begin({ at: 10, parent: primary, beside: primary, reason: "promotion" });
+  await archive.begin({ at: 11, parent: promoted, beside: primary, reason: "key change" });
+  await archive.runUntil(primary, { at: 60 });
+
+  const all = await archive.timelines();
+  assert.deepEqual(obsoleteTimelines(chooseTimeline(all, undefined), all, { nowMs: scriptedMs(60), ageMs: 1 }), []);
 });

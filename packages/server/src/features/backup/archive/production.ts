@@ -192,7 +192,7 @@ export function openQuestions<One extends Line>(
     production.record?.open.includes(one.path) === true ||
     one.reason === "promotion" ||
     isSplit(one) ||
-    (ranAt(one, askers) && one.ranMs > production.ranMs) ||
+    (ranAt(one, askers) && (one.ranMs > production.ranMs || !ranAt(production, askers))) ||
     one.lastWrite.timeMs > production.mayHaveRunMs;
 
   // A change of the key answers no question.
@@ -307,7 +307,9 @@ export function nextRecord({ own, all, mandate, hasMoved, isSilent }: Claim): Pr
     (own.reason === "promotion" && hasMoved !== true) ||
     ((own.reason === "restore" || own.reason === "forced") &&
       (isAtAddress(one) || mandate.replaces?.includes(clusterOf(one)) === true));
-  if (!rivals.every(isBlank) && !rivals.some((one) => isContinued(one) || takesPlace(one))) return undefined;
+  // A copy from this archive is not its first timeline with data.
+  const isFirst = rivals.every((one) => isBlank(one) && parentOf(own, all) === undefined);
+  if (!isFirst && !rivals.some((one) => isContinued(one) || takesPlace(one))) return undefined;
   if (!rivals.every((one) => isContinued(one) || one.isStopped || isSilent(one))) return "pending";
 
   const ends = { ...endsOf(rivals), ...endsCoveredBy(own, all, mandate) };
@@ -361,7 +363,7 @@ export function findSuccessor<One extends Line>(data: StoredData, all: readonly 
   const mayBeCloned = stored.place.peerUrls.some((url) => !sharesAddress([url], data.peerUrls));
   const isLater = (one: Line) =>
     one.ranMs > own.ranMs ||
-    (mayBeCloned && isSplit(one) && hasUnsettledWrites(one, all)) ||
+    (mayBeCloned && isSplit(one) && one.end.index > (one.settledIndex ?? 0)) ||
     (own.record === undefined && isStranger && (one.wasProduction || one.record !== undefined)) ||
     (own.record === undefined && one.record !== undefined && (wasPassedOver(own) || hasGoneOn(one)));
   const later = all.filter((one) => one.path !== own.path && ranAt(one, placeFor(one)) && isLater(one));
@@ -375,7 +377,10 @@ export function findSuccessor<One extends Line>(data: StoredData, all: readonly 
   const mayRun = (one: Line) => !hasLeft(one, placeFor(one)) && data.nowMs < one.mayHaveRunMs;
   const successor = holder ?? later.findLast(differs) ?? later.at(-1);
   if (successor === undefined) return undefined;
-  if (later.some((one) => differs(one) || mayRun(one))) return { successor, differs: true, record: undefined };
+  // Data that was made for other addresses may be a clone's, and differ from its timeline.
+  const mayBeClone = holder !== undefined && data.hasMoved === true;
+  if (mayBeClone || later.some((one) => differs(one) || mayRun(one)))
+    return { successor, differs: true, record: undefined };
 
   const takesBack = holder !== undefined && wasPassedOver(own);
   const record = takesBack ? recordFor(own, all, { origin: "return", ends: endsOf(later) }) : undefined;

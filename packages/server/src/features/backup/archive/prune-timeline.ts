@@ -10,7 +10,7 @@ import { assessPoint } from "./assess-point.ts";
 import { checkParts } from "./checkpoint.ts";
 import { listObjects } from "./list-objects.ts";
 import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
-import { type Line, openQuestions, sourcesOf, standingOf } from "./production.ts";
+import { ancestryOf, type Line, openQuestions, sourcesOf, standingOf } from "./production.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The age at which a checkpoint upload that still has no manifest is considered failed. */
@@ -98,7 +98,8 @@ export function obsoleteTimelines<One extends Line>(
   all: readonly One[],
   { nowMs, ageMs }: { readonly nowMs: number; readonly ageMs: number },
 ): One[] {
-  const promoted = all.filter((one) => one.reason === "promotion" && standingOf(one, all) === "side branch");
+  const isUndecided = (one: Line) => one.reason === "promotion" && standingOf(one, all) === "side branch";
+  const promoted = all.filter((one) => ancestryOf(one, all).some(isUndecided));
   const kept = [...sourcesOf(production, all), ...openQuestions(production, all), ...promoted];
   return all.filter((one) => !kept.includes(one) && one.ranMs <= Math.min(nowMs, production.ranMs) - ageMs);
 }

@@ -16,9 +16,9 @@ async function stoppedCluster() {
 
   const restore = (beginning: { readonly peerUrl: string; readonly beside?: Timeline }) =>
     archive.begin({ at: 10, parent: own, ...beginning });
-  const successor = async () => {
+  const successor = async ({ hasMoved = false } = {}) => {
     const data = { path: own.path, parent: undefined, reason: undefined, peerUrls: [peerUrl], nowMs: scriptedMs(20) };
-    const found = findSuccessor(data, await archive.timelines());
+    const found = findSuccessor({ ...data, hasMoved }, await archive.timelines());
     return found && { ...found, timeline: found.successor.path };
   };
   return { archive, own, restore, successor };
@@ -44,6 +44,14 @@ test("a successor differs if it has given up writes of the member's timeline", a
   await archive.choose(restored);
 
   assert.equal((await successor())?.differs, true);
+});
+
+test("data that was made for other addresses never takes the record back, because it may be a clone's", async () => {
+  const { restore, successor } = await stoppedCluster();
+  await restore({ peerUrl });
+
+  assert.equal((await successor())?.differs, false);
+  assert.equal((await successor({ hasMoved: true }))?.differs, true);
 });
 
 test("a restore elsewhere is no successor", async () => {
