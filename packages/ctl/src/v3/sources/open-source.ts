@@ -1,6 +1,5 @@
 /** Opens a source of keys (a cluster, a backup or a file) by its name. */
 import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
-import type { FlagValues } from "../../cli/index.ts";
 import {
   type ArchiveSource,
   commandError,
@@ -77,10 +76,16 @@ function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use
     toRevision: choice.revision,
     toTimeMs: choice.timeMs,
     cluster: choice.cluster,
+    syntax: {
+      indexNote: ' (only "etcdutl snapshot" commands have --to-index)',
+      ...(flags.flag("to-revision") === undefined && {
+        revision: (revision) => `@${revision ?? "REVISION"} after the URL`,
+      }),
+    },
     onProgress: (state) => progress.update(state),
     warn(message) {
       progress.clear();
-      shell.err(`Warning: ${withOwnAdvice(message, flags)}\n`);
+      shell.err(`Warning: ${message}\n`);
     },
   };
 
@@ -93,22 +98,7 @@ function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use
       ttlOf: async (lease) => point?.ttlOf(lease),
     });
   });
-  return result
-    .catch((error: unknown) => {
-      if (error instanceof Error) error.message = withOwnAdvice(error.message, flags);
-      throw error;
-    })
-    .finally(() => progress.clear());
-}
-
-/** Rewrites advice about a backup that names flags of `etcdutl snapshot restore`, which this command lacks. */
-function withOwnAdvice(message: string, flags: FlagValues): string {
-  const advice = message.includes("--to-index")
-    ? `${message} (only "etcdutl snapshot" commands have --to-index)`
-    : message;
-  if (flags.flag("to-revision") !== undefined) return advice;
-
-  return advice.replace(/--to-revision(?: (\d+))?/g, (_, revision = "REVISION") => `@${revision} after the URL`);
+  return result.finally(() => progress.clear());
 }
 
 async function withFile<Result>(session: Session, name: SourceName, use: Use<Result>): Promise<Result> {

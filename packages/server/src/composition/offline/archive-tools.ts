@@ -7,6 +7,7 @@ import {
   type ArchivePoint,
   type ArchiveTarget,
   chooseTimeline,
+  clusterOf,
   historyOf,
   isPruned,
   listTimelines,
@@ -119,7 +120,7 @@ export function restoreArchive(source: ArchiveSource, options: RestoreSettings):
       const replay = await restorePoint({ ...parts, backend, historyMax }, plan, source);
       replay.close();
       warnOfLeftOut(source, "backup", replay.state);
-      recovery?.noteSource?.(replay.state.membership.members, plan.timeline.clusterId);
+      recovery?.noteSource?.(replay.state.membership.members, clusterOf(plan.chosen));
       detachFromCluster(replay, plan);
       await replay.commit();
       point = replay.point;

@@ -12,7 +12,6 @@ import {
   setDefaultCommand,
   writeRecord,
 } from "../../features/backup/archive/index.ts";
-import { required } from "../../lib/assert.ts";
 import { type ArchiveSource, withArchive } from "./archive-tools.ts";
 import { offlinePorts } from "./offline-ports.ts";
 
@@ -28,21 +27,19 @@ export interface PrunedTimeline {
  */
 export function setArchiveDefault(source: ArchiveSource): Promise<string> {
   return withArchive(source, async (store) => {
-    const histories = await makeDefault(store, source.timeline);
-    const chosen = required(
-      histories.find(({ standing }) => standing === "default"),
-      "makeDefault leaves a default",
-    );
+    const chosenPath = await makeDefault(store, source.timeline);
+    const all = await listTimelines(store);
+    const chosen = chooseTimeline(all, chosenPath);
 
     // A branch of the chosen timeline usually has a bumped revision, which says nothing about its data.
-    const unrelated = histories.filter(({ parent }) => parent?.timeline !== chosen.timeline);
-    for (const { timeline, end } of unrelated.filter((one) => one.end.revision > chosen.end.revision)) {
+    const unrelated = all.filter(({ parent }) => parent?.timeline !== chosenPath);
+    for (const { path, end } of unrelated.filter((one) => one.end.revision > chosen.end.revision)) {
       source.warn?.(
-        `timeline ${timeline} reaches revision ${end.revision}, and the default only ${chosen.end.revision}. ` +
+        `timeline ${path} reaches revision ${end.revision}, and the default only ${chosen.end.revision}. ` +
           '"etcdutl snapshot prune" will delete it; until then, set-default can choose it again',
       );
     }
-    return chosen.timeline;
+    return chosenPath;
   });
 }
 

@@ -12,22 +12,16 @@
 
 import { assert } from "../../lib/assert.ts";
 import { formatId } from "../../state/membership/index.ts";
-import {
-  type BackupAdvice,
-  HeartbeatWatcher,
-  newTimelineId,
-  Timeline,
-  type TimelineParent,
-  type TimelineReason,
-} from "./archive/index.ts";
-import { ArchiveProgress } from "./archive-progress.ts";
+import { type BackupAdvice, newTimelineId, type TimelineParent, type TimelineReason } from "./archive/index.ts";
+import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { BackupLag } from "./backup-lag.ts";
 import { MountGuard } from "./mount-guard.ts";
-import { SegmentWriter } from "./segment-writer.ts";
 import { keyProblemOf, standbyProblem } from "./standby-problems.ts";
+import { Target } from "./target.ts";
 import { readTimelineRecord, recordTimeline, swapTimeline, type TimelineRecord } from "./timeline-record.ts";
-import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
+import type { Upkeep } from "./upkeep.ts";
+import { DisplacedError, missingKeyProblem, Uploader } from "./uploader.ts";
 
 /**
  * The state of a member without a timeline. `branch` holds the timeline to leave and its successor, so that a retry
@@ -97,8 +91,7 @@ export class BackupMachine {
 
   constructor(context: BackupContext) {
     const { member, options } = context;
-    const { ports, state } = member;
-    const { store, v2 } = state;
+    const { ports, store, v2 } = member;
     this.#context = context;
     this.#mount = new MountGuard(context);
     this.lag = new BackupLag(ports.clock);
@@ -110,8 +103,9 @@ export class BackupMachine {
     if (member.options.forceNewCluster === true || member.options.terms?.isChosen === true) this.#leave("forced");
   }
 
-  get isUploading(): boolean {
-    return this.#state.name === "uploading";
+  /** The background work of this member; undefined unless it uploads. */
+  get upkeep(): Upkeep | undefined {
+    return this.#state.name === "uploading" ? this.#state.uploader.upkeep : undefined;
   }
 
   /** The progress of the current timeline, as known from listings; undefined while this member has no timeline. */
@@ -145,29 +139,15 @@ export class BackupMachine {
     return state.name === "uploading" ? state.uploader.advice : state.target.heartbeats.newest?.advice;
   }
 
-  /** Runs one round. Rejects if the destination or the cluster is unavailable. */
-  async step(): Promise<void> {
-    await this.#round({ isLast: false });
-  }
-
   /** Runs the last round of a member that stops, and waits for a snapshot upload in progress. */
   async finish(): Promise<void> {
-    const snapshot = this.#state.name === "uploading" ? this.#state.uploader.finish() : undefined;
-    await this.#round({ isLast: true });
+    const snapshot = this.upkeep?.finish();
+    await this.round(true);
     await snapshot;
   }
 
-  /** Retries failed background work at once. Call it when a round succeeds after a failure. */
-  resumed(): void {
-    if (this.#state.name === "uploading") this.#state.uploader.resumed();
-  }
-
-  /** Aborts the background work of the uploader. */
-  abort(): void {
-    if (this.#state.name === "uploading") this.#state.uploader.abort();
-  }
-
-  async #round({ isLast }: { isLast: boolean }): Promise<void> {
+  /** Runs one round. Rejects if the destination or the cluster is unavailable. */
+  async round(isLast = false): Promise<void> {
     if (this.#context.member.isReadOnly) return;
     try {
       await this.#reloadKeys();
@@ -194,7 +174,7 @@ export class BackupMachine {
   #enter(next: State): void {
     const { name } = this.#state;
     assert(transitions[name].includes(next.name), `the backup cannot go from ${name} to ${next.name}`);
-    this.abort();
+    this.upkeep?.abort();
     this.#state = next;
   }
 
@@ -227,11 +207,10 @@ export class BackupMachine {
 
   #lacksRequiredKey(): boolean {
     const { member, options } = this.#context;
-    const { state } = member;
     return (
       this.#keys.ids.length === 0 &&
       options.allowsPlaintext !== true &&
-      readTimelineRecord(state.v2).isEncrypted === true
+      readTimelineRecord(member.v2).isEncrypted === true
     );
   }
 
@@ -241,26 +220,26 @@ export class BackupMachine {
    */
   async #findTimeline({ branch, sinceMs }: Choosing, isLast: boolean): Promise<void> {
     const { member } = this.#context;
-    const { state, clusterId, ports } = member;
+    const { v2, membership, clusterId, ports } = member;
     const isUsable = ({ timeline }: TimelineRecord) =>
       timeline?.startsWith(`${formatId(clusterId)}/`) === true && timeline !== branch?.from;
-    if (!isUsable(readTimelineRecord(state.v2))) {
+    if (!isUsable(readTimelineRecord(v2))) {
       const isDue = member.leader.isSelf || branch !== undefined || ports.clock.nowMs() - sinceMs >= this.#takeOverMs;
       if (isLast || !isDue || this.#lacksRequiredKey()) return;
 
       await caughtUp(member);
-      const found = readTimelineRecord(state.v2);
+      const found = readTimelineRecord(v2);
       if (!isUsable(found)) {
         const record = branch !== undefined && branch.from === found.timeline ? branch.to : this.#leave(undefined);
-        const generationIndex = state.membership.generations.at(-1)?.index;
+        const generationIndex = membership.generations.at(-1)?.index;
         const isEncrypted = this.#keys.ids.length > 0;
-        await proposeRecord(member, swapTimeline(state.v2, { ...record, generationIndex, isEncrypted }));
+        await proposeRecord(member, swapTimeline(v2, { ...record, generationIndex, isEncrypted }));
       }
     }
 
     await this.#confirmOwnRecord();
-    const record = readTimelineRecord(state.v2);
-    if (isUsable(record)) this.#enterStandby(this.#targetOf(record));
+    const record = readTimelineRecord(v2);
+    if (isUsable(record)) this.#enterStandby(new Target(this.#context, record));
   }
 
   /** Completes the start of a timeline, if the record is the one that this member has proposed. */
@@ -282,9 +261,9 @@ export class BackupMachine {
    */
   #leave(why: TimelineReason | undefined, shared?: Omit<TimelineParent, "timeline">): TimelineRecord {
     const { member, isPromotedFrom } = this.#context;
-    const { state, clusterId, ports } = member;
-    const { index, revision } = shared ?? { index: state.store.appliedIndex, revision: state.store.currentRevision };
-    const recorded = readTimelineRecord(state.v2);
+    const { store, v2, clusterId, ports } = member;
+    const { index, revision } = shared ?? { index: store.appliedIndex, revision: store.currentRevision };
+    const recorded = readTimelineRecord(v2);
     const from = recorded.timeline;
     const parent = from === undefined ? recorded.parent : { timeline: from, index, revision };
     const isNew = parent === undefined && recorded.replaces === undefined;
@@ -314,7 +293,7 @@ export class BackupMachine {
    * members may still write to the old one.
    */
   #leaveEarlierGeneration(): void {
-    const { membership, store, v2 } = this.#context.member.state;
+    const { membership, store, v2 } = this.#context.member;
     const generation = membership.generations.at(-1);
     const { timeline, generationIndex = 0 } = readTimelineRecord(v2);
     if (timeline === undefined || generation === undefined || generationIndex >= generation.index) return;
@@ -326,34 +305,10 @@ export class BackupMachine {
     this.#leave("forced", { index: generation.commit, revision });
   }
 
-  #leaveBecause(
-    { progress, isCurrent, ownPoint }: Target,
-    { reason, detail }: { reason: TimelineReason; detail: string },
-  ): void {
+  #leaveBecause({ record, isCurrent, ownPoint }: Target, reason: TimelineReason, detail: string): void {
     if (!isCurrent()) return this.#choose(undefined);
-    this.#context.member.ports.log.warn("leaving the backup timeline", {
-      timeline: progress.timeline.path,
-      reason: detail,
-    });
+    this.#context.member.ports.log.warn("leaving the backup timeline", { timeline: record.timeline, reason: detail });
     this.#leave(reason, reason === "fork" ? ownPoint : undefined);
-  }
-
-  #targetOf(record: TimelineRecord): Target {
-    const { member, options } = this.#context;
-    const { ports, state } = member;
-    assert(record.timeline !== undefined, "a usable record names a timeline");
-
-    const timeline = new Timeline(options.store, record.timeline);
-    const progress = new ArchiveProgress(timeline);
-    return {
-      record,
-      progress,
-      writer: new SegmentWriter(this.#context, progress),
-      heartbeats: new HeartbeatWatcher(timeline, ports.clock),
-      isCurrent: () => readTimelineRecord(state.v2).timeline === timeline.path,
-      ownIncarnation: undefined,
-      ownPoint: undefined,
-    };
   }
 
   /** Reads new heartbeats. When another incarnation has taken over, checks that it has this cluster's history. */
@@ -362,8 +317,7 @@ export class BackupMachine {
     if (state.name === "standby") await target.heartbeats.poll();
     else {
       const { uploader, leaderId } = state;
-      const isSame =
-        (isLast || leaderId === this.#context.member.leader.id) && uploader.keyId === (this.#keys.ids[0] ?? "");
+      const isSame = (isLast || leaderId === this.#context.member.leader.id) && uploader.keyId === (this.keyId ?? "");
       if (!(await uploader.keepsTimeline()) || !isSame) this.#enterStandby(target);
     }
 
@@ -375,13 +329,14 @@ export class BackupMachine {
   }
 
   #leaveDiverged(target: Target, detail: string): void {
-    this.#leaveBecause(target, { reason: target.ownIncarnation === undefined ? "divergence" : "fork", detail });
+    this.#leaveBecause(target, target.ownIncarnation === undefined ? "divergence" : "fork", detail);
   }
 
   async #upload({ target, uploader }: Uploading, isLast: boolean): Promise<void> {
-    const obstacle = await uploader.step({ isLast });
+    const obstacle = await uploader.step(isLast);
     if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);
-    else if (obstacle !== undefined && this.#keys.ids.length > 0) this.#leaveBecause(target, obstacle);
+    else if (obstacle !== undefined && this.#keys.ids.length > 0)
+      this.#leaveBecause(target, obstacle.reason, obstacle.detail);
     else if (obstacle !== undefined) this.#enterStandby(target);
   }
 
@@ -391,33 +346,30 @@ export class BackupMachine {
    */
   async #standBy(state: Standby, isLast: boolean): Promise<void> {
     const { member, options } = this.#context;
-    const { ports } = member;
     const { target } = state;
     const { ids } = this.#keys;
     const timelineKey = target.heartbeats.newest?.keyId;
-    if (timelineKey === "" && ids.length > 0)
-      return this.#leaveBecause(target, { reason: "key change", detail: "it is not encrypted" });
+    if (timelineKey === "" && ids.length > 0) return this.#leaveBecause(target, "key change", "it is not encrypted");
 
     if (timelineKey !== undefined) state.keyProblem = keyProblemOf(timelineKey, ids);
     if (ids.length === 0 && readTimelineRecord(member.v2).isEncrypted === true) state.keyProblem = missingKeyProblem;
     await this.#list(state, isLast || (member.leader.isSelf && state.keyProblem === undefined));
 
-    const stalledMs = state.stalledSinceMs === undefined ? -1 : ports.clock.nowMs() - state.stalledSinceMs;
+    const stalledMs = state.stalledSinceMs === undefined ? -1 : member.ports.clock.nowMs() - state.stalledSinceMs;
     if (state.keyProblem === undefined) {
-      if (this.#shouldUpload(target, { stalledMs, isLast })) await this.#takeOver(state);
+      if (this.#shouldUpload(target, stalledMs, isLast)) await this.#takeOver(state);
     } else if (!isLast && (ids.length > 0 || options.allowsPlaintext === true)) {
       const isAlone = member.membership.voters.length === 1 && member.leader.isSelf;
       if (isAlone || stalledMs >= keyChangeIntervals * options.intervalMs)
-        this.#leaveBecause(target, { reason: "key change", detail: state.keyProblem });
+        this.#leaveBecause(target, "key change", state.keyProblem);
     }
   }
 
   /** Lists the objects that the uploader has added, if a listing is due, and records whether the archive is stalled. */
   async #list(state: Standby, isUrgent: boolean): Promise<void> {
     const { member, options } = this.#context;
-    const { ports } = member;
     const { progress, heartbeats } = state.target;
-    const nowMs = ports.clock.nowMs();
+    const nowMs = member.ports.clock.nowMs();
     const before = progress.archivedIndex;
     const isWaiting = () => this.#context.recent.lastIndex > (progress.archivedIndex ?? 0);
     const isLate = () => isWaiting() && this.lag.ms >= 1.5 * options.intervalMs;
@@ -430,24 +382,21 @@ export class BackupMachine {
         state.listAtMs = nowMs + standbyListIntervals * options.intervalMs;
     }
 
+    const { newest, isOverdue } = heartbeats;
     const isUnattended =
-      heartbeats.newest === undefined ||
-      heartbeats.isOverdue ||
-      heartbeats.newest.notice !== undefined ||
-      heartbeats.newest.activity === "stopped";
+      newest === undefined || isOverdue || newest.notice !== undefined || newest.activity === "stopped";
     if (isUnattended || (isDue && isWaiting() && progress.archivedIndex === before)) state.stalledSinceMs ??= nowMs;
     else state.stalledSinceMs = undefined;
   }
 
-  #shouldUpload({ progress }: Target, { stalledMs, isLast }: { stalledMs: number; isLast: boolean }): boolean {
+  #shouldUpload({ progress }: Target, stalledMs: number, isLast: boolean): boolean {
     const { member, recent } = this.#context;
-    const { state } = member;
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
 
     // A member that lacks pending entries would leave a gap in the archive, so it waits longer, to let any member that
     // has them take over first.
-    const hasPeers = state.membership.voters.length !== 1;
+    const hasPeers = member.membership.voters.length !== 1;
     const wouldLeaveGap = progress.archivedIndex !== undefined && recent.hasSkippedAfter(progress.archivedIndex);
     if (hasPeers && wouldLeaveGap) return stalledMs >= 4 * this.#takeOverMs;
 
@@ -459,11 +408,10 @@ export class BackupMachine {
 
   async #takeOver(state: Standby): Promise<void> {
     const { member, recent } = this.#context;
-    const { ports } = member;
     const { target } = state;
     const leaderId = member.leader.id;
 
-    const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
+    const uploader = new Uploader(this.#context, target, this.keyId ?? "");
     // If this member has applied every entry from index 1, the timeline can start from the empty store. Older entries
     // come from the log.
     const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);
@@ -471,7 +419,7 @@ export class BackupMachine {
     else if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);
     else if (obstacle !== undefined) state.keyProblem = obstacle.detail;
     else {
-      ports.log.info("this member uploads the backup", { timeline: target.record.timeline });
+      member.ports.log.info("this member uploads the backup", { timeline: target.record.timeline });
       this.#enter({ name: "uploading", target, uploader, leaderId });
     }
   }

@@ -5,6 +5,7 @@
 
 import type { Entry } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
+import { within } from "../../lib/wait.ts";
 import type { Member, Service } from "../../member/index.ts";
 import type { Timer } from "../../ports/index.ts";
 import type { BackupContext, BackupOptions } from "./backup-context.ts";
@@ -30,10 +31,7 @@ const stopMsMax = 3_000;
 
 /** Runs a member's continuous backup, which keeps the archive up to date. */
 export class Backup implements Service {
-  readonly #member: Member;
-  readonly #options: BackupOptions;
-  readonly #recent: RecentEntries;
-  readonly #lastWrite: LastWrite;
+  readonly #context: BackupContext;
   readonly #failures: FailureLog;
   readonly #machine: BackupMachine;
   #phase: Phase = { name: "catchingUp" };
@@ -41,33 +39,32 @@ export class Backup implements Service {
   constructor(member: Member, options: BackupOptions, isPromotedFrom: BackupContext["isPromotedFrom"]) {
     const { ports, events } = member;
     const counters = declareBackupMetrics(ports, () => this.status());
-    this.#member = member;
-    this.#options = options;
-    this.#recent = new RecentEntries(options.recentLimits ?? recentLimits);
-    this.#failures = new FailureLog({ ...ports, failures: counters.failures }, "backup");
-    this.#lastWrite = new LastWrite({ applied: member.store.appliedIndex, term: member.raftStatus().term });
-    const shared = { recent: this.#recent, lastWrite: this.#lastWrite, counters };
-    this.#machine = new BackupMachine({ member, options, isPromotedFrom, ...shared });
+    const recent = new RecentEntries(options.recentLimits ?? recentLimits);
+    const lastWrite = new LastWrite({ applied: member.store.appliedIndex, term: member.raftStatus().term });
+    this.#context = { member, options, recent, lastWrite, counters, isPromotedFrom };
+    this.#failures = new FailureLog(this.#context, "backup");
+    this.#machine = new BackupMachine(this.#context);
     events.entriesApplied.subscribe((entries) => this.#applied(entries));
   }
 
   /** Buffers a batch of entries for upload, right after they are applied. */
   #applied(entries: readonly Entry[]): void {
-    const { ports, state } = this.#member;
+    const { member, recent, lastWrite } = this.#context;
+    const { ports, store } = member;
     const index = entries.at(-1)?.index;
-    if (index === undefined || index > state.store.appliedIndex) return;
+    if (index === undefined || index > store.appliedIndex) return;
 
     const phase = this.#phase;
-    const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
+    const revision = index === store.appliedIndex ? store.currentRevision : 0;
     const timeMs = Math.floor(ports.clock.wallMs());
-    this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
-    this.#lastWrite.applied(entries, timeMs);
-    if (!this.#member.isReadOnly) this.#machine.lag.applied(index + 1 - entries.length, index);
+    recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
+    lastWrite.applied(entries, timeMs);
+    if (!member.isReadOnly) this.#machine.lag.applied(index + 1 - entries.length, index);
 
     // Start an upload early if the buffer is half full. Entries that the buffer drops have to be read from the log,
     // which costs far more.
-    const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
-    if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
+    const isUploading = this.#machine.upkeep !== undefined && this.#failures.error === undefined;
+    if (!recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
 
     phase.timer.cancel();
     void this.#runRound(new Promise((resolve) => ports.clock.afterTurn(resolve)));
@@ -79,8 +76,9 @@ export class Backup implements Service {
    */
   async ready(): Promise<void> {
     if (this.#phase.name !== "catchingUp") return;
-    this.#member.ports.log.info("starting continuous backup", { url: this.#options.store.url });
-    await this.#within(startMsMax, this.#runRound(Promise.resolve()));
+    const { member, options } = this.#context;
+    member.ports.log.info("starting continuous backup", { url: options.store.url });
+    await within(member.ports.clock, startMsMax, this.#runRound());
   }
 
   /**
@@ -88,6 +86,7 @@ export class Backup implements Service {
    * is applied.
    */
   async close(): Promise<void> {
+    const { member, options } = this.#context;
     const phase = this.#phase;
     this.#phase = { name: "stopping" };
     if (phase.name === "waiting") phase.timer.cancel();
@@ -97,19 +96,20 @@ export class Backup implements Service {
       await this.#machine.finish().catch((error) => this.#failures.failed(error));
     };
 
-    if (phase.name === "waiting" || phase.name === "inRound") await this.#within(stopMsMax, lastRound());
-    this.#machine.abort();
-    this.#options.store.close();
+    if (phase.name === "waiting" || phase.name === "inRound") await within(member.ports.clock, stopMsMax, lastRound());
+    this.#machine.upkeep?.abort();
+    options.store.close();
   }
 
   /** Returns what this member knows about the archive. */
   status(): BackupStatus {
-    const { progress, isUploading, lag, problem, advice, keyId } = this.#machine;
-    const isSuspended = this.#member.isReadOnly;
+    const { member, options } = this.#context;
+    const { progress, upkeep, lag, problem, advice, keyId } = this.#machine;
+    const isSuspended = member.isReadOnly;
     return {
-      url: this.#options.store.url,
+      url: options.store.url,
       timeline: progress?.timeline.path ?? "",
-      isUploading,
+      isUploading: upkeep !== undefined,
       newestRestorable: progress?.restorable,
       oldestRestorable: progress?.checkpoints[0],
       lastSnapshot: progress?.checkpoints.at(-1),
@@ -117,19 +117,19 @@ export class Backup implements Service {
       error: isSuspended ? undefined : (this.#failures.error ?? problem),
       advice: isSuspended ? undefined : advice,
       keyId,
-      restore: readTimelineRecord(this.#member.v2).restore,
+      restore: readTimelineRecord(member.v2).restore,
     };
   }
 
   /** Runs a round once `ready` resolves, and schedules the next. The returned promise never rejects. */
-  #runRound(ready: Promise<void>): Promise<void> {
+  #runRound(ready = Promise.resolve()): Promise<void> {
     assert(this.#phase.name === "catchingUp" || this.#phase.name === "waiting", "backup rounds never overlap");
 
-    const { clock } = this.#member.ports;
-    const dueMs = clock.nowMs() + this.#options.intervalMs;
+    const { clock } = this.#context.member.ports;
+    const dueMs = clock.nowMs() + this.#context.options.intervalMs;
 
     const succeeded = () => {
-      if (this.#failures.error !== undefined) this.#machine.resumed();
+      if (this.#failures.error !== undefined) this.#machine.upkeep?.retryNow();
       this.#failures.succeeded();
     };
 
@@ -137,24 +137,14 @@ export class Backup implements Service {
       if (this.#phase.name === "inRound") this.#failures.failed(error);
     };
     const round = ready
-      .then(() => this.#machine.step())
+      .then(() => this.#machine.round())
       .then(succeeded, failed)
       .then(() => {
         if (this.#phase.name !== "inRound") return;
-        const timer = clock.setTimer(Math.max(0, dueMs - clock.nowMs()), () => void this.#runRound(Promise.resolve()));
+        const timer = clock.setTimer(Math.max(0, dueMs - clock.nowMs()), () => void this.#runRound());
         this.#phase = { name: "waiting", timer };
       });
     this.#phase = { name: "inRound", round };
     return round;
-  }
-
-  #within(timeoutMs: number, work: Promise<void>): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#member.ports.clock.setTimer(timeoutMs, resolve);
-      void work.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
   }
 }

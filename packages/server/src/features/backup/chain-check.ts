@@ -5,18 +5,19 @@
  * upload before either notices the other.
  */
 
-import { ObjectStoreError } from "../../ports/index.ts";
 import {
   ArchiveDivergenceError,
-  assessPoint,
+  asDamage,
   type CheckpointInfo,
   checkParts,
-  isArchiveDamage,
+  failureOf,
   partName,
+  rejectDoubt,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
 import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
+import type { Target } from "./target.ts";
 
 /**
  * The pause after each LIST request, in upload intervals. A check makes three such requests, plus one per thousand
@@ -59,7 +60,7 @@ export class ChainCheck {
   #listAtMs = 0;
   #downloadAtMs = 0;
 
-  constructor(context: BackupContext, { progress, writer }: { progress: ArchiveProgress; writer: SegmentWriter }) {
+  constructor(context: BackupContext, { progress, writer }: Target) {
     this.#context = context;
     this.#progress = progress;
     this.#writer = writer;
@@ -103,8 +104,10 @@ export class ChainCheck {
     if (this.#base !== undefined && nowMs >= this.#listAtMs) await progress.readAll();
 
     const checkpoint = progress.checkpoints.at(-1);
-    if (checkpoint === undefined) this.#base = undefined;
-    if (checkpoint === undefined) return undefined;
+    if (checkpoint === undefined) {
+      this.#base = undefined;
+      return undefined;
+    }
 
     const base: Base =
       this.#base?.checkpoint.name === checkpoint.name
@@ -122,15 +125,13 @@ export class ChainCheck {
         this.#downloadAtMs = nowMs + (length / downloadBytesPerInterval) * options.intervalMs;
       }
     } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-      if (error instanceof ObjectStoreError && error.failure === "wrongKey")
-        return { reason: "key change", detail: error.message };
+      const { message } = asDamage(error);
+      if (failureOf(error) === "wrongKey") return { reason: "key change", detail: message };
 
       const isSplit = error instanceof ArchiveDivergenceError;
       const found = isSplit ? "another history in the backup" : "a damaged backup object";
-      if (base.damage === undefined)
-        ports.log.warn(`found ${found}; uploading a new snapshot`, { error: error.message });
-      base.damage = `the newest point cannot be restored: ${error.message}`;
+      if (base.damage === undefined) ports.log.warn(`found ${found}; uploading a new snapshot`, { error: message });
+      base.damage = `the newest point cannot be restored: ${message}`;
       if (isSplit) this.#splitIndex = Math.max(checkpoint.index, progress.tail?.index ?? 0);
 
       this.#scheduleListing(nowMs, intervalsPerList);
@@ -154,11 +155,11 @@ export class ChainCheck {
     const { timeline, checkpoints } = this.#progress;
     const { name, index } = base.checkpoint;
     await timeline.manifest(checkpoints[0] ?? base.checkpoint).catch((error: unknown) => {
-      if (!isArchiveDamage(error) || (error instanceof ObjectStoreError && error.failure === "wrongKey")) throw error;
+      if (failureOf(asDamage(error)) === "wrongKey") throw error;
     });
 
     const { partCount, fingerprint = "" } = await timeline.manifest(base.checkpoint);
-    await checkParts(timeline.store, { name, partCount });
+    await checkParts(timeline.store, name, partCount);
     base.partCount = partCount;
     base.fingerprint = fingerprint;
 
@@ -175,8 +176,7 @@ export class ChainCheck {
     const source = { timeline, segments: listed, agreed: compared, isStrict: true };
 
     const base = { owner: `object ${name}`, index, fingerprint };
-    const doubt = await assessPoint(source, { base, throughIndex: Number.POSITIVE_INFINITY });
-    if (doubt !== undefined) throw new ArchiveDivergenceError(doubt.reason);
+    await rejectDoubt(source, { base, throughIndex: Number.POSITIVE_INFINITY });
   }
 
   #nameAt({ checkpoint, partCount }: Base, position: number): string {

@@ -4,18 +4,10 @@
  * quota.
  */
 
-import { type EndableView, encodeContent, endable, type Member } from "../../member/index.ts";
-import type { Timer } from "../../ports/index.ts";
+import { encodeContent, endable, type Member } from "../../member/index.ts";
 import { readAppliedIndex, readRevision } from "../../state/mvcc/index.ts";
-import {
-  type ApplySettings,
-  checkpointName,
-  type Timeline,
-  type TimelineParent,
-  writeCheckpoint,
-} from "./archive/index.ts";
-import type { ArchiveProgress } from "./archive-progress.ts";
-import type { SegmentWriter } from "./segment-writer.ts";
+import { type ApplySettings, checkpointName, writeCheckpoint } from "./archive/index.ts";
+import type { Target } from "./target.ts";
 
 const growthCheckMs = 200;
 /**
@@ -24,75 +16,53 @@ const growthCheckMs = 200;
  */
 const growthBytesMin = 256 * 1024 * 1024;
 
-/** One checkpoint upload, of the store as it is when `open` resolves. */
-export class CheckpointUpload {
+/** One checkpoint upload, with an open view of the store. */
+export interface CheckpointUpload {
   /** The name of the checkpoint's manifest. */
   readonly name: string;
-  readonly #index: number;
-  readonly #member: Member;
-  readonly #timeline: Timeline;
-  readonly #view: EndableView;
-  #timer: Timer | undefined;
+  /** Uploads the checkpoint, and closes the view as soon as it is read. */
+  run(): Promise<void>;
+  /** Closes the view now. Unless it has been read completely, `run` rejects with `reason`. */
+  abort(reason: Error): void;
+}
 
-  /** Commits the store and opens a view of it. Call `run` afterwards. */
-  static async open(member: Member, progress: ArchiveProgress): Promise<CheckpointUpload> {
-    const freeBytes = await member.ports.disk.freeBytes(member.options.dataDir);
-    await member.local.commitScheduler.commit();
-    return new CheckpointUpload(member, { progress, freeBytes });
-  }
+/** Commits the store and opens a view of it. Call `run` or `abort` afterwards. */
+export async function openCheckpoint(member: Member, { record, progress, writer }: Target): Promise<CheckpointUpload> {
+  const { backend } = member.state;
+  const { clock, disk } = member.ports;
+  const { commitScheduler, backendQuota: quota } = member.local;
+  const freeBytes = await disk.freeBytes(member.options.dataDir);
+  await commitScheduler.commit();
 
-  private constructor(member: Member, { progress, freeBytes }: { progress: ArchiveProgress; freeBytes: number }) {
-    const { timeline } = progress;
-    const { backend } = member.state;
-    const { clock } = member.ports;
-    this.#member = member;
-    this.#timeline = timeline;
-    this.#view = endable(backend.view(), () => this.#timer?.cancel());
-    const index = readAppliedIndex(this.#view);
-    this.#index = index;
+  const view = endable(backend.view(), () => timer.cancel());
+  const index = readAppliedIndex(view);
+  const newest = progress.checkpoints.at(-1);
+  // A checkpoint that replaces a damaged one must sort after it, even if the clock went back.
+  const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
+  const name = checkpointName(progress.timeline.path, { index, revision: readRevision(view), timeMs });
 
-    const newest = progress.checkpoints.at(-1);
-    // A checkpoint that replaces a damaged one must sort after it, even if the clock went back.
-    const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
-    const point = { index, revision: readRevision(this.#view), timeMs };
-    this.name = checkpointName(timeline.path, point);
-    const growthBytesMax = Math.min(freeBytes / 2, Math.max(growthBytesMin, backend.sizeBytes));
-    this.#watchGrowth({ unusedBytes: backend.sizeBytes - backend.sizeInUseBytes, growthBytesMax });
-  }
+  const unusedBytes = backend.sizeBytes - backend.sizeInUseBytes;
+  const growthBytesMax = Math.min(freeBytes / 2, Math.max(growthBytesMin, backend.sizeBytes));
+  const checkGrowth = () => {
+    const growthBytes = backend.sizeBytes - backend.sizeInUseBytes - unusedBytes;
+    const quotaBytes = quota.quotaBytes ?? Number.POSITIVE_INFINITY;
+    const nearsQuota = growthBytes > quotaBytes / 100 && !quota.admits(quotaBytes / 10);
+    const growth = `the store grew by ${growthBytes} bytes during the upload of a snapshot`;
+    if (growthBytes > growthBytesMax || nearsQuota) view.end(new Error(`the destination is too slow: ${growth}`));
+    else timer = clock.setTimer(growthCheckMs, checkGrowth);
+  };
+  let timer = clock.setTimer(growthCheckMs, checkGrowth);
 
-  /** Uploads the checkpoint, and closes the store view as soon as it is read. */
-  async run(parent: TimelineParent | undefined, writer: SegmentWriter): Promise<void> {
-    const settings = applySettingsOf(this.#member);
+  async function run() {
     try {
-      const details = { parent, settings, fingerprint: await writer.fingerprintAt(this.#index) };
-      await writeCheckpoint(this.#timeline.store, { ...details, name: this.name, content: encodeContent(this.#view) });
+      const fingerprint = await writer.fingerprintAt(index);
+      const details = { parent: record.parent, settings: applySettingsOf(member), fingerprint };
+      await writeCheckpoint(progress.timeline.store, { ...details, name, content: encodeContent(view) });
     } finally {
-      this.#view.close();
+      view.close();
     }
   }
-
-  /** Closes the store view now. Unless the view has been read completely, `run` rejects with `reason`. */
-  abort(reason: Error): void {
-    this.#view.end(reason);
-  }
-
-  #watchGrowth(start: { readonly unusedBytes: number; readonly growthBytesMax: number }): void {
-    const { backend } = this.#member.state;
-    const quota = this.#member.local.backendQuota;
-    const { clock } = this.#member.ports;
-    this.#timer = clock.setTimer(growthCheckMs, () => {
-      const growthBytes = backend.sizeBytes - backend.sizeInUseBytes - start.unusedBytes;
-      const quotaBytes = quota.quotaBytes ?? Number.POSITIVE_INFINITY;
-      const nearsQuota = growthBytes > quotaBytes / 100 && !quota.admits(quotaBytes / 10);
-      if (growthBytes <= start.growthBytesMax && !nearsQuota) return this.#watchGrowth(start);
-
-      this.abort(
-        new Error(
-          `the destination is too slow: the store grew by ${growthBytes} bytes during the upload of a snapshot`,
-        ),
-      );
-    });
-  }
+  return { name, run, abort: (reason) => view.end(reason) };
 }
 
 /** Returns the settings that a checkpoint records, because they change the result of applying an entry. */

@@ -1,12 +1,7 @@
 /** Reports the failures of one recurring backup task, without flooding the log during an outage. */
-import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
-/** The log and the counter to which failures are reported. */
-export interface FailureLogParts {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly failures: Counter;
-}
+import { asError } from "../../lib/as-error.ts";
+import type { BackupContext } from "./backup-context.ts";
 
 const repeatMs = 60_000;
 
@@ -14,26 +9,26 @@ const repeatMs = 60_000;
 export class FailureLog {
   /** The message of the latest failure; undefined after a success. */
   error: string | undefined;
-  readonly #parts: FailureLogParts;
+  readonly #context: BackupContext;
   readonly #task: string;
   #loggedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: FailureLogParts, task: string) {
-    this.#parts = parts;
+  constructor(context: BackupContext, task: string) {
+    this.#context = context;
     this.#task = task;
   }
 
   failed(error: unknown): void {
-    const { clock, log, failures } = this.#parts;
-    failures.inc();
-    this.error = error instanceof Error ? error.message : String(error);
+    const { clock, log } = this.#context.member.ports;
+    this.#context.counters.failures.inc();
+    this.error = asError(error).message;
     if (clock.nowMs() < this.#loggedMs + repeatMs) return;
     this.#loggedMs = clock.nowMs();
     log.warn(`${this.#task} failed; will retry`, { error: this.error });
   }
 
   succeeded(): void {
-    if (this.error !== undefined) this.#parts.log.info(`${this.#task} resumed`);
+    if (this.error !== undefined) this.#context.member.ports.log.info(`${this.#task} resumed`);
     this.error = undefined;
     this.#loggedMs = Number.NEGATIVE_INFINITY;
   }

@@ -4,13 +4,11 @@ import { DecodeError } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
 import { isClientWrite } from "../../member/index.ts";
 import { readLogRequest } from "../../state/apply/index.ts";
-import type { ArchivePoint, Heartbeat } from "./archive/index.ts";
-
-type Write = NonNullable<Heartbeat["lastWrite"]>;
+import type { ArchivePoint, Heartbeat, TimedIndex } from "./archive/index.ts";
 
 /** The last write among the entries that this process has applied, and the entries that it has not seen. */
 export class LastWrite {
-  #seen: Write = { index: 0, timeMs: 0 };
+  #seen: TimedIndex = { index: 0, timeMs: 0 };
   /** The last entry that was applied before the start, or skipped by a snapshot; 0 if none of them can be a write. */
   #unseenIndex: number;
   #lastIndex: number;
@@ -32,7 +30,7 @@ export class LastWrite {
   }
 
   /** Returns the last entry that may be a write, given the timeline's last heartbeat and segment. */
-  after(previous: Heartbeat | undefined, tail: ArchivePoint | undefined, nowMs: number): Write {
+  after(previous: Heartbeat | undefined, tail: ArchivePoint | undefined, nowMs: number): TimedIndex {
     const index = this.#unseenIndex;
     const reported = previous !== undefined && previous.applied.index >= index ? previous.lastWrite : undefined;
     const earlier = reported ?? { index, timeMs: tail !== undefined && tail.index >= index ? tail.timeMs : nowMs };

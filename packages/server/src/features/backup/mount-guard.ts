@@ -72,7 +72,7 @@ export class MountGuard {
   }
 
   #recorded(): string[] {
-    return JSON.parse(this.#context.member.state.v2.peek(backupFoldersPath)?.value ?? "[]") as string[];
+    return JSON.parse(this.#context.member.v2.peek(backupFoldersPath)?.value ?? "[]") as string[];
   }
 
   /**

@@ -9,7 +9,7 @@ import {
   publisherOf,
   withLearnerVerdict,
 } from "../../state/apply/index.ts";
-import { type EntryRun, isArchiveDamage, type ReadPosition, type Timeline } from "./archive/index.ts";
+import { type EntryRun, ignoreDamage, type ReadPosition, type Timeline } from "./archive/index.ts";
 
 /** Like `Timeline.entriesAfter`, but marks the addition of a learner as accepted if the timeline proves that. */
 export async function* provenEntriesAfter(timeline: Timeline, position: ReadPosition): AsyncGenerator<EntryRun> {
@@ -41,7 +41,7 @@ async function isUsedAfter(timeline: Timeline, index: number, id: bigint): Promi
     }
   } catch (error) {
     // The replay reports the damage if it gets that far.
-    if (!isArchiveDamage(error)) throw error;
+    ignoreDamage(error);
   }
   return false;
 }

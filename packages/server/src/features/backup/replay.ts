@@ -1,7 +1,7 @@
 /** Loads a checkpoint into a store, and applies archived entries to it through the member's own state machine. */
 
 import { ExtensionRequest } from "@etcd-ts/proto";
-import { type Entry, EntryType } from "@etcd-ts/raft";
+import type { Entry } from "@etcd-ts/raft";
 import { endOfTurn } from "../../lib/wait.ts";
 import {
   closeState,
@@ -13,7 +13,7 @@ import {
   StoreContentError,
 } from "../../member/index.ts";
 import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
-import { recoveryKind, revisionBumpKind, tryReadLogRequest, UnknownRequestError } from "../../state/apply/index.ts";
+import { recoveryKind, revisionBumpKind, UnknownRequestError } from "../../state/apply/index.ts";
 import { BoundedIndexBuilder, type HistoryDropper } from "../../state/mvcc/index.ts";
 import {
   ArchiveError,
@@ -21,6 +21,7 @@ import {
   type CheckpointInfo,
   type EntryRun,
   type ReadPosition,
+  requestIn,
   type Stamp,
   type Timeline,
 } from "./archive/index.ts";
@@ -57,10 +58,10 @@ export interface ReplayLimits {
   readonly throughIndex?: number | undefined;
 }
 
-interface LoadedCheckpoint {
+interface LoadedCheckpoint extends ReplayParts {
   readonly checkpoint: CheckpointInfo;
-  readonly fingerprint: string | undefined;
-  readonly state: MemberState;
+  /** The last entry of the checkpoint, which the first segment must continue. */
+  readonly start: ReadPosition;
   readonly log: LogReplay;
   readonly dropper: HistoryDropper;
 }
@@ -83,11 +84,7 @@ const commitBytes = 8 * 1024 * 1024;
 /** A member state that was restored to one point of a timeline, and can be advanced by replaying further entries. */
 export class Replay {
   readonly state: MemberState;
-  readonly #parts: ReplayParts;
-  readonly #log: LogReplay;
-  readonly #dropper: HistoryDropper;
-  /** The last entry of the checkpoint, which the first segment must continue. */
-  readonly #start: ReadPosition;
+  readonly #parts: LoadedCheckpoint;
   #point: ArchivePoint;
   #committing: Promise<void> = Promise.resolve();
   /** The revision of the last compaction that was carried out, and the size of the store after it. */
@@ -119,15 +116,13 @@ export class Replay {
     const storeOptions = { cacheBytesMax: 0, restored: await index.finish(backend) };
     const state = openOfflineState({ ...ports, clock: withoutPauses(ports.clock) }, backend, storeOptions);
     const log = new LogReplay(state, { maxLearners: settings.maxLearners, onDoubt: parts.warn });
-    return new Replay(parts, { checkpoint, fingerprint, state, log, dropper: index.dropper });
+    const start = { index: checkpoint.index, fingerprint };
+    return new Replay(state, { ...parts, checkpoint, start, log, dropper: index.dropper });
   }
 
-  private constructor(parts: ReplayParts, { checkpoint, fingerprint, state, log, dropper }: LoadedCheckpoint) {
-    this.#log = log;
+  private constructor(state: MemberState, parts: LoadedCheckpoint) {
     this.#parts = parts;
-    this.#dropper = dropper;
-    this.#start = { index: checkpoint.index, fingerprint };
-    this.#point = checkpoint;
+    this.#point = parts.checkpoint;
     this.state = state;
     this.#compacted = { revision: state.store.compactRevision, bytesInUse: parts.backend.sizeInUseBytes };
   }
@@ -143,11 +138,11 @@ export class Replay {
    * corrupt, `point` is the last entry before the corruption.
    */
   async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
-    const { ports, backend, timeline, onProgress } = this.#parts;
+    const { ports, backend, timeline, onProgress, start, dropper } = this.#parts;
     const startIndex = this.#point.index;
     if (startIndex === limits.toIndex) return true;
 
-    const position = startIndex === this.#start.index ? this.#start : { index: startIndex };
+    const position = startIndex === start.index ? start : { index: startIndex };
     for await (const run of provenEntriesAfter(timeline, position)) {
       const isDone = this.#applyRun(run, limits);
       onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });
@@ -155,7 +150,7 @@ export class Replay {
 
       if (backend.stagedBytes >= commitBytes) await this.#startCommit();
       await this.#compactIfGrown();
-      if (this.#dropper.trimIndex()) await this.#dropper.deleteRecords(backend);
+      if (dropper.trimIndex()) await dropper.deleteRecords(backend);
 
       // Yield to the event loop, so that the commit in progress can proceed.
       await endOfTurn(ports.clock);
@@ -184,7 +179,7 @@ export class Replay {
     const { backend, store } = this.state;
     const { revision, bytesInUse } = this.#compacted;
     if (store.compactRevision === revision || backend.sizeInUseBytes + backend.stagedBytes < 1.1 * bytesInUse) return;
-    await this.#dropper.deleteRecords(backend);
+    await this.#parts.dropper.deleteRecords(backend);
     await store.runDeferredCompaction();
     this.#compacted = { revision: store.compactRevision, bytesInUse: backend.sizeInUseBytes };
   }
@@ -215,13 +210,17 @@ export class Replay {
 
     for (const stamp of stamps) {
       if (stamp.timeMs > toTimeMs && stamp.index > throughIndex) {
-        if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
+        const time = new Date(stamp.timeMs).toISOString();
+        if (stamp.isLate)
+          this.#parts.warn(
+            `the next changes were recorded at ${time}, after a restart or an outage, and may be older than the target`,
+          );
         return true;
       }
 
       const first = at;
       try {
-        this.#log.apply(entriesOf(stamp));
+        this.#parts.log.apply(entriesOf(stamp));
       } catch (error) {
         if (!(error instanceof UnknownRequestError)) throw error;
         const entry = `entry ${entries[at - 1]!.index} in object ${segment.name}`;
@@ -262,18 +261,11 @@ export class Replay {
 
     return true;
   }
-
-  #warnOfLateEntries(timeMs: number): void {
-    const time = new Date(timeMs).toISOString();
-    this.#parts.warn(
-      `the next changes were recorded at ${time}, after a restart or an outage, and may be older than the target`,
-    );
-  }
 }
 
 /** Returns the kind of an entry's request, if it has a known one. */
-function fieldOf({ type, data }: Entry): string | undefined {
-  const request = type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data) : undefined;
+function fieldOf(entry: Entry): string | undefined {
+  const request = requestIn(entry);
   return request?.field === "extension" ? ExtensionRequest.decode(request.raw).kind : request?.field;
 }
 

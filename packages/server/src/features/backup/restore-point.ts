@@ -4,24 +4,27 @@ import { Request } from "@etcd-ts/proto";
 import { assert, required } from "../../lib/assert.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import { forgetRefused } from "../../member/index.ts";
-import { buckets, ObjectStoreError } from "../../ports/index.ts";
+import { buckets } from "../../ports/index.ts";
 import { indexMarkerPath, namespaces, v2Methods } from "../../state/v2/index.ts";
 import {
   ArchiveDivergenceError,
   ArchiveError,
   type ArchivePoint,
   type ArchiveTarget,
+  asDamage,
   assessPoint,
   type CheckpointInfo,
   currentTimelines,
   type Doubt,
   describePoint,
   endsOf,
+  failureOf,
   isArchiveDamage,
   isPruned,
   loadFirstUsable,
   locateTarget,
   type RestorePlan,
+  rejectDoubt,
   warningsAbout,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
@@ -60,47 +63,42 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
   }
 }
 
-/** A replay, the checkpoint that it started from, and the reason why a newer checkpoint could not be loaded. */
-interface Loaded {
-  readonly replay: Replay;
+/** A replay that has failed or is ambiguous. */
+interface Failure {
   readonly checkpoint: CheckpointInfo;
+  readonly point: ArchivePoint;
+  /** The reason why a newer checkpoint could not be loaded. */
   readonly damage: Error | undefined;
-}
-
-/** The damage that stopped a replay, if any, and the comparison of the segments after its checkpoint. */
-interface Outcome {
+  /** The damage that stopped the replay, if any. */
   readonly error: Error | undefined;
-  /** The earliest doubt after the checkpoint. It can lie beyond the replay's point only if `error` is set. */
+  /** The earliest doubt after the checkpoint. It can lie beyond `point` only if `error` is set. */
   readonly doubt: Doubt | undefined;
 }
 
 async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const warnings = [...plan.warnings];
-  const loaded = await loadIntact({ ...parts, warn: (message) => void warnings.push(message) }, plan);
-  const { replay, checkpoint, damage } = loaded;
+  const warn = (message: string) => void warnings.push(message);
+  const { replay, checkpoint, damage } = await loadIntact({ ...parts, warn }, plan);
   try {
     warnings.push(...(await warningsAbout(plan, checkpoint)));
 
-    let error: Error | undefined;
-    const shortfall = await advance(replay, plan, target).catch((thrown: unknown) => {
-      if (!isArchiveDamage(thrown)) throw thrown;
-      error = thrown;
-      return undefined;
-    });
-
-    checkBeforeParting(plan, replay.point);
+    const outcome = await advance(replay, plan, target).catch(asDamage);
+    const error = outcome instanceof Error ? outcome : undefined;
+    const { point } = replay;
+    checkBeforeParting(plan, point);
 
     // Assess the point after the replay, so that the listing includes every segment that was replayed. The checkpoint
     // has passed, and retention may have deleted its manifest since.
     const base = { owner: `object ${checkpoint.name}`, index: checkpoint.index };
-    const throughIndex = error === undefined ? replay.point.index : Number.POSITIVE_INFINITY;
+    const throughIndex = error === undefined ? point.index : Number.POSITIVE_INFINITY;
     const doubt = await assessPoint(plan.chosen, { base, throughIndex });
-    if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
+    if (error !== undefined || doubt !== undefined)
+      throw await refusal(plan, { checkpoint, point, damage, error, doubt });
 
-    if (replay.point.revision > (target.toRevision ?? Number.POSITIVE_INFINITY))
+    if (point.revision > (target.toRevision ?? Number.POSITIVE_INFINITY))
       throw new ArchiveError(`revision ${target.toRevision} is not in this timeline, because a recovery skipped it`);
 
-    if (shortfall !== undefined) warnings.push(shortfall);
+    if (typeof outcome === "string") warnings.push(outcome);
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     for (const warning of warnings) parts.warn(warning);
     await replay.commit();
@@ -114,26 +112,21 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
 }
 
 /** Throws if a point lies in an ancestor, beyond the point at which the wanted cluster left it. */
-function checkBeforeParting({ parting }: RestorePlan, point: ArchivePoint): void {
+function checkBeforeParting({ parting, syntax }: RestorePlan, point: ArchivePoint): void {
   if (parting === undefined || point.index <= parting.index) return;
 
   throw new ArchiveError(
     `the target is in timeline ${parting.timeline}, which may have another cluster's changes after ` +
-      `revision ${parting.revision}. Pass --to-revision ${parting.revision} for the branch point, ` +
+      `revision ${parting.revision}. Pass ${syntax.revision(parting.revision)} for the branch point, ` +
       `or add --timeline ${parting.timeline} to accept those changes`,
   );
 }
 
 /** Returns the error for a replay that has failed or is ambiguous. It suggests only points that are not ambiguous. */
-async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Promise<ArchiveError> {
-  const { replay, checkpoint, damage } = loaded;
-  const { error, doubt } = outcome;
-  const { point } = replay;
-  const pointAt = (index: number) => ({ timeline: plan.timeline.path, "to-index": String(index) });
-  const flagsOf = (flags: object) =>
-    Object.entries(flags)
-      .map(([name, value]) => `--${name} ${value}`)
-      .join(" ");
+async function refusal(plan: RestorePlan, { checkpoint, point, damage, error, doubt }: Failure): Promise<ArchiveError> {
+  const { syntax, chosen } = plan;
+  const pointAt = (index: number) => ({ timeline: chosen.path, "to-index": String(index) });
+  const flagsOf = (index: number) => `--timeline ${chosen.path} --to-index ${index}`;
   const listOf = (problem: string | undefined) =>
     [...new Set([damage?.message, problem])].filter(Boolean).join(", and ");
 
@@ -141,7 +134,7 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
   if (crossed === undefined && !(error instanceof ArchiveDivergenceError)) {
     // A revision can extend past the point, and so into a split.
     const restorablePoint = doubt === undefined ? { "to-revision": String(point.revision) } : pointAt(point.index);
-    const flags = flagsOf(restorablePoint);
+    const flags = doubt === undefined ? syntax.revision(point.revision) : flagsOf(point.index) + syntax.indexNote;
     return new ArchiveError(
       `${listOf(error?.message)}. The newest restorable point before that is ${describePoint(point)}: pass ${flags}`,
       { restorablePoint },
@@ -156,13 +149,12 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
     next === undefined
       ? "No later snapshot can be used yet"
       : `Points from the snapshot at ${describePoint(next)} on can be restored too: ` +
-        `for that snapshot, pass ${flagsOf(pointAt(next.index))}`;
-  const restorablePoint = pointAt(safeIndex);
+        `for that snapshot, pass ${flagsOf(next.index)}`;
   return new ArchiveError(
     `${listOf(crossed?.reason ?? error?.message)}. Both sides of a split cluster have uploaded, so the target may ` +
-      `have the other side's changes. For the last point that is not in doubt, pass ${flagsOf(restorablePoint)}. ` +
-      later,
-    { restorablePoint },
+      `have the other side's changes. For the last point that is not in doubt, pass ${flagsOf(safeIndex)}. ` +
+      `${later}${syntax.indexNote}`,
+    { restorablePoint: pointAt(safeIndex) },
   );
 }
 
@@ -176,8 +168,7 @@ async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<C
   );
 
   const { loaded } = await loadFirstUsable(plan.chosen, later, async (base) => {
-    const doubt = await assessPoint(plan.chosen, { base, throughIndex: base.index + 1 });
-    if (doubt !== undefined) throw new ArchiveDivergenceError(doubt.reason);
+    await rejectDoubt(plan.chosen, { base, throughIndex: base.index + 1 });
     return base;
   });
   return loaded;
@@ -230,13 +221,13 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
   );
 }
 
-async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded> {
+async function loadIntact(parts: ReplayParts, plan: RestorePlan) {
   const load = async (checkpoint: CheckpointInfo) => ({ checkpoint, replay: await Replay.load(parts, checkpoint) });
   const { loaded, damage } = await loadFirstUsable(plan.chosen, plan.checkpoints, load);
   if (loaded !== undefined) return { ...loaded, damage };
 
   assert(damage !== undefined, "a plan has a checkpoint, which either loads or is damaged");
-  const isKey = damage instanceof ObjectStoreError && damage.failure === "wrongKey";
+  const isKey = failureOf(damage) === "wrongKey";
   throw new ArchiveError(
     `${damage.message}. No point ${isKey ? "can be restored this way" : "up to the target can be restored"}`,
   );

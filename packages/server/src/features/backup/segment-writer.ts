@@ -3,9 +3,8 @@
 import type { Entry } from "@etcd-ts/raft";
 import { assert, required } from "../../lib/assert.ts";
 import { wasRefused } from "../../member/index.ts";
-import { ObjectStoreError } from "../../ports/index.ts";
 import { withLearnerVerdict } from "../../state/apply/index.ts";
-import { fingerprintOf, type Heartbeat, isArchiveDamage, type SegmentLink } from "./archive/index.ts";
+import { asDamage, failureOf, fingerprintOf, type Heartbeat, type SegmentLink } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp } from "./backup-context.ts";
 import { withoutSecrets } from "./without-secrets.ts";
@@ -44,7 +43,7 @@ export class SegmentWriter {
    */
   get isAtTail(): boolean {
     const { tail, checkpoints } = this.#progress;
-    const { appliedIndex } = this.#context.member.state.store;
+    const { appliedIndex } = this.#context.member.store;
     return this.#link?.name === tail?.name && (checkpoints.at(-1)?.index ?? 0) <= appliedIndex;
   }
 
@@ -70,9 +69,8 @@ export class SegmentWriter {
 
   async #hasApplied(index: number): Promise<boolean> {
     const { member } = this.#context;
-    const { state } = member;
-    if (index > state.store.appliedIndex) await caughtUp(member);
-    return index <= state.store.appliedIndex;
+    if (index > member.store.appliedIndex) await caughtUp(member);
+    return index <= member.store.appliedIndex;
   }
 
   /**
@@ -88,7 +86,7 @@ export class SegmentWriter {
     if (!(await this.#hasApplied(endIndex)))
       return { reason: "divergence", detail: "the archive has entries that this cluster does not have" };
 
-    this.#startIndex = this.#context.member.state.store.appliedIndex + 1;
+    this.#startIndex = this.#context.member.store.appliedIndex + 1;
 
     let continuity: Continuity = "continues";
     let fingerprint = tail && (await this.fingerprintAt(tail.index));
@@ -100,11 +98,10 @@ export class SegmentWriter {
         return { reason: "divergence", detail: "the archive has other entries than this cluster" };
       if (checkpoint !== undefined) await timeline.manifest(checkpoint);
     } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-      if (error instanceof ObjectStoreError && error.failure === "wrongKey")
-        return { reason: "key change", detail: error.message };
+      const { message } = asDamage(error);
+      if (failureOf(error) === "wrongKey") return { reason: "key change", detail: message };
       this.#context.member.ports.log.warn("found a damaged backup object; uploading a new snapshot", {
-        error: error.message,
+        error: message,
       });
       continuity = "damaged";
     }
@@ -118,7 +115,6 @@ export class SegmentWriter {
    */
   async upload(): Promise<void> {
     const { member, recent, counters } = this.#context;
-    const { ports } = member;
     const progress = this.#progress;
 
     const { lastIndex } = recent;
@@ -139,10 +135,13 @@ export class SegmentWriter {
 
       await this.#append(resumed);
       counters.gaps.inc();
-      ports.log.warn("the backup has a gap, because the log no longer has the entries; uploading a new snapshot", {
-        "first-missing-index": firstIndex,
-        "last-missing-index": resumed[0].index - 1,
-      });
+      member.ports.log.warn(
+        "the backup has a gap, because the log no longer has the entries; uploading a new snapshot",
+        {
+          "first-missing-index": firstIndex,
+          "last-missing-index": resumed[0].index - 1,
+        },
+      );
     }
   }
 
@@ -152,29 +151,23 @@ export class SegmentWriter {
    */
   async #removeDamagedTail(): Promise<void> {
     const { member, options } = this.#context;
-    const { ports } = member;
     const progress = this.#progress;
     const { tail, timeline } = progress;
     if (tail === undefined || options.retentionMs === Number.POSITIVE_INFINITY) return;
 
-    try {
-      await timeline.read(tail);
-    } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-      if (!(error instanceof ObjectStoreError) || error.failure !== "damaged") return;
-      if ((await this.#entryAt(tail.firstIndex)) === undefined || (await this.#entryAt(tail.index)) === undefined)
-        return;
-      ports.log.warn("replacing a damaged backup object", { error: error.message });
-      await timeline.store.delete(tail.name);
-      await progress.readAll();
-    }
+    const damage = await timeline.read(tail).then(() => undefined, asDamage);
+    if (failureOf(damage) !== "damaged") return;
+    if ((await this.#entryAt(tail.firstIndex)) === undefined || (await this.#entryAt(tail.index)) === undefined) return;
+
+    member.ports.log.warn("replacing a damaged backup object", { error: damage?.message });
+    await timeline.store.delete(tail.name);
+    await progress.readAll();
   }
 
   async #append(entries: readonly Entry[]): Promise<void> {
     const { member, recent } = this.#context;
-    const { ports } = member;
     const progress = this.#progress;
-    const hash = (password: string) => ports.passwords?.hash(password) ?? Promise.resolve("");
+    const hash = (password: string) => member.ports.passwords?.hash(password) ?? Promise.resolve("");
     const [first] = entries;
     const last = entries.at(-1);
     assert(first !== undefined && last !== undefined, "a segment has entries");
@@ -192,13 +185,13 @@ export class SegmentWriter {
   }
 
   async #entryAt(index: number): Promise<Entry | undefined> {
-    if (index > this.#context.recent.lastIndex) return undefined;
-    let [entry] = this.#context.recent.from(index, 1);
+    const { member, recent } = this.#context;
+    if (index > recent.lastIndex) return undefined;
+    let [entry] = recent.from(index, 1);
     const consume = async (entries: readonly Entry[]) => {
       entry = entries[0];
     };
-    if (entry === undefined)
-      await this.#context.member.log.readEarlier({ firstIndex: index, lastIndex: index, consume });
+    if (entry === undefined) await member.log.readEarlier({ firstIndex: index, lastIndex: index, consume });
     return entry;
   }
 }

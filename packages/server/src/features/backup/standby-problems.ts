@@ -1,9 +1,10 @@
 /** The problems that a member reports while it does not upload. */
-import type { Heartbeat } from "./archive/index.ts";
-import { missingKeyProblem, type Target } from "./uploader.ts";
+
+import type { Target } from "./target.ts";
+import { missingKeyProblem } from "./uploader.ts";
 
 /** Returns why a member with these keys cannot continue a timeline; undefined if it can. */
-export function keyProblemOf(timelineKey: NonNullable<Heartbeat["keyId"]>, ids: readonly string[]): string | undefined {
+export function keyProblemOf(timelineKey: string, ids: readonly string[]): string | undefined {
   if (timelineKey === "" || ids.includes(timelineKey)) return undefined;
   if (ids.length === 0) return missingKeyProblem;
   return (

@@ -3,7 +3,7 @@ import { hasMoved } from "../../state/membership/index.ts";
 import {
   currentTimelines,
   findTimelines,
-  type HeartbeatWatcher,
+  type Heartbeat,
   hostOf,
   type Line,
   nextRecord,
@@ -17,17 +17,9 @@ import {
   type TimelineOverview,
   writeRecord,
 } from "./archive/index.ts";
-import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp } from "./backup-context.ts";
-import { mandateOf, type TimelineRecord } from "./timeline-record.ts";
-
-/** The timeline that the check is for. */
-interface Checked {
-  readonly record: TimelineRecord;
-  readonly progress: ArchiveProgress;
-  readonly heartbeats: HeartbeatWatcher;
-  isCurrent(): boolean;
-}
+import type { Target } from "./target.ts";
+import { mandateOf } from "./timeline-record.ts";
 
 /** The maximum numbers of backup intervals between two comparisons, without and with a problem. */
 const routineIntervals = 1_800;
@@ -43,7 +35,7 @@ export class StandingCheck {
   /** The number of the last record that has named the timeline; 0 if there was none. */
   heldNumber: number;
   readonly #context: BackupContext;
-  readonly #target: Checked;
+  readonly #target: Target;
   #pause = 1;
   #dueMs = 0;
   #comparedUrls = "";
@@ -51,7 +43,7 @@ export class StandingCheck {
   /** The heartbeat of each other default, since when it is the newest, and whether it has followed another. */
   #watched = new Map<string, { readonly beat: number; readonly sinceMs: number; readonly hasRun: boolean }>();
 
-  constructor(context: BackupContext, target: Checked) {
+  constructor(context: BackupContext, target: Target) {
     this.#context = context;
     this.#target = target;
     this.heldNumber = target.heartbeats.newest?.heldNumber ?? 0;
@@ -92,7 +84,7 @@ export class StandingCheck {
   }
 
   /** Compares the timelines, and writes a record if the cluster is entitled to one. Resolves as `step` does. */
-  async compare({ isRepeated = false } = {}): Promise<boolean> {
+  async compare(isRepeated = false): Promise<boolean> {
     const { member, options } = this.#context;
     const { clock, log } = member.ports;
     const { place } = this;
@@ -115,7 +107,7 @@ export class StandingCheck {
       log.info("recorded this timeline as production's", { timeline: own.path, origin: next.origin });
       this.heldNumber = next.number;
       this.refresh();
-      return isRepeated || (await this.compare({ isRepeated: true }));
+      return isRepeated || (await this.compare(true));
     }
 
     const awaited = next === "pending" ? holders.find(({ path }) => !this.#watched.get(path)?.hasRun) : undefined;
@@ -142,7 +134,7 @@ export class StandingCheck {
   }
 
   /** Returns how much longer a timeline must lack a heartbeat until its cluster counts as stopped. */
-  #silentInMs(one: Line & { readonly heartbeat?: TimelineOverview["heartbeat"] }): number {
+  #silentInMs(one: Line & { readonly heartbeat?: Heartbeat | undefined }): number {
     const { member, options } = this.#context;
     const { heartbeat } = one;
     const isUnanswered = heartbeat?.notice !== undefined;

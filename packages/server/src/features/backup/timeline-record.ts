@@ -5,10 +5,9 @@
  */
 
 import { Request } from "@etcd-ts/proto";
-import { type Entry, EntryType } from "@etcd-ts/raft";
-import { tryReadLogRequest } from "../../state/apply/index.ts";
+import type { Entry } from "@etcd-ts/raft";
 import { namespaces, type V2Store } from "../../state/v2/index.ts";
-import type { Mandate, TimelineParent, TimelineReason } from "./archive/index.ts";
+import { type Mandate, requestIn, type TimelineParent, type TimelineReason } from "./archive/index.ts";
 
 /** The path of the timeline record in the v2 tree. */
 export const timelineRecordPath: string = `${namespaces.members}/backup`;
@@ -73,8 +72,7 @@ export function mandateOf(record: TimelineRecord, { index, hasMoved }: { index: 
 
 /** Returns the timeline in the v2 tree, and those that the entries which it has not applied may set. */
 export function timelinesIn(v2: V2Store, unapplied: readonly Entry[]): string[] {
-  const proposed = unapplied.flatMap(({ type, data }) => {
-    const read = type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data) : undefined;
+  const proposed = unapplied.map(requestIn).flatMap((read) => {
     const request = read !== undefined && "request" in read ? read.request : undefined;
     return request?.path === timelineRecordPath ? (JSON.parse(request.val) as TimelineRecord) : [];
   });

@@ -9,25 +9,14 @@ import type { BackendPair } from "../../ports/index.ts";
 import {
   type CheckpointInfo,
   checkpointName,
-  type HeartbeatWatcher,
   pruneHeartbeats,
   pruneTimeline,
   writeCheckpoint,
 } from "./archive/index.ts";
-import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
-import { applySettingsOf, CheckpointUpload } from "./checkpoint-upload.ts";
+import { applySettingsOf, type CheckpointUpload, openCheckpoint } from "./checkpoint-upload.ts";
 import { FailureLog } from "./failure-log.ts";
-import type { SegmentWriter } from "./segment-writer.ts";
-import type { TimelineRecord } from "./timeline-record.ts";
-
-/** The timeline to maintain, with its record and heartbeats. */
-interface Maintained {
-  readonly record: TimelineRecord;
-  readonly progress: ArchiveProgress;
-  readonly writer: SegmentWriter;
-  readonly heartbeats: HeartbeatWatcher;
-}
+import type { Target } from "./target.ts";
 
 const retryMsMin = 500;
 const retryMsMax = 60_000;
@@ -37,7 +26,7 @@ const failedNamesMax = 100;
 /** Uploads a checkpoint when one is due, and prunes the timeline. */
 export class Upkeep {
   readonly #context: BackupContext;
-  readonly #target: Maintained;
+  readonly #target: Target;
   readonly #snapshotFailures: FailureLog;
   readonly #pruneFailures: FailureLog;
   /**
@@ -55,12 +44,11 @@ export class Upkeep {
   #snapshotAtMs = 0;
   #pruneAtMs = 0;
 
-  constructor(context: BackupContext, target: Maintained) {
+  constructor(context: BackupContext, target: Target) {
     this.#context = context;
     this.#target = target;
-    const logging = { ...context.member.ports, failures: context.counters.failures };
-    this.#snapshotFailures = new FailureLog(logging, "backup snapshot");
-    this.#pruneFailures = new FailureLog(logging, "backup pruning");
+    this.#snapshotFailures = new FailureLog(context, "backup snapshot");
+    this.#pruneFailures = new FailureLog(context, "backup pruning");
   }
 
   get error(): string | undefined {
@@ -86,7 +74,8 @@ export class Upkeep {
 
   /** Ends the backoff after failures, because the destination is available again. */
   retryNow(): void {
-    [this.#retryMs, this.#snapshotAtMs] = [retryMsMin, 0];
+    this.#retryMs = retryMsMin;
+    this.#snapshotAtMs = 0;
     if (this.#pruneFailures.error !== undefined) this.#pruneAtMs = 0;
   }
 
@@ -96,9 +85,7 @@ export class Upkeep {
    */
   async startDue(): Promise<void> {
     const { member, options } = this.#context;
-    const { ports } = member;
-    const { progress } = this.#target;
-    const nowMs = ports.clock.nowMs();
+    const nowMs = member.ports.clock.nowMs();
     if (this.#isStopped) return;
 
     this.#noteCheckpoints();
@@ -106,7 +93,7 @@ export class Upkeep {
       void this.#prune();
     if (this.isUploading || nowMs < this.#snapshotAtMs || !this.#isDue()) return;
 
-    const task = await CheckpointUpload.open(member, progress);
+    const task = await openCheckpoint(member, this.#target);
     if (this.#isStopped) return task.abort(new Error("the member no longer uploads"));
 
     this.#isRequested = false;
@@ -154,21 +141,20 @@ export class Upkeep {
 
   #isDue(): boolean {
     const { member, options } = this.#context;
-    const { state } = member;
     const { checkpoints, isBroken } = this.#target.progress;
     const newest = checkpoints.at(-1);
     if (newest === undefined || isBroken || this.#isRequested) return true;
 
     const observation = required(this.#observations.get(newest.name), "the checkpoints are noted first");
     const ageMs = observation.ageMs + this.#knownForMs(newest);
-    return state.store.appliedIndex > newest.index && ageMs >= options.snapshotIntervalMs;
+    return member.store.appliedIndex > newest.index && ageMs >= options.snapshotIntervalMs;
   }
 
   async #run(upload: CheckpointUpload): Promise<void> {
     const { member, counters } = this.#context;
     const { ports } = member;
     try {
-      await upload.run(this.#target.record.parent, this.#target.writer);
+      await upload.run();
       ports.log.info("uploaded a backup snapshot", { object: upload.name });
       counters.snapshots.inc();
       this.#snapshotFailures.succeeded();
@@ -189,15 +175,12 @@ export class Upkeep {
   async #prune(): Promise<void> {
     const { member, options } = this.#context;
     const { clock, log } = member.ports;
-    const {
-      progress: { timeline },
-      heartbeats,
-    } = this.#target;
+    const { progress, heartbeats } = this.#target;
     this.#isPruning = true;
     this.#pruneAtMs = clock.nowMs() + Math.min(options.retentionMs / 4, pruneMsMax);
 
     try {
-      const objects = await pruneTimeline(timeline, {
+      const objects = await pruneTimeline(progress.timeline, {
         ...options,
         nowMs: clock.wallMs(),
         knownForMs: (checkpoint) => this.#knownForMs(checkpoint),
@@ -205,7 +188,7 @@ export class Upkeep {
       });
       if (objects > 0) log.info("pruned the backup archive", { "deleted-objects": objects });
       this.#hasChanged ||= objects > 0;
-      await pruneHeartbeats(timeline, heartbeats.newest?.number ?? 0);
+      await pruneHeartbeats(progress.timeline, heartbeats.newest?.number ?? 0);
       this.#pruneFailures.succeeded();
     } catch (error) {
       if (!this.#isStopped) this.#pruneFailures.failed(error);

@@ -7,46 +7,31 @@ import { assert, required } from "../../lib/assert.ts";
 import { commitNoOp } from "../../member/index.ts";
 import { addressHash, formatId } from "../../state/membership/index.ts";
 import {
-  type ArchivePoint,
   type BackupAdvice,
   currentTimelines,
   findTimelines,
   type Heartbeat,
-  type HeartbeatWatcher,
   heartbeatPeriodMs,
   quietIntervals,
   sendNotice,
+  type TimedIndex,
   type TimelineHeader,
   type TimelineOverview,
 } from "./archive/index.ts";
-import type { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { ChainCheck } from "./chain-check.ts";
-import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
+import type { Obstacle } from "./segment-writer.ts";
 import { StandingCheck } from "./standing-check.ts";
-import { readTimelineRecord, swapTimeline, type TimelineRecord } from "./timeline-record.ts";
+import type { Target } from "./target.ts";
+import { readTimelineRecord, swapTimeline } from "./timeline-record.ts";
 import { Upkeep } from "./upkeep.ts";
-
-/** The cluster's timeline as one member tracks it, both while uploading and on standby. */
-export interface Target {
-  readonly record: TimelineRecord;
-  readonly progress: ArchiveProgress;
-  readonly writer: SegmentWriter;
-  readonly heartbeats: HeartbeatWatcher;
-  /** Returns whether the timeline record still names this timeline. */
-  isCurrent(): boolean;
-  /**
-   * The latest incarnation of the uploader that is known to have this cluster's history. `ownPoint` is the newest
-   * restorable point that was seen while that incarnation was uploading.
-   */
-  ownIncarnation: string | undefined;
-  ownPoint: ArchivePoint | undefined;
-}
 
 /** The error that a member reports if it has no key, but the archive is encrypted. */
 export const missingKeyProblem =
   "the backup is encrypted, but this member has no --backup-key-file. " +
   "To turn encryption off, start every member with --backup-allow-plaintext";
+
+const missingKey: Obstacle = { reason: "key change", detail: missingKeyProblem };
 
 /** Thrown to end a round in which another member's heartbeat appeared. The next round checks that member's history. */
 export class DisplacedError extends Error {
@@ -57,21 +42,21 @@ export class DisplacedError extends Error {
 export class Uploader {
   /** The ID of the key that this uploader encrypts with; empty without encryption. */
   readonly keyId: string;
+  readonly upkeep: Upkeep;
   readonly #context: BackupContext;
   readonly #target: Target;
   readonly #incarnation: string;
-  readonly #upkeep: Upkeep;
   readonly #chain: ChainCheck;
   readonly #standing: StandingCheck;
   #provenMs = Number.NEGATIVE_INFINITY;
   #wroteMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: BackupContext, { target, keyId }: { readonly target: Target; readonly keyId: string }) {
+  constructor(context: BackupContext, target: Target, keyId: string) {
     this.keyId = keyId;
     this.#context = context;
     this.#target = target;
     this.#incarnation = context.member.ports.random.uint64().toString(16);
-    this.#upkeep = new Upkeep(context, target);
+    this.upkeep = new Upkeep(context, target);
     this.#chain = new ChainCheck(context, target);
     this.#standing = new StandingCheck(context, target);
   }
@@ -81,13 +66,17 @@ export class Uploader {
    * any.
    */
   get problem(): string | undefined {
-    return this.#restoreProblem ?? this.#upkeep.error;
+    return this.#restoreProblem ?? this.upkeep.error;
   }
 
   /** The remedy for `problem`, if that is another timeline. */
   get advice(): BackupAdvice {
     const { needsChoice, restore } = this.#standing.problem ?? {};
     return { needsChoice, restore };
+  }
+
+  get #nowMs(): number {
+    return this.#context.member.ports.clock.nowMs();
   }
 
   get #newestHeartbeat(): Heartbeat {
@@ -104,25 +93,24 @@ export class Uploader {
    */
   async begin(emptyAtMs: number | undefined): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
-    const { state } = member;
     const { progress, writer, heartbeats, record } = this.#target;
     const previous = heartbeats.newest;
     await progress.readAll();
 
     const continuity = await writer.check();
     if (typeof continuity === "object")
-      return this.keyId === "" && continuity.reason === "key change" ? this.#missingKey() : continuity;
+      return this.keyId === "" && continuity.reason === "key change" ? missingKey : continuity;
 
     // List the other timelines until this one has a second heartbeat: before that, it may not have been announced to
     // them.
     const all = previous === undefined || previous.beat <= 1 ? await findTimelines(options.store) : [];
-    const others = currentTimelines(all).filter(({ timeline }) => timeline.path !== record.timeline);
+    const others = currentTimelines(all).filter(({ path }) => path !== record.timeline);
     const wouldExpose = this.keyId === "" && options.allowsPlaintext !== true && previous === undefined;
     if (wouldExpose && progress.archivedIndex === undefined && others.some(({ isEncrypted }) => isEncrypted))
-      return this.#missingKey();
+      return missingKey;
 
-    if (this.keyId !== "" && readTimelineRecord(state.v2).isEncrypted !== true && this.#target.isCurrent())
-      await proposeRecord(member, swapTimeline(state.v2, { ...record, isEncrypted: true }));
+    if (this.keyId !== "" && readTimelineRecord(member.v2).isEncrypted !== true && this.#target.isCurrent())
+      await proposeRecord(member, swapTimeline(member.v2, { ...record, isEncrypted: true }));
     if (!this.#target.isCurrent()) return undefined;
 
     // The record precedes the data, so that an archive with data always has a default.
@@ -131,12 +119,12 @@ export class Uploader {
     if (previous === undefined) await this.#standing.compare();
 
     if (progress.archivedIndex === undefined && record.parent === undefined && emptyAtMs !== undefined) {
-      await this.#upkeep.writeEmptyCheckpoint(emptyAtMs);
+      await this.upkeep.writeEmptyCheckpoint(emptyAtMs);
       await progress.readAll();
     }
 
     const isRotated = previous?.keyId !== undefined && previous.keyId !== this.keyId;
-    if (continuity === "damaged" || isRotated) this.#upkeep.requestCheckpoint();
+    if (continuity === "damaged" || isRotated) this.upkeep.requestCheckpoint();
     if (previous !== undefined) this.#chain.listSoon();
     return undefined;
   }
@@ -158,23 +146,21 @@ export class Uploader {
    * Uploads the new entries, and does the periodic work that is due. Returns an `Obstacle` if the cluster must leave
    * the timeline.
    */
-  async step({ isLast }: { readonly isLast: boolean }): Promise<Obstacle | undefined> {
+  async step(isLast: boolean): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
-    const { ports, state } = member;
-
     const { progress, writer } = this.#target;
     // Check the timeline's continuity again if its end has changed: a listing found that objects were deleted, or added
     // by a release that writes no heartbeats.
     const continuity = writer.isAtTail ? "continues" : await writer.check();
     if (typeof continuity === "object") return continuity;
 
-    if (continuity === "damaged") this.#upkeep.requestCheckpoint();
-    if (!isLast) await this.#upkeep.startDue();
+    if (continuity === "damaged") this.upkeep.requestCheckpoint();
+    if (!isLast) await this.upkeep.startDue();
     await this.#uploadSegments();
 
     if (isLast) {
       // Only the single voter of a cluster can be sure that nothing is committed after its last entry.
-      const isSole = state.membership.voters.length === 1;
+      const isSole = member.membership.voters.length === 1;
       const position = this.#position();
       await this.#beat({ activity: "stopped", stoppedAtMs: position.timeMs, ...(isSole && { complete: position }) });
       return undefined;
@@ -183,10 +169,10 @@ export class Uploader {
     const isNoticed = this.#newestHeartbeat.notice !== undefined;
     // Readers trust a checkpoint after a split only if a heartbeat has settled that split.
     const isUnsettled = this.#newestHeartbeat.complete.index <= this.#chain.splitIndex;
-    if (isNoticed || isUnsettled || ports.clock.nowMs() - this.#provenMs >= heartbeatPeriodMs(options.intervalMs))
+    if (isNoticed || isUnsettled || this.#nowMs - this.#provenMs >= heartbeatPeriodMs(options.intervalMs))
       await this.#proveComplete();
     const hasHeartbeats = await this.#standing.step();
-    if (this.#upkeep.takeChange()) await progress.readCheckpoints();
+    if (this.upkeep.takeChange()) await progress.readCheckpoints();
 
     const obstacle = await this.#chain.step();
     const { problem, checkpoints, heldNumber, applied } = this.#newestHeartbeat;
@@ -197,35 +183,16 @@ export class Uploader {
 
     // An idle cluster commits one more entry after a split, so that the other side has none at the index of its next
     // checkpoint.
-    if (state.store.appliedIndex <= this.#chain.splitIndex) await commitNoOp(member);
-    if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) this.#upkeep.requestCheckpoint();
+    if (member.store.appliedIndex <= this.#chain.splitIndex) await commitNoOp(member);
+    if (this.#chain.problem !== undefined && !this.upkeep.isUploading) this.upkeep.requestCheckpoint();
     return obstacle;
   }
 
-  /** Retries failed background work at once. Call it when an outage has ended. */
-  resumed(): void {
-    this.#upkeep.retryNow();
-  }
-
-  /** Prevents further snapshot uploads from starting. Resolves when any upload in progress has finished. */
-  finish(): Promise<void> {
-    return this.#upkeep.finish();
-  }
-
-  /** Stops uploading, and aborts a snapshot upload in progress. */
-  abort(): void {
-    this.#upkeep.abort();
-  }
-
-  #missingKey(): Obstacle {
-    return { reason: "key change", detail: missingKeyProblem };
-  }
-
-  #firstHeader(all: readonly TimelineOverview[]): TimelineHeader {
+  #firstHeader(all: readonly TimelineOverview[]): Partial<TimelineHeader> {
     const { parent, reason } = this.#target.record;
     // A timeline without a reason began before there were heartbeats.
     const needsRecord = reason !== undefined;
-    return { parent, reason, needsRecord, restoredBy: this.#restoredBy(all), supersedes: [], outlived: [] };
+    return { parent, reason, needsRecord, restoredBy: this.#restoredBy(all) };
   }
 
   /** Returns the mark by which an empty start knows that this cluster has used its `restore.url`. */
@@ -237,30 +204,28 @@ export class Uploader {
     const { reason, parent } = this.#target.record;
     if (isUsed && (reason === "restore" || reason === "bootstrap")) return { digest, isInherited: false };
 
-    const earlier = [...currentTimelines(all), ...all.filter(({ timeline }) => timeline.path === parent?.timeline)];
+    const earlier = [...currentTimelines(all), ...all.filter(({ path }) => path === parent?.timeline)];
     const wasUsed = isUsed || earlier.some(({ heartbeat }) => heartbeat?.header.restoredBy?.digest === digest);
     return wasUsed ? { digest, isInherited: true } : undefined;
   }
 
   async #uploadSegments(): Promise<void> {
-    const { member, options, recent } = this.#context;
-    const { ports } = member;
+    const { options, recent } = this.#context;
     const { progress, writer, isCurrent } = this.#target;
     if (recent.lastIndex <= (progress.archivedIndex ?? 0)) return;
 
-    if (ports.clock.nowMs() - this.#wroteMs >= quietIntervals * options.intervalMs)
-      await this.#beat({ activity: "writing" });
+    if (this.#nowMs - this.#wroteMs >= quietIntervals * options.intervalMs) await this.#beat({ activity: "writing" });
 
     // Upload nothing once the cluster has left this timeline, because later entries may have to be encrypted.
     if (!isCurrent()) return;
 
     await writer.upload();
-    this.#wroteMs = ports.clock.nowMs();
+    this.#wroteMs = this.#nowMs;
   }
 
-  #position(): Heartbeat["complete"] {
-    const { ports, state } = this.#context.member;
-    return { index: state.store.appliedIndex, timeMs: Math.floor(ports.clock.wallMs()) };
+  #position(): TimedIndex {
+    const { ports, store } = this.#context.member;
+    return { index: store.appliedIndex, timeMs: Math.floor(ports.clock.wallMs()) };
   }
 
   /**
@@ -268,32 +233,28 @@ export class Uploader {
    * partitioned member must not report the timeline as complete.
    */
   async #proveComplete(): Promise<void> {
-    const { member } = this.#context;
-    const { ports } = member;
-    const { progress } = this.#target;
-    const startedMs = ports.clock.nowMs();
+    const startedMs = this.#nowMs;
 
     // The time is read before catching up and the index after, so that every change up to that time is at or below the
     // index.
     const { timeMs } = this.#position();
-    await caughtUp(member);
+    await caughtUp(this.#context.member);
     const { index } = this.#position();
     await this.#uploadSegments();
 
-    const isArchived = (progress.archivedIndex ?? 0) >= index;
+    const isArchived = (this.#target.progress.archivedIndex ?? 0) >= index;
     await this.#beat(isArchived ? { complete: { index, timeMs } } : {});
     if (isArchived) this.#provenMs = startedMs;
   }
 
-  #lastWrite(): NonNullable<Heartbeat["lastWrite"]> {
+  #lastWrite(): TimedIndex {
     const { heartbeats, progress } = this.#target;
     return this.#context.lastWrite.after(heartbeats.newest, progress.tail, this.#position().timeMs);
   }
 
   /** Writes a heartbeat, unless this member is no longer the timeline's uploader. */
-  async #beat(changes: Partial<Heartbeat>, firstHeader?: TimelineHeader): Promise<void> {
+  async #beat(changes: Partial<Heartbeat>, firstHeader?: Partial<TimelineHeader>): Promise<void> {
     const { member, options } = this.#context;
-    const { ports } = member;
     const { heartbeats, writer, progress, isCurrent } = this.#target;
     if (!(await this.keepsTimeline())) throw new DisplacedError("another member has begun to upload");
     if (!isCurrent()) return;
@@ -325,6 +286,6 @@ export class Uploader {
       ...changes,
     });
     this.#target.ownIncarnation = this.#incarnation;
-    if (changes.activity === "writing") this.#wroteMs = ports.clock.nowMs();
+    if (changes.activity === "writing") this.#wroteMs = this.#nowMs;
   }
 }

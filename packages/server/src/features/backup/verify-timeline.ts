@@ -15,11 +15,11 @@ import {
   ArchiveError,
   ArchiveGapError,
   type ArchivePoint,
+  asDamage,
   assessPoint,
   type CheckpointInfo,
   chooseTimeline,
   describePoint,
-  isArchiveDamage,
   isPruned,
   type PointSource,
   type TimelineOverview,
@@ -60,10 +60,10 @@ interface Checked {
   readonly checkpoint: CheckpointInfo;
   readonly faults: string[];
   /** Describes the restore points lost in a gap that ends at the next checkpoint. */
-  gap: string | undefined;
-  isCompared: boolean;
+  gap?: string;
+  isCompared?: boolean;
   /** The point that the replay from this checkpoint reached; undefined if the checkpoint cannot be loaded. */
-  reached: Reached | undefined;
+  reached?: Reached;
 }
 
 /**
@@ -117,12 +117,12 @@ export async function verifyTimeline(
  * later ones.
  */
 async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise<Checked[]> {
-  const { timeline, checkpoints, end } = overview;
+  const { timeline, checkpoints } = overview;
   const source = { ...overview, segments: await timeline.listSegments(0), agreed: new Set<string>() };
 
   const results: Checked[] = [];
   for (const [at, checkpoint] of checkpoints.entries()) {
-    const stretch = { source, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const stretch = { source, checkpoint, next: checkpoints[at + 1], before: results.at(-1)?.reached };
     const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
     const isIntact = result.faults.length === 0 && result.gap === undefined;
     if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
@@ -132,18 +132,17 @@ async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise
 }
 
 interface Stretch {
-  readonly source: PointSource;
+  readonly source: PointSource & TimelineOverview;
   readonly checkpoint: CheckpointInfo;
-  readonly next: CheckpointInfo | undefined;
-  readonly end: ArchivePoint;
+  readonly next?: CheckpointInfo | undefined;
   /** Where the replay from the previous checkpoint ended. */
-  readonly before: Reached | undefined;
+  readonly before?: Reached | undefined;
 }
 
 async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
-  const { source, checkpoint, next, end, before } = stretch;
-  const { timeline } = source;
-  const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
+  const { source, checkpoint, next, before } = stretch;
+  const { timeline, end } = source;
+  const result: Checked = { checkpoint, faults: [] };
   let replay: Replay | undefined;
   try {
     const doubt = await assessPoint(source, {
@@ -156,7 +155,7 @@ async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
     replay = await Replay.load({ ...parts, timeline, warn }, checkpoint);
     if (before?.point.index === checkpoint.index) {
       result.isCompared = true;
-      result.faults.push(...differences(checkpoint, { replayed: before.hashes, stored: await hashesOf(replay.state) }));
+      result.faults.push(...differences(checkpoint, before.hashes, await hashesOf(replay.state)));
     }
 
     if (doubt !== undefined) {
@@ -168,13 +167,11 @@ async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
     if (doubt === undefined && next !== undefined && replay.point.index < next.index)
       throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
   } catch (error) {
-    if (!isArchiveDamage(error)) throw error;
-    if (!(error instanceof ArchiveGapError) || next === undefined || replay === undefined)
-      result.faults.push(error.message);
+    const { message } = asDamage(error);
+    if (!(error instanceof ArchiveGapError) || next === undefined || replay === undefined) result.faults.push(message);
     else
       result.gap =
-        `nothing between ${describePoint(replay.point)} ` +
-        `and ${describePoint(next)} can be restored: ${error.message}`;
+        `nothing between ${describePoint(replay.point)} ` + `and ${describePoint(next)} can be restored: ${message}`;
   } finally {
     if (replay !== undefined) result.reached = await finish(replay);
   }
@@ -216,7 +213,7 @@ async function hashesOf({ store, backend, auth, v2 }: MemberState) {
   return { revision, hash, compactRevision, leasesAndRoles, authRevision: auth.store.revision, v2Index: v2.index };
 }
 
-function differences({ name }: CheckpointInfo, { replayed, stored }: { replayed: Hashes; stored: Hashes }): string[] {
+function differences({ name }: CheckpointInfo, replayed: Hashes, stored: Hashes): string[] {
   const fields = (Object.keys(stored) as (keyof Hashes)[]).filter((field) => stored[field] !== replayed[field]);
   return fields.map(
     (field) =>
@@ -235,7 +232,7 @@ async function describeNewest(
   const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
   let newest = reached?.point;
   if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
-    const stretch = { source: overview, checkpoint: base, next: undefined, end: overview.end, before: undefined };
+    const stretch = { source: overview, checkpoint: base };
     const past = (await parts.withStore((backend) => check({ ...parts, backend }, stretch))).reached?.point;
     if (past !== undefined && past.index > (newest?.index ?? 0)) newest = past;
   }

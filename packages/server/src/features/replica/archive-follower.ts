@@ -115,7 +115,7 @@ export class ArchiveFollower {
   async #report(error: unknown): Promise<void> {
     if (this.#isStopped) return;
     const { machine, log, propose } = this.#parts;
-    const problem = (error as Error).message.replace("with --timeline", "with --replica-timeline");
+    const problem = (error as Error).message;
     if (problem === machine.record?.problem) return;
     log.warn("the replica cannot follow its primary; will retry", { error: problem });
     await propose([{ check: replicapb.ReplicaCheck.create({ problem }) }]).catch(() => {});
@@ -133,7 +133,7 @@ export class ArchiveFollower {
     await this.#store.reloadKeys?.();
 
     if (machine.record?.source === undefined) {
-      const chosen = chooseTimeline(await listTimelines(this.#store), source.timeline);
+      const chosen = chooseTimeline(await listTimelines(this.#store), source.timeline, "--replica-timeline");
       await this.#load(chosen, chosen.checkpoints);
     }
 

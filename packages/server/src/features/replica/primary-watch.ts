@@ -68,7 +68,7 @@ export class PrimaryWatch {
 
   /** The primary's upload interval, or a default of 1 s until a heartbeat has been read. */
   get intervalMs(): number {
-    return this.#heartbeats.newest?.intervalMs ?? 1_000;
+    return this.#heartbeats.intervalMs;
   }
 
   /** The newest heartbeat that has been read. */

@@ -169,6 +169,7 @@ test("a snapshot that a segment disputes is not restored, and the uploader repla
   const { index: last } = await write(2);
   const other = await repeat({ first: index, last: index, split: index });
   const { message, indexes } = await refused();
+  await assert.rejects(archive.restore({ syntax: { indexNote: " (note)" } }), { message: `${message} (note)` });
   assert.ok(message.includes(other.name), message);
   assert.deepEqual(indexes, [earlier - 2]);
 

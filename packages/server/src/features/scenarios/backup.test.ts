@@ -76,6 +76,9 @@ test("every revision of a new cluster is restorable, even if the backup destinat
     assert.equal((await archive.restore({ toRevision })).state.store.keyCount, toRevision - 1);
   }
   await assert.rejects(archive.restore({ toRevision: 22 }), /does not reach revision 22.*--to-revision 21/);
+
+  const syntax = { revision: (revision?: number) => `@${revision}`, indexNote: " (unused)" };
+  await assert.rejects(archive.restore({ toRevision: 22, syntax }), /: pass @21$/);
 });
 
 test("a restore to a time includes the changes up to that time, also those to v2 keys", async () => {

@@ -43,14 +43,14 @@ class Sites {
     return this.primary.hosts[0]!.member!;
   }
 
-  async startReplica(): Promise<void> {
+  async startReplica(timeline?: string): Promise<void> {
     const open = async () => {
       const store = new MemoryObjectStore(this.objects);
       store.intercept = async (_, act) =>
         this.isCutOff ? Promise.reject(new ObjectStoreError("unavailable", "cut off")) : act();
       return store;
     };
-    this.replica.morePorts = () => ({ replicaSource: { open, timeline: undefined } });
+    this.replica.morePorts = () => ({ replicaSource: { open, timeline } });
     await this.replica.found(3);
   }
 
@@ -373,6 +373,13 @@ test("a promotion soon after a settled split needs --force, because the side tha
 
   await assert.rejects(promote(), /was split after index.*--force/);
   await sites.finish(sites.replicas[0]!.replica.promote(nobody, { force: true, bumpRevision: 0 }));
+});
+
+test("a replica that cannot find its timeline advises --replica-timeline", async () => {
+  const sites = new Sites();
+  await sites.startPrimary();
+  await sites.startReplica("missing");
+  await sites.until(() => sites.replicas[0]!.replica.status().problem.includes("Choose one with --replica-timeline:"));
 });
 
 test("a new replica does not load the other side's checkpoint", async () => {

@@ -34,6 +34,22 @@ export function isArchiveDamage(error: unknown): error is Error {
   return error instanceof ArchiveError || (error instanceof ObjectStoreError && error.failure !== "unavailable");
 }
 
+/** Returns an error that is caused by the content of the archive, and throws any other. Pass it to `catch`. */
+export function asDamage(error: unknown): Error {
+  if (isArchiveDamage(error)) return error;
+  throw error;
+}
+
+/** Like `asDamage`, but returns undefined, so that a damaged object counts as absent. */
+export function ignoreDamage(error: unknown): undefined {
+  asDamage(error);
+}
+
+/** Returns why an operation of the object store has failed; undefined for any other error. */
+export function failureOf(error: unknown): ObjectStoreError["failure"] | undefined {
+  return error instanceof ObjectStoreError ? error.failure : undefined;
+}
+
 /** Formats a point for a message, as in `revision 7 (2026-01-31T09:30:00.000Z)`. */
 export function describePoint({ revision, timeMs }: Omit<ArchivePoint, "index">): string {
   return `revision ${revision} (${new Date(timeMs).toISOString()})`;

@@ -11,7 +11,7 @@
  * 3. it lies beyond any disagreement that is not settled.
  */
 
-import { ArchiveDivergenceError, isArchiveDamage } from "./archive-error.ts";
+import { ArchiveDivergenceError, asDamage, ignoreDamage } from "./archive-error.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { CheckpointInfo, SegmentInfo } from "./object-names.ts";
 import { fingerprintAt, fingerprintOf, firstIndexOf, type Segment } from "./segment.ts";
@@ -78,7 +78,13 @@ export async function assessPoint(source: PointSource, point: RestorePoint): Pro
   if (unsettled !== undefined && unsettled.safeIndex < base.index)
     return { ...unsettled, reason: `${unsettled.reason}, and ${entry.owner} may belong to either` };
 
-  return (await compareSegments(evidence, { afterIndex: base.index, throughIndex })) ?? unsettled;
+  return (await compareSegments(evidence, base.index, throughIndex)) ?? unsettled;
+}
+
+/** Like `assessPoint`, but throws an `ArchiveDivergenceError` if the point is in doubt. */
+export async function rejectDoubt(source: PointSource, point: RestorePoint): Promise<void> {
+  const doubt = await assessPoint(source, point);
+  if (doubt !== undefined) throw new ArchiveDivergenceError(doubt.reason);
 }
 
 /**
@@ -93,12 +99,11 @@ export async function loadFirstUsable<Loaded>(
   let damage: Error | undefined;
   for (const checkpoint of checkpoints) {
     try {
-      const doubt = await assessPoint(source, { base: checkpoint });
-      if (doubt === undefined) return { loaded: await load(checkpoint), damage };
-      damage ??= new ArchiveDivergenceError(doubt.reason);
+      await rejectDoubt(source, { base: checkpoint });
+      return { loaded: await load(checkpoint), damage };
     } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-      damage ??= error;
+      const found = asDamage(error);
+      damage ??= found;
     }
   }
   return { loaded: undefined, damage };
@@ -109,10 +114,7 @@ async function evidenceOf(source: PointSource, baseIndex: number): Promise<Evide
   const segments = source.segments ?? (await timeline.listSegments(Math.min(baseIndex, completeIndexOf(heartbeat))));
 
   const read = (segment: SegmentInfo) =>
-    timeline.read(segment).catch((error: unknown) => {
-      if (!isArchiveDamage(error) || (isStrict && segment.index > baseIndex)) throw error;
-      return undefined;
-    });
+    isStrict && segment.index > baseIndex ? timeline.read(segment) : timeline.read(segment).catch(ignoreDamage);
   return { timeline, heartbeat, segments, agreed, read };
 }
 
@@ -146,7 +148,8 @@ async function compareEntry({ segments, agreed, read }: Evidence, { owner, index
  */
 async function compareSegments(
   { segments, agreed, read }: Evidence,
-  { afterIndex, throughIndex }: { readonly afterIndex: number; readonly throughIndex: number },
+  afterIndex: number,
+  throughIndex: number,
 ): Promise<Doubt | undefined> {
   let doubt: Doubt | undefined;
   let cached: { readonly segment: SegmentInfo; readonly content: Segment | undefined } | undefined;
@@ -183,8 +186,7 @@ async function unsettledSplit(evidence: Evidence, index: number): Promise<Doubt 
 
   // Two segments show where the histories part. Those that end at the settled index count, because either may be
   // continued.
-  const range = { afterIndex: settledIndex - 1, throughIndex: Number.POSITIVE_INFINITY };
-  const difference = await compareSegments(evidence, range);
+  const difference = await compareSegments(evidence, settledIndex - 1, Number.POSITIVE_INFINITY);
   if (difference !== undefined) {
     const safeIndex = Math.max(settledIndex, difference.safeIndex);
     return index <= safeIndex ? undefined : { ...difference, safeIndex };
@@ -198,12 +200,10 @@ async function unsettledSplit(evidence: Evidence, index: number): Promise<Doubt 
 async function contradictedCheckpoint(evidence: Evidence, afterIndex: number): Promise<string | undefined> {
   const { timeline } = evidence;
   for (const checkpoint of (await timeline.checkpoints()).filter(({ index }) => index > afterIndex)) {
-    try {
-      const { contradiction } = await compareEntry(evidence, await lastEntryOf(timeline, checkpoint));
-      if (contradiction !== undefined) return contradiction;
-    } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-    }
+    const found = await lastEntryOf(timeline, checkpoint)
+      .then((entry) => compareEntry(evidence, entry))
+      .catch(ignoreDamage);
+    if (found?.contradiction !== undefined) return found.contradiction;
   }
   return undefined;
 }

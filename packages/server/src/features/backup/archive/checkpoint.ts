@@ -6,10 +6,9 @@
 import { joined } from "../../../lib/bytes.ts";
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError } from "./archive-error.ts";
-import { decodeHeader, encodeHeader } from "./json-header.ts";
+import { encodeHeader } from "./json-header.ts";
 import { listObjects } from "./list-objects.ts";
-import { type CheckpointInfo, partName, partsFolder } from "./object-names.ts";
-import { readAhead } from "./read-ahead.ts";
+import { partName, partsFolder } from "./object-names.ts";
 
 /** A timeline's parent, from which it was restored or forked, and the last index and revision that the two share. */
 export interface TimelineParent {
@@ -53,11 +52,10 @@ export interface CheckpointUpload extends CheckpointDetails {
 }
 
 const partBytes = 2 * 1024 * 1024;
-const partsAhead = 3;
 
 /** Uploads a checkpoint. If it rejects, the checkpoint is either complete or not listed. */
 export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUpload): Promise<void> {
-  const { name, content, parent, settings, fingerprint } = upload;
+  const { name, content, ...details } = upload;
   let partCount = 0;
   let contentBytes = 0;
   for await (const part of inParts(content)) {
@@ -65,10 +63,10 @@ export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUplo
     contentBytes += part.length;
   }
 
-  const manifest: CheckpointManifest = { parent, settings, fingerprint, partCount, contentBytes };
+  const manifest: CheckpointManifest = { ...details, partCount, contentBytes };
   // Check that all parts still exist: if another member has taken over the backup, it deletes parts that have no
   // manifest.
-  await checkParts(store, { name, partCount });
+  await checkParts(store, name, partCount);
   await store.put(name, encodeHeader(manifest));
 }
 
@@ -87,27 +85,10 @@ async function* inParts(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
 }
 
 /** Checks that all parts of a checkpoint exist. Throws an `ArchiveError` that names the first missing part. */
-export async function checkParts(
-  store: ObjectStore,
-  { name, partCount }: { readonly name: string; readonly partCount: number },
-): Promise<void> {
+export async function checkParts(store: ObjectStore, name: string, partCount: number): Promise<void> {
   let found = 0;
-  for await (const object of listObjects(store, { folder: partsFolder(name) })) {
+  for await (const object of listObjects(store, partsFolder(name))) {
     if (object.name === partName(name, found)) found++;
   }
   if (found < partCount) throw new ArchiveError(`object ${partName(name, found)} is missing`);
-}
-
-/** Downloads and decodes the manifest of a checkpoint. */
-export async function readManifest(store: ObjectStore, { name }: CheckpointInfo): Promise<CheckpointManifest> {
-  return decodeHeader(name, await store.get(name)) as CheckpointManifest;
-}
-
-/** Streams the content of a checkpoint, one part at a time. */
-export async function* readContent(store: ObjectStore, checkpoint: CheckpointInfo): AsyncGenerator<Uint8Array> {
-  const { partCount } = await readManifest(store, checkpoint);
-  const names = Array.from({ length: partCount }, (_, part) => partName(checkpoint.name, part));
-  for await (const { result } of readAhead(names, { read: (name) => store.get(name), count: partsAhead })) {
-    yield await result;
-  }
 }

@@ -1,19 +1,21 @@
 /** Lists the timelines of an archive, and picks one: the one that the user names, or else the default. */
 
-import { type ObjectStore, ObjectStoreError } from "../../../ports/index.ts";
-import { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts";
+import type { ObjectStore } from "../../../ports/index.ts";
+import { ArchiveError, asDamage, describePoint, failureOf } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
 import { type Heartbeat, lastWriteOf, newestHeartbeat, overdueMsOf } from "./heartbeat.ts";
 import { type ArchivePoint, type CheckpointInfo, compactTime } from "./object-names.ts";
 import {
+  ancestryOf,
+  clusterOf,
   currentTimelines,
   emptyFacts,
   hasOwnWrites,
+  isSplit,
   openQuestions,
   type Standing,
   standingIn,
   standingOf,
-  startOfPath,
   type TimelineFacts,
 } from "./production.ts";
 import { listRecords, readRecords } from "./production-record.ts";
@@ -48,8 +50,8 @@ export function newTimelineId(timeMs: number, random: number): string {
 }
 
 /** Returns the time in the ID of a timeline plus one second, because the ID drops the fraction of a second. */
-export function startOf({ path }: Timeline): number {
-  return startOfPath(path) + 1000;
+export function startOf({ startMs }: TimelineFacts): number {
+  return startMs + 1000;
 }
 
 /** Lists the timelines that are not empty, oldest first. Throws `ArchiveError` if there is none. */
@@ -88,14 +90,16 @@ export async function findTimelines(store: ObjectStore): Promise<TimelineOvervie
 }
 
 /** Returns a text that changes with the records, the clusters, and the timelines of this one's cluster. */
-export async function summarizeFolders({ store, clusterId }: Timeline): Promise<string> {
+export async function summarizeFolders(timeline: Timeline): Promise<string> {
+  const { store } = timeline;
   const [record] = await listRecords(store);
-  return [record?.name, await store.folders(""), await store.folders(`${clusterId}/`)].join();
+  return [record?.name, await store.folders(""), await store.folders(`${clusterOf(timeline)}/`)].join();
 }
 
 async function listTimeline(timeline: Timeline, recordedUrls: readonly string[]): Promise<ListedTimeline> {
   // Read the heartbeat first, so that the listings include everything that it reports as complete.
   const heartbeat = await newestHeartbeat(timeline);
+  const empty = emptyFacts(timeline.path);
   const checkpoints = await timeline.checkpoints();
   const newest = checkpoints.at(-1);
   const firstIndex = (newest?.index ?? 0) + 1;
@@ -103,7 +107,7 @@ async function listTimeline(timeline: Timeline, recordedUrls: readonly string[])
   const recent = complete.index > firstIndex ? await timeline.lastSegment(complete.index) : undefined;
   const last = recent ?? (await timeline.lastSegment(firstIndex)) ?? newest;
 
-  const end = last ?? { index: 0, revision: 1, timeMs: startOf(timeline) };
+  const end = last ?? { ...empty.end, timeMs: startOf(empty) };
   const completeAtMs = end.index >= complete.index ? Math.max(end.timeMs, complete.timeMs) : end.timeMs;
   const origin =
     heartbeat?.keyId === undefined
@@ -112,9 +116,9 @@ async function listTimeline(timeline: Timeline, recordedUrls: readonly string[])
 
   const { peerUrls = [], uploader, address: urlsHash, stoppedAtMs, heldNumber = 0 } = heartbeat ?? {};
   const reason = heartbeat?.header.reason;
-  const ranMs = Math.max(stoppedAtMs ?? 0, complete.timeMs, last?.timeMs ?? startOfPath(timeline.path));
+  const ranMs = Math.max(stoppedAtMs ?? 0, complete.timeMs, last?.timeMs ?? empty.startMs);
   return {
-    ...emptyFacts(timeline.path),
+    ...empty,
     timeline,
     checkpoints,
     end,
@@ -152,32 +156,31 @@ async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefin
   try {
     return { parent: checkpoint && (await timeline.manifest(checkpoint)).parent, isEncrypted: false };
   } catch (error) {
-    if (!isArchiveDamage(error)) throw error;
-    return { parent: undefined, isEncrypted: error instanceof ObjectStoreError && error.failure === "wrongKey" };
+    return { parent: undefined, isEncrypted: failureOf(asDamage(error)) === "wrongKey" };
   }
-}
-
-function idOf({ timeline }: TimelineOverview): string {
-  return timeline.path.slice(timeline.path.indexOf("/") + 1);
 }
 
 /**
  * Returns the timeline with the path or ID `wanted`, or else the default. Throws an `ArchiveError` that lists the
- * choices.
+ * choices, and names the `flag` that selects one.
  */
-export function chooseTimeline(all: readonly TimelineOverview[], wanted: string | undefined): TimelineOverview {
+export function chooseTimeline(
+  all: readonly TimelineOverview[],
+  wanted?: string,
+  flag = "--timeline",
+): TimelineOverview {
   const matching =
-    wanted === undefined ? currentTimelines(all) : all.filter((one) => [one.timeline.path, idOf(one)].includes(wanted));
+    wanted === undefined
+      ? currentTimelines(all)
+      : all.filter(({ path }) => [path, path.split("/")[1]].includes(wanted));
   if (matching[0] !== undefined && matching.length === 1) return matching[0];
 
   const problem =
     wanted === undefined
       ? "the archive holds more than one history"
       : `the archive has no timeline ${JSON.stringify(wanted)}`;
-  const choices = all.map(
-    (one) => `\n  ${one.timeline.path}, up to ${describePoint(one.end)}: ${describeStanding(one, all)}`,
-  );
-  throw new ArchiveError(`${problem}. Choose one with --timeline:${choices.join("")}`);
+  const choices = all.map((one) => `\n  ${one.path}, up to ${describePoint(one.end)}: ${describeStanding(one, all)}`);
+  throw new ArchiveError(`${problem}. Choose one with ${flag}:${choices.join("")}`);
 }
 
 /**
@@ -188,26 +191,21 @@ export function earlierStateOf(
   start: TimelineOverview,
   all: readonly TimelineOverview[],
 ): { readonly timeline: string; readonly toIndex: number } | undefined {
+  const [, ...ancestors] = ancestryOf(start, all);
   let one = start;
-  for (let depth = 0; depth < all.length && one.checkpoints.length === 0; depth++) {
-    const { parent, heartbeat } = one;
-    const ancestor = all.find(({ timeline }) => timeline.path === parent?.timeline);
-    if (parent === undefined || ancestor === undefined) break;
-
+  for (const ancestor of ancestors) {
     // A snapshot that the heartbeat lists has been deleted. After a fork or divergence, the parent is foreign.
-    const reason = heartbeat?.header.reason;
-    if (heartbeat?.checkpoints.trim() !== "" || reason === "fork" || reason === "divergence") break;
+    const { parent, heartbeat } = one;
+    if (one.hasSnapshot || parent === undefined || heartbeat?.checkpoints.trim() !== "" || isSplit(one)) break;
 
-    if (ancestor.checkpoints.length > 0)
-      return { timeline: parent.timeline, toIndex: Math.min(parent.index, ancestor.end.index) };
+    if (ancestor.hasSnapshot) return { timeline: ancestor.path, toIndex: Math.min(parent.index, ancestor.end.index) };
     one = ancestor;
   }
   return undefined;
 }
 
 function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[]): string {
-  const reason = one.heartbeat?.header.reason;
-  const origin = reason === undefined ? "" : `, origin: ${reason}`;
+  const origin = one.reason === undefined ? "" : `, origin: ${one.reason}`;
   const uploader = one.heartbeat?.uploader === undefined ? "" : `, from ${one.heartbeat.uploader}`;
   return `${standingOf(one, all)}${origin}${uploader}, complete until ${new Date(one.completeAtMs).toISOString()}`;
 }

@@ -4,7 +4,7 @@ import type { TimelineOverview } from "./choose-timeline.ts";
 import { timelineOfCluster } from "./cluster-history.ts";
 
 function overview(path: string, revision: number, parent?: { timeline: string; revision: number }): TimelineOverview {
-  return { timeline: { path }, checkpoints: [{ revision }], parent } as unknown as TimelineOverview;
+  return { path, checkpoints: [{ revision }], parent } as unknown as TimelineOverview;
 }
 
 const all = [
@@ -17,7 +17,7 @@ const unrelated = { name: "UnrelatedArchiveError" };
 test("a revision is read from the cluster's timeline, or from an ancestor up to the branch point", () => {
   for (const own of ["b/restored", undefined]) {
     const find = (revision: number, timeline?: string) =>
-      timelineOfCluster(all, { cluster: { id: 0xbn, timeline: own }, revision, timeline });
+      timelineOfCluster(all, { id: 0xbn, timeline: own }, { toRevision: revision, timeline });
     assert.deepEqual([find(1_020), find(10), find(7, "a/first")], ["b/restored", "a/first", "a/first"]);
     assert.throws(() => find(11, "a/first"), unrelated);
     assert.throws(() => find(7, "a/clone"), unrelated);
@@ -25,9 +25,10 @@ test("a revision is read from the cluster's timeline, or from an ancestor up to 
 });
 
 test("timelineOfCluster() throws UnrelatedArchiveError for a clone with the same cluster ID, and for another cluster", () => {
-  const wanted = { cluster: { id: 0xan, timeline: "a/first" }, revision: 7, timeline: undefined };
-  assert.equal(timelineOfCluster(all, wanted), "a/first");
-  assert.throws(() => timelineOfCluster(all, { ...wanted, timeline: "a/clone" }), unrelated);
-  assert.throws(() => timelineOfCluster(all, { ...wanted, cluster: { id: 0xan, timeline: "a/other" } }), unrelated);
-  assert.throws(() => timelineOfCluster(all, { ...wanted, cluster: { id: 0xcn, timeline: undefined } }), unrelated);
+  const cluster = { id: 0xan, timeline: "a/first" };
+  const wanted = { toRevision: 7 };
+  assert.equal(timelineOfCluster(all, cluster, wanted), "a/first");
+  assert.throws(() => timelineOfCluster(all, cluster, { ...wanted, timeline: "a/clone" }), unrelated);
+  assert.throws(() => timelineOfCluster(all, { id: 0xan, timeline: "a/other" }, wanted), unrelated);
+  assert.throws(() => timelineOfCluster(all, { id: 0xcn, timeline: undefined }, wanted), unrelated);
 });

@@ -8,6 +8,7 @@ import { ArchiveError } from "./archive-error.ts";
 import type { TimelineOverview } from "./choose-timeline.ts";
 import { chooseTimeline, startOf } from "./choose-timeline.ts";
 import type { ArchivePoint } from "./object-names.ts";
+import { ancestryOf, isSplit } from "./production.ts";
 
 /** Identifies a running cluster and its history. */
 export interface ClusterIdentity {
@@ -21,22 +22,29 @@ class UnrelatedArchiveError extends ArchiveError {
   override readonly name = "UnrelatedArchiveError";
 }
 
-interface Wanted {
-  readonly cluster: ClusterIdentity;
-  readonly revision: number;
-  /** The wanted time, in place of the revision. */
-  readonly timeMs?: number | undefined;
-  readonly timeline: string | undefined;
+/** A point in an archive, as an operator names it. A time takes the place of the revision. */
+export interface WantedPoint {
+  readonly timeline?: string | undefined;
+  /**
+   * The revision to restore. Changes to users, leases and v2 keys do not increase the revision, so several states can
+   * have the same one. The last of them is restored.
+   */
+  readonly toRevision?: number | undefined;
+  readonly toTimeMs?: number | undefined;
 }
 
 /**
  * Returns the timeline from which a revision of the cluster's own history can be read. Throws `UnrelatedArchiveError`
  * if there is none.
  */
-export function timelineOfCluster(all: readonly TimelineOverview[], wanted: Wanted): string {
-  const { cluster, revision, timeMs, timeline } = wanted;
+export function timelineOfCluster(
+  all: readonly TimelineOverview[],
+  cluster: ClusterIdentity,
+  wanted: WantedPoint,
+): string {
+  const { toRevision: revision = Number.POSITIVE_INFINITY, toTimeMs: timeMs, timeline } = wanted;
   const id = cluster.id.toString(16);
-  const own = all.filter(({ timeline: { path } }) =>
+  const own = all.filter(({ path }) =>
     cluster.timeline === undefined ? path.startsWith(`${id}/`) : path === cluster.timeline,
   );
 
@@ -46,20 +54,27 @@ export function timelineOfCluster(all: readonly TimelineOverview[], wanted: Want
     throw new UnrelatedArchiveError(`the archive is not a backup of this cluster: it holds nothing of ${subject}`);
   }
 
+  // A timeline, and each of its ancestors that the cluster has left only after the wanted point.
+  const sharingPoint = (start: TimelineOverview) => {
+    const line = ancestryOf(start, all);
+    const isLast = (one: TimelineOverview) =>
+      one === line.at(-1) || (timeMs === undefined ? revision > (one.parent?.revision ?? 0) : !precedes(timeMs, one));
+    return line.slice(0, line.findIndex(isLast) + 1);
+  };
+
   if (timeline === undefined) {
-    const line = sharingPoint(own.length === 1 ? first : chooseTimeline(own, undefined), all, wanted);
+    const line = sharingPoint(own.length === 1 ? first : chooseTimeline(own));
     const isBefore = (one: ArchivePoint) => (timeMs === undefined ? one.revision <= revision : one.timeMs <= timeMs);
     const holder = line.find(({ checkpoints }) => checkpoints.some(isBefore));
-    return (holder ?? required(line.at(-1), "a line includes its start")).timeline.path;
+    return (holder ?? required(line.at(-1), "a line includes its start")).path;
   }
 
   const chosen = chooseTimeline(all, timeline);
   const replaced = timeMs === undefined ? [] : own.flatMap((one) => currentAt(one, all, timeMs));
-  if (replaced.includes(chosen) || own.some((one) => sharingPoint(one, all, wanted).includes(chosen)))
-    return chosen.timeline.path;
+  if (replaced.includes(chosen) || own.flatMap(sharingPoint).includes(chosen)) return chosen.path;
 
   const point = timeMs === undefined ? `revision ${revision}` : `time ${new Date(timeMs).toISOString()}`;
-  throw new UnrelatedArchiveError(`${point} of timeline ${chosen.timeline.path} is not part of this cluster's history`);
+  throw new UnrelatedArchiveError(`${point} of timeline ${chosen.path} is not part of this cluster's history`);
 }
 
 /**
@@ -77,28 +92,12 @@ export function currentAt(
     if (holdsTime(later) || !precedes(timeMs, later)) continue;
 
     const paths = later.predecessors.length > 0 ? later.predecessors : [later.parent?.timeline];
-    for (const one of all) if (paths.includes(one.timeline.path)) line.add(one);
+    for (const one of all) if (paths.includes(one.path)) line.add(one);
   }
   return [...line].filter(holdsTime);
 }
 
-/** Returns the timeline `start`, and each of its ancestors that the cluster has left only after the wanted point. */
-function sharingPoint(
-  start: TimelineOverview,
-  all: readonly TimelineOverview[],
-  { revision, timeMs }: Wanted,
-): TimelineOverview[] {
-  const line = new Set([start]);
-  for (const child of line) {
-    const ancestor = all.find(({ timeline }) => timeline.path === child.parent?.timeline);
-    if (ancestor === undefined || child.parent === undefined) continue;
-    if (timeMs === undefined ? revision <= child.parent.revision : precedes(timeMs, child)) line.add(ancestor);
-  }
-  return [...line];
-}
-
 /** Before a fork or a divergence, another cluster has written to the parent, and no time shows since when. */
-function precedes(timeMs: number, { timeline, heartbeat }: TimelineOverview): boolean {
-  const reason = heartbeat?.header.reason;
-  return reason !== "fork" && reason !== "divergence" && timeMs < startOf(timeline);
+function precedes(timeMs: number, one: TimelineOverview): boolean {
+  return !isSplit(one) && timeMs < startOf(one);
 }

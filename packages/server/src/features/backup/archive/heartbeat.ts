@@ -6,11 +6,12 @@
  * next one with a GET, which costs a twelfth of a LIST on S3. The digits count down, so a listing starts with the
  * newest.
  */
-import { type Clock, ObjectStoreError } from "../../../ports/index.ts";
-import { isArchiveDamage } from "./archive-error.ts";
+import type { Clock } from "../../../ports/index.ts";
+import { asDamage, failureOf } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
 import { decodeHeader, encodeHeader } from "./json-header.ts";
-import { listObjects } from "./list-objects.ts";
+import { deleteObjects } from "./list-objects.ts";
+import type { ArchivePoint } from "./object-names.ts";
 import type { Timeline } from "./timeline.ts";
 
 /**
@@ -45,6 +46,9 @@ interface TimelineEnd {
   readonly index: number;
 }
 
+/** An index in a timeline, and a time in Unix milliseconds. */
+export type TimedIndex = Omit<ArchivePoint, "revision">;
+
 /** The remedy for a timeline that is not the only choice of a restore. */
 export interface BackupAdvice {
   /** Whether an operator must choose a timeline with `set-default`. */
@@ -73,7 +77,7 @@ export interface Heartbeat {
   readonly peerUrls?: readonly string[] | undefined;
   readonly address?: string | undefined;
   /** The last entry up to `applied` that may be a client's write, or index 0. Undefined before release 2.0. */
-  readonly lastWrite?: { readonly index: number; readonly timeMs: number } | undefined;
+  readonly lastWrite?: TimedIndex | undefined;
   /** Set if the uploader is not at its member's URLs, and so may be a clone: where the timeline ended before that. */
   readonly movedAtIndex?: number | undefined;
   /** The number of the last production record that has named this timeline, as far as the uploader knows. */
@@ -87,7 +91,7 @@ export interface Heartbeat {
    * How far the archive is complete: every entry committed before `timeMs` is archived, and has an index of at most
    * `index`.
    */
-  readonly complete: { readonly index: number; readonly timeMs: number };
+  readonly complete: TimedIndex;
   /**
    * The ID of the key that encrypts new objects; empty without encryption, undefined if only an operator has written
    * heartbeats.
@@ -144,15 +148,18 @@ export function writeHeartbeat(timeline: Timeline, heartbeat: Heartbeat): Promis
 /**
  * Returns the newest intact heartbeat of a timeline, or undefined if it has none, or its eight newest are all damaged.
  */
-export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartbeat | undefined> {
-  for (const { name } of await store.list(`${path}/heartbeats/`, { limit: 8 })) {
-    try {
-      if (isHeartbeatName(name)) return decodeHeader(name, await store.get(name)) as Heartbeat;
-    } catch (error) {
-      if (!(error instanceof ObjectStoreError) || !isArchiveDamage(error)) throw error;
-    }
+export async function newestHeartbeat(timeline: Timeline): Promise<Heartbeat | undefined> {
+  for (const { name } of await timeline.store.list(`${timeline.path}/heartbeats/`, { limit: 8 })) {
+    if (!isHeartbeatName(name)) continue;
+    const found = await readHeartbeat(timeline, name);
+    if (!(found instanceof Error)) return found;
   }
   return undefined;
+}
+
+/** Downloads a heartbeat. Returns the store's error if it is missing or damaged. */
+function readHeartbeat({ store }: Timeline, name: string): Promise<Heartbeat | Error> {
+  return store.get(name).then((bytes) => decodeHeader(name, bytes) as Heartbeat, asDamage);
 }
 
 /** Writes a `notice` heartbeat. A running cluster responds with its own within one upload interval. */
@@ -163,10 +170,7 @@ export async function sendNotice(timeline: Timeline): Promise<void> {
 }
 
 /** Returns the last entry of a timeline that may be a client's write. One that no heartbeat describes may be. */
-export function lastWriteOf(
-  heartbeat: Heartbeat | undefined,
-  { index, timeMs }: { readonly index: number; readonly timeMs: number },
-): NonNullable<Heartbeat["lastWrite"]> {
+export function lastWriteOf(heartbeat: Heartbeat | undefined, { index, timeMs }: TimedIndex): TimedIndex {
   const known = heartbeat !== undefined && index <= heartbeat.applied.index ? heartbeat.lastWrite : undefined;
   return known !== undefined && known.index <= index ? known : { index, timeMs };
 }
@@ -174,8 +178,7 @@ export function lastWriteOf(
 /** Deletes old heartbeats. Keeps heartbeat `number`, the `keptCount - 1` heartbeats before it, and any later ones. */
 export async function pruneHeartbeats(timeline: Timeline, number: number): Promise<void> {
   if (number <= keptCount) return;
-  const listing = { folder: `${timeline.path}/heartbeats/`, startAfter: nameOf(timeline, number - keptCount + 1) };
-  for await (const { name } of listObjects(timeline.store, listing)) await timeline.store.delete(name);
+  await deleteObjects(timeline.store, `${timeline.path}/heartbeats/`, nameOf(timeline, number - keptCount + 1));
 }
 
 /** Polls the heartbeats of one timeline, and tracks the newest. */
@@ -199,7 +202,8 @@ export class HeartbeatWatcher {
     return this.#clock.nowMs() - this.#beatMs > overdueMsOf(this.newest);
   }
 
-  get #intervalMs(): number {
+  /** The upload interval of the timeline's cluster; the default until a heartbeat has been read. */
+  get intervalMs(): number {
     return this.newest?.intervalMs ?? 1_000;
   }
 
@@ -209,10 +213,10 @@ export class HeartbeatWatcher {
    */
   async poll(): Promise<Heartbeat[]> {
     const nowMs = this.#clock.nowMs();
-    const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.#intervalMs + 1_000;
+    const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.intervalMs + 1_000;
 
     // If heartbeats were deleted, the next number never appears, so list them when one is overdue.
-    const mayBeLost = this.isOverdue && nowMs - this.#listedMs > heartbeatPeriodMs(this.#intervalMs);
+    const mayBeLost = this.isOverdue && nowMs - this.#listedMs > heartbeatPeriodMs(this.intervalMs);
 
     const found = isContinuous && !mayBeLost ? await this.#readNext() : await this.#readNewest();
     for (const heartbeat of found) this.#note(heartbeat);
@@ -244,12 +248,9 @@ export class HeartbeatWatcher {
     const found: Heartbeat[] = [];
     for (let count = 1; count <= keptCount; count++) {
       const name = nameOf(this.#timeline, (this.newest?.number ?? 0) + count);
-      try {
-        found.push(decodeHeader(name, await this.#timeline.store.get(name)) as Heartbeat);
-      } catch (error) {
-        if (!(error instanceof ObjectStoreError) || !isArchiveDamage(error)) throw error;
-        if (error.failure === "missing") break;
-      }
+      const next = await readHeartbeat(this.#timeline, name);
+      if (failureOf(next) === "missing") break;
+      if (!(next instanceof Error)) found.push(next);
     }
     return found;
   }

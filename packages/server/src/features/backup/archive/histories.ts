@@ -5,42 +5,28 @@
 
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError } from "./archive-error.ts";
-import type { TimelineParent } from "./checkpoint.ts";
 import type { TimelineOverview } from "./choose-timeline.ts";
 import { chooseTimeline, earlierStateOf, listTimelines } from "./choose-timeline.ts";
-import type { TimelineReason } from "./heartbeat.ts";
 import { sendNotice } from "./heartbeat.ts";
-import type { ArchivePoint } from "./object-names.ts";
 import type { TimelineStanding } from "./production.ts";
 import { endsOf, recordFor, standingOf } from "./production.ts";
 import { writeRecord } from "./production-record.ts";
 
 /** The summary of one timeline. */
-export interface ArchivedHistory {
+export interface ArchivedHistory extends Pick<TimelineOverview, "parent" | "end" | "completeAtMs" | "reason"> {
   /** The path of the timeline, as `--timeline` takes it. */
   readonly timeline: string;
   readonly standing: TimelineStanding;
-  readonly parent: TimelineParent | undefined;
-  /** The last archived entry: its index, revision and time. */
-  readonly end: ArchivePoint;
-  /** The time up to which the timeline is known to hold every change. */
-  readonly completeAtMs: number;
-  /** Whether the timeline has a snapshot yet. */
-  readonly isRestorable: boolean;
-  /**
-   * Why the timeline began, its last uploader as `host:/data/dir`, and the ID of its newest key, if its heartbeats
-   * record them.
-   */
-  readonly reason: TimelineReason | undefined;
+  /** The last uploader as `host:/data/dir`, and the ID of the newest key, if the heartbeats record them. */
   readonly uploader: string | undefined;
   readonly keyId: string | undefined;
 }
 
 /**
  * Makes the timeline with this path or ID the default, and gives up the writes that the others have now. Without
- * `timeline`, it confirms the present default. Returns the histories afterwards, or throws an `ArchiveError`.
+ * `timeline`, it confirms the present default. Returns its path, or throws an `ArchiveError`.
  */
-export async function makeDefault(store: ObjectStore, timeline: string | undefined): Promise<ArchivedHistory[]> {
+export async function makeDefault(store: ObjectStore, timeline: string | undefined): Promise<string> {
   const before = await listTimelines(store);
   const chosen = chooseTimeline(before, timeline);
   if (!chosen.hasSnapshot && earlierStateOf(chosen, before) === undefined)
@@ -56,22 +42,20 @@ export async function makeDefault(store: ObjectStore, timeline: string | undefin
   await sendNotice(chosen.timeline);
 
   const all = await listTimelines(store);
-  const histories = all.map((one) => historyOf(one, all));
-  if (histories.some((one) => one.timeline === chosen.path && one.standing === "default")) return histories;
+  if (all.some((one) => one.path === chosen.path && standingOf(one, all) === "default")) return chosen.path;
   throw new ArchiveError("another production record was written at the same moment: run the command again");
 }
 
 /** Summarizes one of the timelines of an archive. */
 export function historyOf(one: TimelineOverview, all: readonly TimelineOverview[]): ArchivedHistory {
-  const { timeline, parent, end, completeAtMs, checkpoints, heartbeat } = one;
+  const { path, parent, end, completeAtMs, reason, heartbeat } = one;
   return {
-    timeline: timeline.path,
+    timeline: path,
     standing: standingOf(one, all),
     parent,
     end: { index: end.index, revision: end.revision, timeMs: end.timeMs },
     completeAtMs,
-    isRestorable: checkpoints.length > 0,
-    reason: heartbeat?.header.reason,
+    reason,
     uploader: heartbeat?.uploader,
     keyId: heartbeat?.keyId || undefined,
   };

@@ -2,11 +2,14 @@ export {
   ArchiveDivergenceError,
   ArchiveError,
   ArchiveGapError,
+  asDamage,
   describePoint,
+  failureOf,
+  ignoreDamage,
   isArchiveDamage,
 } from "./archive-error.ts";
 export { type FolderLocation, isArchiveUrl, parseArchiveUrl, type S3Location } from "./archive-url.ts";
-export { assessPoint, type Doubt, loadFirstUsable, type PointSource } from "./assess-point.ts";
+export { assessPoint, type Doubt, loadFirstUsable, type PointSource, rejectDoubt } from "./assess-point.ts";
 export { type ApplySettings, checkParts, type TimelineParent, writeCheckpoint } from "./checkpoint.ts";
 export {
   chooseTimeline,
@@ -30,6 +33,7 @@ export {
   pruneHeartbeats,
   quietIntervals,
   sendNotice,
+  type TimedIndex,
   type TimelineHeader,
   type TimelineReason,
 } from "./heartbeat.ts";
@@ -85,6 +89,7 @@ export {
   entryHeaderBytes,
   fingerprintOf,
   readEntries,
+  requestIn,
   type SegmentLink,
   type Stamp,
   writeEntry,

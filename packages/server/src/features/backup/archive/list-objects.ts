@@ -7,7 +7,8 @@ const limit = 1000;
 /** Yields the objects below `folder` in name order, requesting one page at a time. */
 export async function* listObjects(
   store: ObjectStore,
-  { folder, startAfter }: { readonly folder: string; readonly startAfter?: string },
+  folder: string,
+  startAfter?: string,
 ): AsyncGenerator<ObjectInfo> {
   for (let after = startAfter; ; ) {
     const page = await store.list(folder, { startAfter: after, limit });
@@ -15,4 +16,14 @@ export async function* listObjects(
     if (page.length < limit) return;
     after = required(page.at(-1), "a full page has objects").name;
   }
+}
+
+/** Deletes the objects that `listObjects` yields, and returns their number. */
+export async function deleteObjects(store: ObjectStore, folder: string, startAfter?: string): Promise<number> {
+  let count = 0;
+  for await (const { name } of listObjects(store, folder, startAfter)) {
+    await store.delete(name);
+    count++;
+  }
+  return count;
 }

@@ -3,7 +3,8 @@
  * timestamp that steps back shows that a clock was ahead before the step, or behind after it. The timestamps of that
  * period are corrected before they are compared with the target.
  */
-import { isArchiveDamage } from "./archive-error.ts";
+
+import { ignoreDamage } from "./archive-error.ts";
 import type { TimelineOverview } from "./choose-timeline.ts";
 import type { ArchivePoint, CheckpointInfo, SegmentInfo } from "./object-names.ts";
 
@@ -31,9 +32,13 @@ const skewMsMax = 1_000;
 
 /**
  * Returns the part of a timeline that precedes `timeMs`. Lists only nearby segments, unless the checkpoints show a
- * wrong clock.
+ * wrong clock. `revisionOption` is what a warning advises instead of a time.
  */
-export async function locateTime(overview: TimelineOverview, timeMs: number): Promise<TimeLocation> {
+export async function locateTime(
+  overview: TimelineOverview,
+  timeMs: number,
+  revisionOption: string,
+): Promise<TimeLocation> {
   const { timeline, checkpoints } = overview;
   let points = await pointsAround(overview, timeMs);
   // A segment's name has only the time of its last entry, so download the segments at the target and at each clock
@@ -43,10 +48,8 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
   const positions = [rough.count, ...rough.episodes.flatMap(({ first, last }) => [first, last + 1])];
   for (const segment of new Set(positions.map((at) => points.slice(at).find(isSegment)))) {
     if (segment === undefined) continue;
-    const content = await timeline.read(segment).catch((error: unknown) => {
-      // Ignore a corrupt segment here. The replay reports the corruption if it needs that segment.
-      if (!isArchiveDamage(error)) throw error;
-    });
+    // The replay reports a corrupt segment if it needs that one.
+    const content = await timeline.read(segment).catch(ignoreDamage);
     points = points.concat(content?.stamps.slice(0, -1) ?? []).sort((a, b) => a.index - b.index);
   }
 
@@ -58,7 +61,7 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
     checkpoints: checkpoints.filter((checkpoint) => checkpoint.index <= throughIndex && !after.has(checkpoint)),
     throughIndex,
     endsThere: doubtful !== undefined && (points[count]?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs,
-    warning: doubtful && describeEpisode(doubtful, points),
+    warning: doubtful && describeEpisode(doubtful, points, revisionOption),
   };
 }
 
@@ -79,13 +82,7 @@ async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, ti
   if (first === undefined || last === undefined) return [];
 
   const lastIndex = last === checkpoints.at(-1) ? Number.POSITIVE_INFINITY : last.index;
-  const points: ArchivePoint[] = [];
-  for await (const segment of timeline.segments(first.index + 1)) {
-    if (segment.firstIndex > lastIndex) break;
-    points.push(segment);
-  }
-
-  return points.concat(near).sort((a, b) => a.index - b.index);
+  return [...(await timeline.segmentsBetween(first.index + 1, lastIndex)), ...near].sort((a, b) => a.index - b.index);
 }
 
 /** Returns how many of the points precede a time, and the periods of clock error that affect that number. */
@@ -97,7 +94,7 @@ export function cutAt(
   const episodes: ClockEpisode[] = [];
   for (let at = 1; at < times.length; at++) {
     if (times[at]! >= times[at - 1]!) continue;
-    const episode = episodeAt(times, { at, timeMs });
+    const episode = episodeAt(times, at, timeMs);
     for (let i = episode.first; i <= episode.last; i++) times[i]! -= episode.offsetMs;
     episodes.push(episode);
   }
@@ -111,7 +108,7 @@ export function cutAt(
  * ahead, and there is a forward jump before `at`; or it fell behind, and there is a forward jump after `at`. If both
  * jumps are found, the explanation with the shorter period of uncertainty is chosen.
  */
-function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeMs: number }): ClockEpisode {
+function episodeAt(times: readonly number[], at: number, timeMs: number): ClockEpisode {
   const stepMs = times[at - 1]! - times[at]!;
   let first = at - 1;
   let last = at;
@@ -127,12 +124,16 @@ function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeM
   return wasAhead ? { first, last: at - 1, offsetMs: stepMs } : { first: at, last, offsetMs: -stepMs };
 }
 
-function describeEpisode({ first, last, offsetMs }: ClockEpisode, points: readonly ArchivePoint[]): string {
+function describeEpisode(
+  { first, last, offsetMs }: ClockEpisode,
+  points: readonly ArchivePoint[],
+  option: string,
+): string {
   const before = points.slice(0, Math.max(1, first)).findLast(({ revision }) => revision > 0)?.revision ?? 1;
   const after = points.slice(last).find(({ revision }) => revision > 0)?.revision ?? before;
   const error = `${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? "ahead" : "behind"}`;
   return (
     `a clock was about ${error} between revisions ${before} and ${after}, so the point ` +
-    "for this time is an estimate. Check the restored data, and use --to-revision to choose another point"
+    `for this time is an estimate. Check the restored data, and use ${option} to choose another point`
   );
 }

@@ -5,7 +5,7 @@
 
 import { assessPoint } from "./assess-point.ts";
 import type { TimelineOverview } from "./choose-timeline.ts";
-import type { ArchivePoint, SegmentInfo } from "./object-names.ts";
+import type { TimedIndex } from "./heartbeat.ts";
 import { describeQuestion } from "./open-choice.ts";
 import { currentTimelines, openQuestions } from "./production.ts";
 
@@ -17,13 +17,11 @@ export interface TimelineChoice {
   readonly chosen: TimelineOverview;
   readonly all: readonly TimelineOverview[];
   /** Whether the operator or a running cluster has named the timeline, and so decided which copy is wanted. */
-  readonly isNamed?: boolean;
+  readonly isNamed?: boolean | undefined;
 }
 
-type Position = Pick<ArchivePoint, "index" | "timeMs">;
-
 /** Returns the warnings about a state that starts from `point` of the chosen timeline. */
-export async function warningsAbout(choice: TimelineChoice, point: Position): Promise<string[]> {
+export async function warningsAbout(choice: TimelineChoice, point: TimedIndex): Promise<string[]> {
   const { chosen, all, isNamed } = choice;
   const [production = chosen] = currentTimelines(all);
   const questions = (isNamed === true ? [] : openQuestions(production, all)).map(
@@ -33,11 +31,11 @@ export async function warningsAbout(choice: TimelineChoice, point: Position): Pr
   return warnings.filter((warning) => warning !== undefined);
 }
 
-function missingEnd({ timeline, heartbeat, end }: TimelineOverview, point: Position): string | undefined {
+function missingEnd({ path, heartbeat, end }: TimelineOverview, point: TimedIndex): string | undefined {
   const archivedIndex = heartbeat?.complete.index ?? 0;
   if (archivedIndex <= Math.max(end.index, point.index)) return undefined;
   return (
-    `the newest objects of timeline ${timeline.path} are missing: ` +
+    `the newest objects of timeline ${path} are missing: ` +
     `entries ${end.index + 1} to ${archivedIndex} were archived`
   );
 }
@@ -46,16 +44,15 @@ function missingEnd({ timeline, heartbeat, end }: TimelineOverview, point: Posit
  * Reports a split shortly before `point`, even a settled one: the side that kept the timeline may be a clone. The
  * search starts at the newest checkpoint that is `recentSplitMs` older, or else at the oldest.
  */
-async function recentSplit({ timeline, checkpoints }: TimelineOverview, point: Position): Promise<string | undefined> {
+async function recentSplit(
+  { timeline, checkpoints }: TimelineOverview,
+  point: TimedIndex,
+): Promise<string | undefined> {
   const earlier = checkpoints.filter(({ index }) => index < point.index);
   const start = earlier.findLast(({ timeMs }) => timeMs <= point.timeMs - recentSplitMs) ?? earlier[0];
   if (start === undefined) return undefined;
 
-  const segments: SegmentInfo[] = [];
-  for await (const segment of timeline.segments(start.index)) {
-    if (segment.firstIndex > point.index) break;
-    segments.push(segment);
-  }
+  const segments = await timeline.segmentsBetween(start.index, point.index);
 
   const base = { owner: `object ${start.name}`, index: start.index };
   const split = await assessPoint({ timeline, segments }, { base, throughIndex: point.index });

@@ -1,7 +1,7 @@
 /** Reads and writes the production records of an archive (ADR 0042). */
 import * as v from "valibot";
 import type { ObjectStore } from "../../../ports/index.ts";
-import { isArchiveDamage } from "./archive-error.ts";
+import { ignoreDamage } from "./archive-error.ts";
 import { isHeartbeatName, sendNotice } from "./heartbeat.ts";
 import { decodeHeader, encodeHeader } from "./json-header.ts";
 import { listObjects } from "./list-objects.ts";
@@ -35,7 +35,7 @@ export function isPlainName(name: string): boolean {
 /** Lists the records, newest first, without their content. */
 export async function listRecords(store: ObjectStore): Promise<{ name: string; number: number; timeline: string }[]> {
   const found = [];
-  for await (const { name } of listObjects(store, { folder })) {
+  for await (const { name } of listObjects(store, folder)) {
     const [, digits, cluster, id] = namePattern.exec(name) ?? [];
     if (digits !== undefined) found.push({ name, number: numberMax - Number(digits), timeline: `${cluster}/${id}` });
   }
@@ -51,8 +51,8 @@ export async function readRecords(store: ObjectStore): Promise<ProductionRecords
     const content = await store
       .get(name)
       .then((bytes) => decodeHeader(name, bytes))
-      .catch((error: unknown) => (isArchiveDamage(error) ? {} : Promise.reject(error)));
-    newest.push({ ...v.parse(contentSchema, content), number, timeline, origin: "renewal" });
+      .catch(ignoreDamage);
+    newest.push({ ...v.parse(contentSchema, content ?? {}), number, timeline, origin: "renewal" });
   }
   return { named: listed.map(({ timeline }) => timeline), newest };
 }

@@ -4,11 +4,10 @@
  * parts.
  */
 
-import type { ObjectStore } from "../../../ports/index.ts";
-import { isArchiveDamage } from "./archive-error.ts";
+import { ignoreDamage } from "./archive-error.ts";
 import { assessPoint } from "./assess-point.ts";
 import { checkParts } from "./checkpoint.ts";
-import { listObjects } from "./list-objects.ts";
+import { deleteObjects } from "./list-objects.ts";
 import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
 import { ancestryOf, type Line, openQuestions, sourcesOf, standingOf } from "./production.ts";
 import type { Timeline } from "./timeline.ts";
@@ -54,7 +53,7 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
     // member, which would then write a manifest for deleted parts.
     const isExpired = expired.some(({ name }) => name === upload.name);
     if (isExpired || upload.timeMs < nowMs - uploadMsMax || failedCheckpoints.includes(upload.name)) {
-      count += await deleteFolder(store, partsFolder(upload.name));
+      count += await deleteObjects(store, partsFolder(upload.name));
     }
   }
 
@@ -111,7 +110,7 @@ export function obsoleteTimelines<One extends Line>(
 export async function deleteTimeline({ store, path }: Timeline): Promise<number> {
   let count = 0;
   for (const kind of ["checkpoints", "parts", "segments", "heartbeats"])
-    count += await deleteFolder(store, `${path}/${kind}/`);
+    count += await deleteObjects(store, `${path}/${kind}/`);
   return count;
 }
 
@@ -122,7 +121,7 @@ async function newestUsable(
 ): Promise<CheckpointInfo | undefined> {
   for (const checkpoint of checkpoints.toReversed()) {
     try {
-      await checkParts(timeline.store, { ...checkpoint, ...(await timeline.manifest(checkpoint)) });
+      await checkParts(timeline.store, checkpoint.name, (await timeline.manifest(checkpoint)).partCount);
 
       // Nothing is deleted for the oldest checkpoint, so it needs no comparison.
       if (checkpoint === checkpoints[0]) return checkpoint;
@@ -130,17 +129,8 @@ async function newestUsable(
       const segments = await timeline.listSegments(checkpoint.index, comparedMax);
       if ((await assessPoint({ timeline, segments }, { base: checkpoint })) === undefined) return checkpoint;
     } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
+      ignoreDamage(error);
     }
   }
   return undefined;
-}
-
-async function deleteFolder(store: ObjectStore, folder: string): Promise<number> {
-  let count = 0;
-  for await (const { name } of listObjects(store, { folder })) {
-    await store.delete(name);
-    count++;
-  }
-  return count;
 }

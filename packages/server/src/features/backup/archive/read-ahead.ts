@@ -12,7 +12,8 @@ export interface Started<Item, Result> {
  */
 export async function* readAhead<Item, Result>(
   items: AsyncIterable<Item> | Iterable<Item>,
-  { read, count }: { readonly read: (item: Item) => Promise<Result>; readonly count: number },
+  count: number,
+  read: (item: Item) => Promise<Result>,
 ): AsyncGenerator<Started<Item, Result>> {
   const started: Started<Item, Result>[] = [];
   for await (const item of items) {

@@ -4,10 +4,9 @@
  *   | 4 bytes header length | JSON header | for each entry: 1 byte type, 8 bytes term, 4 bytes length, data |
  */
 
-import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { assert, required } from "../../../lib/assert.ts";
-import { readLogRequest } from "../../../state/apply/index.ts";
+import { tryReadLogRequest } from "../../../state/apply/index.ts";
 import { ArchiveError } from "./archive-error.ts";
 import { decodeHeader, encodeHeader } from "./json-header.ts";
 import type { SegmentInfo } from "./object-names.ts";
@@ -51,14 +50,14 @@ export const entryHeaderBytes = 13;
  * Identifies an entry by its term and request ID, to tell diverged histories apart. A hash of the data would not do:
  * members of different releases hold different encodings of the same entry (`state/apply/entry-forms.ts`).
  */
-export function fingerprintOf({ term, type, data }: Entry): string {
-  if (type !== EntryType.normal || data.length === 0) return `${term}`;
-  try {
-    return `${term}:${readLogRequest(data).id.toString(16)}`;
-  } catch (error) {
-    if (error instanceof DecodeError) return `${term}`;
-    throw error;
-  }
+export function fingerprintOf(entry: Entry): string {
+  const request = requestIn(entry);
+  return request === undefined ? `${entry.term}` : `${entry.term}:${request.id.toString(16)}`;
+}
+
+/** Returns the request in an entry; undefined if it has none, or that cannot be decoded. */
+export function requestIn({ type, data }: Entry) {
+  return type === EntryType.normal && data.length > 0 ? tryReadLogRequest(data) : undefined;
 }
 
 /** Returns the index of a segment's first entry. */

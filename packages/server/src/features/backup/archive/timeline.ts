@@ -7,14 +7,16 @@
 import type { Entry } from "@etcd-ts/raft";
 import { required } from "../../../lib/assert.ts";
 import type { ObjectStore } from "../../../ports/index.ts";
-import { ArchiveDivergenceError, ArchiveError, ArchiveGapError, isArchiveDamage } from "./archive-error.ts";
-import { type CheckpointManifest, readContent, readManifest } from "./checkpoint.ts";
+import { ArchiveDivergenceError, ArchiveError, ArchiveGapError, asDamage } from "./archive-error.ts";
+import type { CheckpointManifest } from "./checkpoint.ts";
+import { decodeHeader } from "./json-header.ts";
 import { listObjects } from "./list-objects.ts";
 import {
   type ArchivePoint,
   type CheckpointInfo,
   parseCheckpointName,
   parseSegmentName,
+  partName,
   type SegmentInfo,
   segmentName,
   segmentsFrom,
@@ -45,6 +47,7 @@ export interface ReadPosition {
   readonly fingerprint?: string | undefined;
 }
 
+const partsAhead = 3;
 const segmentsAhead = 6;
 /** How many further segments are tried as a substitute for one that is missing or damaged. */
 const substitutesMax = 16;
@@ -60,15 +63,10 @@ export class Timeline {
     this.path = path;
   }
 
-  /** The hexadecimal ID of the cluster that writes the timeline. */
-  get clusterId(): string {
-    return this.path.slice(0, this.path.indexOf("/"));
-  }
-
   /** Lists the complete checkpoints, oldest first. */
   async checkpoints(): Promise<CheckpointInfo[]> {
     const found: CheckpointInfo[] = [];
-    for await (const { name } of listObjects(this.store, { folder: `${this.path}/checkpoints/` })) {
+    for await (const { name } of listObjects(this.store, `${this.path}/checkpoints/`)) {
       const checkpoint = parseCheckpointName(name);
       if (checkpoint !== undefined) found.push(checkpoint);
     }
@@ -76,19 +74,20 @@ export class Timeline {
   }
 
   /** Downloads the manifest of a checkpoint. */
-  manifest(checkpoint: CheckpointInfo): Promise<CheckpointManifest> {
-    return readManifest(this.store, checkpoint);
+  async manifest({ name }: CheckpointInfo): Promise<CheckpointManifest> {
+    return decodeHeader(name, await this.store.get(name)) as CheckpointManifest;
   }
 
   /** Streams the store content of a checkpoint, in the format of `member/snapshot/store-content.ts`. */
-  content(checkpoint: CheckpointInfo): AsyncGenerator<Uint8Array> {
-    return readContent(this.store, checkpoint);
+  async *content(checkpoint: CheckpointInfo): AsyncGenerator<Uint8Array> {
+    const { partCount } = await this.manifest(checkpoint);
+    const names = Array.from({ length: partCount }, (_, part) => partName(checkpoint.name, part));
+    for await (const { result } of readAhead(names, partsAhead, (name) => this.store.get(name))) yield await result;
   }
 
   /** Lists the segments that end at `index` or later, ordered by their last index. */
   async *segments(index = 0): AsyncGenerator<SegmentInfo> {
-    const listing = { folder: `${this.path}/segments/`, startAfter: segmentsFrom(this.path, index) };
-    for await (const { name } of listObjects(this.store, listing)) {
+    for await (const { name } of listObjects(this.store, `${this.path}/segments/`, segmentsFrom(this.path, index))) {
       const segment = parseSegmentName(name);
       if (segment !== undefined) yield segment;
     }
@@ -103,6 +102,16 @@ export class Timeline {
     for await (const segment of this.segments(index)) {
       found.push(segment);
       if (found.length === countMax) break;
+    }
+    return found;
+  }
+
+  /** Lists the segments that end at `index` or later, up to the first one that begins after `lastIndex`. */
+  async segmentsBetween(index: number, lastIndex: number): Promise<SegmentInfo[]> {
+    const found: SegmentInfo[] = [];
+    for await (const segment of this.segments(index)) {
+      if (segment.firstIndex > lastIndex) break;
+      found.push(segment);
     }
     return found;
   }
@@ -145,21 +154,19 @@ export class Timeline {
     let at = position;
     let obstacle: Error | undefined;
     let tried = 0;
-    const reading = { read: (segment: SegmentInfo) => this.read(segment), count: segmentsAhead };
-    for await (const { item: segment, result } of readAhead(this.segments(at.index + 1), reading)) {
+    const reading = readAhead(this.segments(at.index + 1), segmentsAhead, (segment) => this.read(segment));
+    for await (const { item: segment, result } of reading) {
       if (segment.index <= at.index) continue;
 
-      let run: EntryRun;
-      try {
-        run = runAfter(at, { segment, content: await result });
-      } catch (error) {
-        if (!isArchiveDamage(error)) throw error;
-        obstacle ??= error;
+      const run = await result.then((content) => runAfter(at, segment, content)).catch(asDamage);
+      if (run instanceof Error) {
+        obstacle ??= run;
         if (++tried > substitutesMax) break;
         continue;
       }
 
-      [obstacle, tried] = [undefined, 0];
+      obstacle = undefined;
+      tried = 0;
       at = { index: segment.index, fingerprint: fingerprintOf(required(run.entries.at(-1), "a run has entries")) };
       yield run;
     }
@@ -169,7 +176,7 @@ export class Timeline {
 }
 
 /** Returns the part of a segment after `at`. Throws `ArchiveError` if the segment does not continue from there. */
-function runAfter(at: ReadPosition, { segment, content }: { segment: SegmentInfo; content: Segment }): EntryRun {
+function runAfter(at: ReadPosition, segment: SegmentInfo, content: Segment): EntryRun {
   const { previous, entries, stamps } = content;
   const known = at.index + 1 - segment.firstIndex;
   if (known < 0) {

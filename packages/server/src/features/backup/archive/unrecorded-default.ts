@@ -5,7 +5,7 @@
 
 import type { Heartbeat, TimelineReason } from "./heartbeat.ts";
 import type { ArchivePoint } from "./object-names.ts";
-import type { Standing, TimelineFacts } from "./production.ts";
+import { recordFor, type Standing, type TimelineFacts } from "./production.ts";
 
 interface Marked extends TimelineFacts {
   readonly heartbeat: Heartbeat | undefined;
@@ -22,15 +22,8 @@ export function unrecordedStanding(one: Marked, all: readonly Marked[]): Standin
   const losses = all.filter((other) => other !== one).map((other) => lossAgainst(one, other));
   const isCandidate = one.heartbeat?.header.needsRecord !== true || one.heldNumber > 0;
   if (isCandidate && losses.every((loss) => loss === undefined)) {
-    const { path, place, end } = one;
-    const content = {
-      peerUrls: place.peerUrls,
-      revision: end.revision,
-      origin: "renewal",
-      settled: {},
-      open: [],
-    } as const;
-    return { record: { number: 0, timeline: path, ...content }, wasProduction: false, settledIndex: undefined };
+    const record = { ...recordFor(one, [], { origin: "renewal" }), number: 0 };
+    return { record, wasProduction: false, settledIndex: undefined };
   }
 
   const ends = losses.filter((loss) => typeof loss === "number");

@@ -6,6 +6,7 @@ import { writeHeartbeat } from "../archive/heartbeat.ts";
 import {
   checkpointName,
   chooseTimeline,
+  clusterOf,
   currentTimelines,
   endsOf,
   findTimelines,
@@ -74,7 +75,7 @@ export class ScriptedArchive {
     if (beside !== undefined) await this.runUntil(beside, { at });
 
     const all = await this.timelines();
-    const mandate = { givesUp, replaces: currentTimelines(all).map((one) => one.timeline.clusterId) };
+    const mandate = { givesUp, replaces: currentTimelines(all).map(clusterOf) };
     const record = nextRecord({ own: await this.overviewOf(timeline), all, mandate, isSilent: () => true });
     if (beside === undefined && typeof record === "object") await writeRecord(this.store, record, all);
     return timeline;
