@@ -1,5 +1,7 @@
-/** The intervals of this folder that depend on each other. */
+/** The intervals of this folder that depend on each other, and the timeout of a start's work on the backup. */
 import { assert } from "../../lib/assert.ts";
+import { within } from "../../lib/wait.ts";
+import type { Clock } from "../../ports/index.ts";
 
 /**
  * The timeout of a status request before a start. It is short, because a restart must not depend on the peers being up.
@@ -38,6 +40,17 @@ export const checkGapMsMax = 15_000;
  */
 export function pauseMsAfter(round: number): number {
   return round < 20 ? 250 : 1_000;
+}
+
+/** Settles like `work`, or rejects after `timeoutMs`. */
+export async function beforeTimeout<Value>(clock: Clock, timeoutMs: number, work: Promise<Value>): Promise<Value> {
+  const result = await within(
+    clock,
+    timeoutMs,
+    work.then((value) => ({ value })),
+  );
+  if (result === undefined) throw new Error(`no response within ${timeoutMs} ms`);
+  return result.value;
 }
 
 const comparisonMs = comparisonTiming.pollMs + 2 * surveyMs;

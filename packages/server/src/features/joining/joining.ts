@@ -23,11 +23,10 @@ import {
   recordAction,
   type StartPlan,
   type StartTerms,
-  whenFree,
 } from "../../member/index.ts";
 import type { LinkHeaders, PeerClient, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { ShortWalError } from "../../storage/wal/index.ts";
-import { readRequest, requestBump } from "../recovery/index.ts";
+import { readRequest, requestBump, whileLocked } from "../recovery/index.ts";
 import { overruleFence } from "../witness/index.ts";
 import type { DataCopy } from "./copies/data-copy.ts";
 import { copyOfSurvivor } from "./copies/describe-copy.ts";
@@ -37,7 +36,7 @@ import { decide } from "./decide/decide.ts";
 import { mismatchWait, peerWaits, revertedWait, type WaitRecord } from "./decide/wait-causes.ts";
 import { supersedeIncarnations } from "./files/incarnation.ts";
 import { type JoinConfig, planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./files/join-intent.ts";
-import { finishSettingAside, setAside } from "./files/old-data.ts";
+import { finishSettingAside, moveAside } from "./files/old-data.ts";
 import { removeWaitRecord, writeWaitRecord } from "./files/wait-record.ts";
 import { type AfterRemoval, decideAfterRemoval } from "./guards/after-removal.ts";
 import { pauseMsAfter, surveyMs } from "./joining-timing.ts";
@@ -134,7 +133,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
     this.#callers = new Callers(ports.clock);
-    this.#client = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: surveyMs });
+    this.#client = withTimeout(ports.peerClient, ports.clock, surveyMs);
     this.#recovery = { ports, options, client: this.#client, record: (one) => void this.#earlyActions.push(one) };
   }
 
@@ -350,7 +349,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   async #setAside(label: string, reason: string): Promise<void> {
     const { disk, log, clock } = this.#ports;
     const name = `${label}-${Math.floor(clock.wallMs())}`;
-    const path = await whenFree(this.#ports, this.#options.dataDir, () => setAside(disk, this.#options, name));
+    const path = await whileLocked(this.#ports, this.#options.dataDir, () => moveAside(disk, this.#options, name));
 
     log.warn("set the old data aside, to join as a new member", { reason, path });
     this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });

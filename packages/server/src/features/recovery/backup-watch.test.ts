@@ -27,8 +27,8 @@ function detailOf(state: BackupState): string {
   return (state as { detail: string }).detail;
 }
 
-function primaryOf({ store }: ScriptedArchive): EmptyStartSource {
-  return { kind: "primary", timeline: undefined, open: async () => new MemoryObjectStore(store.objects) };
+function primaryOf({ store }: ScriptedArchive, timeline?: string): EmptyStartSource {
+  return { kind: "primary", timeline, open: async () => new MemoryObjectStore(store.objects) };
 }
 
 async function archiveWithWrite() {
@@ -120,6 +120,12 @@ test("--replica-of stays spent when the timeline of the promotion has been prune
   const own = new ScriptedArchive();
   await own.begin({ at: 1.5, reason: "key change" });
   detailOf(await gateOf(own, primaryOf(primary)).verdict());
+});
+
+test("an unknown --replica-timeline gets advice about that flag, because a server has no --timeline", async () => {
+  const { archive } = await archiveWithWrite();
+  const state = await gateOf(archive, primaryOf(archive, "missing")).verdict();
+  assert.match("detail" in state ? state.detail : "", /no timeline "missing"\. Choose one with --replica-timeline:/);
 });
 
 test("in a shared backup, a promoted cluster does not become its own replica, but the old primary may", async () => {

@@ -33,14 +33,20 @@ export type AllowedRestore =
   | { readonly from: "backup" }
   | { readonly from: "named"; readonly knownRevision: number; readonly isRepeated: boolean };
 
+/** The end of an archive. Members compare `key`, which is empty if it has no data, and show `text`. */
+export interface ArchiveEnd {
+  readonly key: string;
+  readonly text: string;
+}
+
 /**
  * The verdict of the gate. `empty` allows a bootstrap. `watched` lasts until it is known whether a cluster still writes
  * the default timeline. The detail of `undecided` is a whole reason, with the commands that decide.
  */
 export type BackupState =
   | { readonly kind: "empty" }
-  /** `end` is the result of `describeEnd`, on which all members must agree. */
-  | { readonly kind: "restorable"; readonly end?: string }
+  /** All members must agree on `end`. */
+  | { readonly kind: "restorable"; readonly end?: ArchiveEnd }
   | { readonly kind: "watched" | "written" | "undecided" | "unreachable" | "damaged"; readonly detail: string };
 
 /** The shortest watch, which outlasts a handover between two uploaders. */
@@ -73,8 +79,8 @@ export class BackupWatch {
   async examine(peerUrls: readonly (readonly string[])[]): Promise<BackupState> {
     try {
       const all = await findTimelines(this.#store);
-      const state = await this.#judge({ all, askers: { peerUrls: peerUrls.flat(), host: this.#host } });
-      return state.kind === "restorable" ? { ...state, end: describeEnd(all) } : state;
+      const state = await this.#judge(all, { peerUrls: peerUrls.flat(), host: this.#host });
+      return state.kind === "restorable" ? { ...state, end: endOf(all) } : state;
     } catch (error) {
       if (error instanceof AssertionError) throw error;
 
@@ -85,53 +91,54 @@ export class BackupWatch {
     }
   }
 
-  /** Returns a text that members compare to see whether they read the same archive. Rejects if the store fails. */
-  async readEnd(): Promise<string> {
-    return describeEnd(await findTimelines(this.#store));
+  /** Returns the end, by which members see whether they read the same archive. Rejects if the store fails. */
+  async readEnd(): Promise<ArchiveEnd> {
+    return endOf(await findTimelines(this.#store));
   }
 
-  #judge(archive: Archive): BackupState | Promise<BackupState> {
+  async #judge(all: readonly TimelineOverview[], askers: Place): Promise<BackupState> {
     const source = this.#source;
-    switch (source.kind) {
-      case "backup":
-        return this.#judgeBackup(archive);
-      case "named":
-        return this.#judgeNamed(source, archive);
-      case "primary":
-        return judgeReplica(source, archive);
+    if (source.kind === "backup") return this.#judgeBackup(all, askers);
+
+    // A replica starts empty, and loads its primary's backup while it runs.
+    if (source.kind === "primary") {
+      if (all.every(isUnused)) return { kind: "empty" };
+
+      const store = await source.open();
+      const primary = await findTimelines(store).finally(() => store.close());
+      const spent = whyReplicaIsSpent({ own: all, primary, timeline: source.timeline, askers });
+      return spent === undefined ? { kind: "empty" } : { kind: "undecided", detail: spent };
     }
+
+    // An operator has named this source, so it is not watched: it may be that of a running cluster.
+    const restored = timelinesRestoredBy(source.digest, all, askers);
+    if (restored.length > 0 && source.isOwnBackup) return this.#judgeBackup(all, askers);
+
+    const knownRevision = highestRevisionIn(all);
+    const spent = whyRestoreIsSpent(restored, revisionAbove(this.#clock.wallMs(), knownRevision));
+    if (spent !== undefined) return { kind: "undecided", detail: spent };
+
+    this.allowed = { from: "named", knownRevision, isRepeated: restored.length > 0 };
+    return { kind: "restorable" };
   }
 
-  #judgeBackup({ all, askers }: Archive): BackupState {
-    if (all.length === 0 || (all.every(isUnused) && currentTimelines(all).length === 0)) return { kind: "empty" };
+  #judgeBackup(all: readonly TimelineOverview[], askers: Place): BackupState {
+    if (all.every(isUnused) && currentTimelines(all).length === 0) return { kind: "empty" };
 
     const undecided = whyUndecided(all, askers);
     if (undecided !== undefined) return { kind: "undecided", detail: undecided };
 
-    const chosen = chooseTimeline(all, undefined);
-    const { path } = chosen.timeline;
+    const chosen = chooseTimeline(all);
+    const { path } = chosen;
     if (!this.#isSilent(chosen)) return { kind: this.#writtenPath === path ? "written" : "watched", detail: path };
 
     this.allowed = { from: "backup" };
     return { kind: all.every(isUnused) ? "empty" : "restorable" };
   }
 
-  /** An operator has named this source, so it is not watched: it may be that of a running cluster. */
-  #judgeNamed(source: EmptyStartSource & { kind: "named" }, archive: Archive): BackupState {
-    const restored = timelinesRestoredBy(source.digest, archive);
-    if (restored.length > 0 && source.isOwnBackup) return this.#judgeBackup(archive);
-
-    const revisionBump = revisionAbove(this.#clock.wallMs(), highestRevisionIn(archive.all));
-    const spent = whyRestoreIsSpent(restored, { revisionBump });
-    if (spent !== undefined) return { kind: "undecided", detail: spent };
-
-    this.allowed = { from: "named", knownRevision: highestRevisionIn(archive.all), isRepeated: restored.length > 0 };
-    return { kind: "restorable" };
-  }
-
   #isSilent(one: TimelineOverview): boolean {
     const nowMs = this.#clock.nowMs();
-    const { path } = one.timeline;
+    const { path } = one;
     const end = `${one.heartbeat?.beat} ${one.end.index}`;
     if (this.#last?.path !== path || this.#last.end !== end) {
       if (this.#last?.path === path) this.#writtenPath = path;
@@ -144,33 +151,14 @@ export class BackupWatch {
   }
 }
 
-/** The timelines of the cluster's own backup, and the addresses of the empty members. */
-interface Archive {
-  readonly all: readonly TimelineOverview[];
-  readonly askers: Place;
-}
-
-/** A replica starts empty, and loads its primary's backup while it runs. */
-async function judgeReplica(source: EmptyStartSource & { kind: "primary" }, archive: Archive): Promise<BackupState> {
-  const { all: own, askers } = archive;
-  if (own.every(isUnused)) return { kind: "empty" };
-
-  const store = await source.open();
-  const spent = await findTimelines(store)
-    .then((primary) => whyReplicaIsSpent({ own, primary, timeline: source.timeline, askers }))
-    .finally(() => store.close());
-  return spent === undefined ? { kind: "empty" } : { kind: "undecided", detail: spent };
-}
-
-/** Returns the newest records and the ends of their timelines; empty if the archive has no data. */
-function describeEnd(all: readonly TimelineOverview[]): string {
-  const ends = currentTimelines(all).map(
-    ({ path, record, end }) => `timeline ${path} (record ${record?.number}) up to entry ${end.index}`,
-  );
-  return all.every(isUnused) ? "" : ends.join(" and ") || "no default timeline";
+/** Returns the newest records and the ends of their timelines. */
+function endOf(all: readonly TimelineOverview[]): ArchiveEnd {
+  const ends = currentTimelines(all).map(({ path, record, end }) => [path, record?.number, end.index]);
+  const texts = ends.map(([path, number, index]) => `timeline ${path} (record ${number}) up to entry ${index}`);
+  return { key: all.every(isUnused) ? "" : JSON.stringify(ends), text: texts.join(" and ") || "no default timeline" };
 }
 
 /** A cluster that was lost before its first entry was uploaded has not even its root user in the backup. */
-function isUnused({ end, heartbeat }: TimelineOverview): boolean {
-  return end.index === 0 && heartbeat?.header.reason === "bootstrap" && heartbeat.complete.index === 0;
+function isUnused({ end, reason, heartbeat }: TimelineOverview): boolean {
+  return end.index === 0 && reason === "bootstrap" && heartbeat?.complete.index === 0;
 }

@@ -2,7 +2,7 @@
  * Tells `etcdctl doctor` that a start has canceled a quorum recovery, which its operator is otherwise still waiting
  * for.
  */
-import type { doctorpb } from "@etcd-ts/proto";
+import { doctorpb } from "@etcd-ts/proto";
 import type { Member } from "../../member/index.ts";
 
 /** The name of the automatic action that cancels a recovery. */
@@ -24,12 +24,5 @@ export function noticeCancellation(member: Member): () => doctorpb.Problem[] {
   return () =>
     reason === undefined
       ? []
-      : [
-          {
-            message: `its start has canceled the quorum recovery, because ${reason}`,
-            command: "",
-            loses: "",
-            isCritical: false,
-          },
-        ];
+      : [doctorpb.Problem.create({ message: `its start has canceled the quorum recovery, because ${reason}` })];
 }

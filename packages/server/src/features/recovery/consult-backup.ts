@@ -7,6 +7,7 @@ import {
   clusterOf,
   findSuccessor,
   findTimelines,
+  type Heartbeat,
   historyBefore,
   listRecords,
   makeDefault,
@@ -17,7 +18,7 @@ import {
 } from "../backup/archive/index.ts";
 import { mandateOf } from "../backup/index.ts";
 import { highestRevisionIn } from "./recovery-record.ts";
-import type { Survivor } from "./survivor.ts";
+import { listedUrlsOf, type Survivor } from "./survivor.ts";
 
 const timeoutMs = 10_000;
 
@@ -49,17 +50,15 @@ export interface BackupEnd extends ArchivePoint {
 export type BackupFinding = BackupEnd | Error;
 
 /** The last index in a timeline, and its last uploader as the heartbeat describes it. */
-export interface LastUpload {
+export interface LastUpload extends Pick<Heartbeat, "address" | "uploader" | "movedAtIndex"> {
   readonly index: number;
-  readonly address: string | undefined;
-  readonly uploader: string | undefined;
-  readonly movedAtIndex?: number | undefined;
 }
 
 /** Returns the end of the survivor's timeline in `store`; undefined if the cluster has no backup. Never rejects. */
 export async function consultBackup(
   clock: Clock,
-  { survivor, store }: { readonly survivor: Survivor; readonly store: ObjectStore | undefined },
+  survivor: Survivor,
+  store: ObjectStore | undefined,
 ): Promise<BackupFinding | undefined> {
   const { timeline } = survivor;
   if (store === undefined) return timeline === undefined ? undefined : new Error("--backup-url is not set");
@@ -75,8 +74,7 @@ export async function consultBackup(
 export async function readLastUpload(store: ObjectStore, path: string): Promise<LastUpload | undefined> {
   const timeline = new Timeline(store, path);
   const [end, heartbeat] = await Promise.all([timeline.end(), newestHeartbeat(timeline)]);
-  const { address, uploader, movedAtIndex } = heartbeat ?? {};
-  return end && { index: end.index, address, uploader, movedAtIndex };
+  return end && { ...heartbeat, index: end.index };
 }
 
 /** Returns whether a member's data has a timeline, or was restored from an archive, and so has a place in a backup. */
@@ -104,9 +102,9 @@ export function successorOf(survivor: Survivor, all: readonly TimelineOverview[]
 }
 
 function successionOf(survivor: Survivor, all: readonly TimelineOverview[], clock: Clock) {
-  const { branch = {}, timelines = [], membership, memberId, index, advertisedUrls } = survivor;
+  const { branch = {}, timelines = [], membership, index, advertisedUrls } = survivor;
   const path = timelines.findLast((named) => all.some((one) => one.path === named)) ?? branch.timeline;
-  const isMoved = advertisedUrls !== undefined && hasMoved(membership.member(memberId)?.peerUrls ?? [], advertisedUrls);
+  const isMoved = advertisedUrls !== undefined && hasMoved(listedUrlsOf(survivor), advertisedUrls);
   const peerUrls = isMoved ? advertisedUrls : membership.members.flatMap((member) => member.peerUrls);
 
   const { parent, reason } = branch;
@@ -119,12 +117,9 @@ function successionOf(survivor: Survivor, all: readonly TimelineOverview[], cloc
  * Rejects if the store fails.
  */
 export async function takeBack(
-  clock: Clock,
-  {
-    survivor,
-    store,
-    isChosen,
-  }: { readonly survivor: Survivor; readonly store: ObjectStore; readonly isChosen: boolean },
+  { clock, store }: { readonly clock: Clock; readonly store: ObjectStore },
+  survivor: Survivor,
+  isChosen: boolean,
 ): Promise<void> {
   const all = await findTimelines(store);
   const { record, successor } = successionOf(survivor, all, clock) ?? {};

@@ -7,9 +7,9 @@ import { isFenced } from "@etcd-ts/raft";
 import { AssertionError } from "../../lib/assert.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { waitMs } from "../../lib/wait.ts";
-import { type MemberPorts, memberPaths } from "../../member/index.ts";
+import { type Identity, type MemberPorts, memberPaths } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { formatId, type OldWitness } from "../../state/membership/index.ts";
 import {
   fenceText,
   signOfLifeMs,
@@ -88,19 +88,24 @@ interface Watch extends Pick<Consultation, "stoppedTokens"> {
   readonly first: WitnessEvidence;
 }
 
+/** Returns the address at which a member uses a witness. */
+export function addressOf(
+  { id, url }: Pick<OldWitness, "id" | "url">,
+  { clusterId, memberId }: Identity,
+): WitnessAddress {
+  return { witnessId: id, url, clusterId, memberId };
+}
+
 /** Returns the survivor's witness, or undefined if it has none. */
 export function targetOf(survivor: Survivor): WitnessTarget | undefined {
-  const { witness, clusterId, memberId, commit } = survivor;
+  const { witness, commit } = survivor;
   if (witness === undefined) return undefined;
 
   return {
-    witnessId: witness.id,
-    url: witness.url,
+    ...addressOf(witness, survivor),
     // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed
     // entries without the survivor.
     epoch: witness.epoch || commit,
-    clusterId,
-    memberId,
     memberDir: memberPaths(survivor).member,
   };
 }
@@ -142,8 +147,8 @@ export function rivalIn(finding: WitnessFinding | undefined): string | undefined
 /** Returns the term in the record of the survivor's witness; 0 if it has none, or that is fenced or cannot be read. */
 export async function readWitnessTerm(ports: WitnessPorts, survivor: Survivor): Promise<number> {
   const target = targetOf(survivor);
-  const found = target && (await withWitness(ports, target, (witness) => witness.consult()));
-  return found === undefined || found instanceof Error || isFenced(found.record) ? 0 : found.record.term;
+  const found = target && evidenceIn(await withWitness(ports, target, (witness) => witness.consult()));
+  return found === undefined || isFenced(found.record) ? 0 : found.record.term;
 }
 
 /** Returns whether other members could be committing without the survivor, given the first evidence. */
@@ -170,12 +175,13 @@ async function watch(clock: Clock, { witness, survivor, first, stoppedTokens }: 
     const evidence = await witness.consult();
 
     const isStopped = (key: string) => tokens[key] === before[key];
-    const running = runningMembers(survivor, {
-      first,
-      evidence,
-      renewing: ids.filter((id) => !isStopped(formatId(id))),
-    });
-    const mayBeServing = mayServe(survivor, { evidence, running });
+    const renewing = ids.filter((id) => !isStopped(formatId(id)));
+    const { payload, record, isCopy } = evidence;
+    const writers = equalBytes(payload, first.payload) || isFenced(record) ? [] : [record.writer];
+
+    // Unless the data is a copy, a write in the survivor's name is a late one of its own last run.
+    const running = [...new Set([...renewing, ...writers])].filter((id) => id !== memberId || isCopy);
+    const mayBeServing = mayServe(survivor, evidence, running);
     const stopped = Object.fromEntries(Object.entries(tokens).filter(([key]) => isStopped(key)));
     return { ...evidence, running, mayBeServing, stoppedTokens: mayBeServing ? undefined : stopped };
   };
@@ -218,22 +224,7 @@ async function readTokens(witness: WitnessFence, ids: readonly bigint[]): Promis
   return Object.fromEntries(await Promise.all(ids.map(async (id) => [formatId(id), await witness.tokenOf(id)])));
 }
 
-/** Returns the members that have renewed their token, or have written the record between `first` and `evidence`. */
-function runningMembers(
-  { memberId }: Survivor,
-  { first, evidence, renewing }: { first: WitnessEvidence; evidence: WitnessEvidence; renewing: readonly bigint[] },
-): bigint[] {
-  const { payload, record, isCopy } = evidence;
-  const writers = equalBytes(payload, first.payload) || isFenced(record) ? [] : [record.writer];
-
-  // Unless the data is a copy, a write in the survivor's name is a late one of its own last run.
-  return [...new Set([...renewing, ...writers])].filter((id) => id !== memberId || isCopy);
-}
-
-function mayServe(
-  survivor: Survivor,
-  { evidence: { holderId, isCopy }, running }: { evidence: WitnessEvidence; running: readonly bigint[] },
-): boolean {
+function mayServe(survivor: Survivor, { holderId, isCopy }: WitnessEvidence, running: readonly bigint[]): boolean {
   if (isMajority(running, survivor) || running.includes(survivor.memberId)) return true;
   if (holderId !== undefined) return running.includes(holderId);
 
@@ -243,4 +234,9 @@ function mayServe(
 
 function isMajority(ids: readonly bigint[], { membership }: Survivor): boolean {
   return 2 * ids.length > membership.voters.length;
+}
+
+/** Returns the evidence in a finding; undefined if the read has failed. */
+export function evidenceIn<Evidence>(finding: Evidence | Error): Evidence | undefined {
+  return finding instanceof Error ? undefined : finding;
 }

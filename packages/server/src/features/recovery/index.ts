@@ -1,4 +1,4 @@
-export { type BackupState, BackupWatch, type EmptyStartSource } from "./backup-watch.ts";
+export { type ArchiveEnd, type BackupState, BackupWatch, type EmptyStartSource } from "./backup-watch.ts";
 export { cancellationAction, noticeCancellation } from "./cancellation-notice.ts";
 export {
   type BackupEnd,
@@ -15,6 +15,7 @@ export {
 } from "./consult-backup.ts";
 export {
   consultWitness,
+  evidenceIn,
   type RecoveryPorts,
   readWitnessTerm,
   rivalIn,
@@ -26,11 +27,11 @@ export {
   withPlace,
   withWitness,
 } from "./consult-witness.ts";
-export { detachFromWitness, looksLikeDrill } from "./drill.ts";
 export type { ForcedRecovery, ForcedStartPorts } from "./forced-start.ts";
 export { OldWitnesses } from "./old-witnesses.ts";
 export {
   type Locations,
+  type Loss,
   lossLevels,
   markDrill,
   onlyOnce,
@@ -56,6 +57,16 @@ export {
   revisionExtension,
 } from "./revision-bump.ts";
 export { type Rivals, rivalsOfRequest, rivalsOfStart } from "./rivals.ts";
+export { removeFile, whileLocked, writeJsonFile } from "./small-files.ts";
 export { findSupersessions, firstInForce, oldWitnessesOf, type Superseded } from "./supersession.ts";
-export { currentTimelineIn, readSurvivor, type Survivor, stateOf, survivorIn } from "./survivor.ts";
+export {
+  currentTimelineIn,
+  type Directories,
+  listedUrlsOf,
+  othersOf,
+  readSurvivor,
+  type Survivor,
+  stateOf,
+  survivorIn,
+} from "./survivor.ts";
 export { WritePause } from "./write-pause.ts";

@@ -21,7 +21,7 @@ import {
   type WitnessPlace,
   writeClaim,
 } from "../witness/index.ts";
-import { type WitnessPorts, withPlace } from "./consult-witness.ts";
+import { addressOf, type WitnessPorts, withPlace } from "./consult-witness.ts";
 import { firstInForce, supersessionsBy } from "./supersession.ts";
 
 /** The delay before a check that continues the work of the previous one. */
@@ -55,7 +55,7 @@ export class OldWitnessWatch {
   /** The observation of the survivor's original, while the recovery may be a drill. */
   #original = new OriginalWatch();
 
-  constructor(member: Member, { ports, witness }: { ports: WitnessPorts; witness: OldWitness }) {
+  constructor(member: Member, ports: WitnessPorts, witness: OldWitness) {
     this.#member = member;
     this.#ports = ports;
     this.#witness = witness;
@@ -168,12 +168,10 @@ export class OldWitnessWatch {
   /** Runs one check, and schedules the next. */
   async #run(): Promise<void> {
     const { clock } = this.#ports;
-    const { clusterId, memberId } = this.#member;
-    const { id: witnessId, url } = this.#witness;
 
     this.#readingSinceMs = clock.nowMs();
     this.#needsLeader = false;
-    const address = { witnessId, url, clusterId, memberId };
+    const address = addressOf(this.#witness, this.#member);
     const outcome = await withPlace(this.#ports, address, (place) => this.#enforce(place));
     this.#readingSinceMs = undefined;
 
@@ -217,12 +215,12 @@ export class OldWitnessWatch {
     }
 
     const evidence = supersessionsBy(witness, claim);
-    const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: member.options });
+    const superseded = await firstInForce(evidence, this.#ports.disk, member.options);
     if (this.#isOver) return checkIntervalMs;
     if (superseded === undefined) return await this.#claim(place, claim);
 
-    this.#stopCause = superseded.cause;
-    member.events.superseded.emit(superseded.stop);
+    this.#stopCause = superseded.reason;
+    member.events.superseded.emit(superseded);
     return checkIntervalMs;
   }
 

@@ -67,7 +67,7 @@ export class OldWitnesses implements Service {
     if (membership.member(member.memberId) === undefined) return [];
 
     return membership.oldWitnesses.map((witness) => {
-      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports: this.#ports, witness });
+      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, this.#ports, witness);
       this.#watches.set(witness, watch);
       return watch;
     });

@@ -12,9 +12,13 @@ import * as v from "valibot";
 import { fieldsOf, maybe } from "../../lib/json-schema.ts";
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { removeFile, writeJsonFile } from "./small-files.ts";
 
 /** How certain it is that a recovery loses acknowledged writes, from best to worst. */
 export const lossLevels = ["none", "possible", "likely"] as const;
+
+/** One of the `lossLevels` of a recovery. */
+export type Loss = (typeof lossLevels)[number];
 
 const requestSchema = v.object({
   /**
@@ -70,7 +74,7 @@ export type Locations = Readonly<v.InferOutput<typeof locationsSchema>>;
  * state. For an empty file, as release 1.1 wrote it, the request matches any state.
  */
 export async function readRequest(disk: Disk, dataDir: string): Promise<RecoveryRequest | undefined> {
-  const text = await readTextFile(disk, requestPath(dataDir));
+  const text = await readTextFile(disk, memberPaths({ dataDir }).recoveryRequest);
   if (text === undefined) return undefined;
 
   const fields = fieldsOf(text);
@@ -80,16 +84,12 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
 
 /** Writes a recovery request to the data directory, atomically and durably. */
 export function writeRequest(disk: Disk, dataDir: string, request: RecoveryRequest): Promise<void> {
-  return replaceTextFile(disk, { path: requestPath(dataDir), text: `${JSON.stringify(request)}\n` });
+  return writeJsonFile(disk, memberPaths({ dataDir }).recoveryRequest, request);
 }
 
 /** Removes the recovery request file durably. Returns whether the file existed. */
-export async function removeRequest(disk: Disk, dataDir: string): Promise<boolean> {
-  if ((await disk.stat(requestPath(dataDir))) === undefined) return false;
-
-  await disk.remove(requestPath(dataDir));
-  await disk.syncDirectory(memberPaths({ dataDir }).member);
-  return true;
+export function removeRequest(disk: Disk, dataDir: string): Promise<boolean> {
+  return removeFile(disk, memberPaths({ dataDir }).recoveryRequest);
 }
 
 /** Runs `act`, unless the `--once` token has been used on this volume. Returns whether it has run. */
@@ -113,12 +113,12 @@ export async function onlyOnce(
  * release that did not record them.
  */
 export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
-  return v.parse(locationsSchema, fieldsOf(await readTextFile(disk, locationsPath(dataDir))));
+  return v.parse(locationsSchema, fieldsOf(await readTextFile(disk, memberPaths({ dataDir }).locations)));
 }
 
 /** Records the WAL and backup locations that this start uses, unless they are unchanged. */
 export async function recordLocations(disk: Disk, dataDir: string, locations: Locations): Promise<void> {
-  const path = locationsPath(dataDir);
+  const path = memberPaths({ dataDir }).locations;
   const text = `${JSON.stringify(locations)}\n`;
   if (text !== ((await readTextFile(disk, path)) ?? "{}\n")) await replaceTextFile(disk, { path, text });
 }
@@ -133,12 +133,4 @@ export function markDrill(disk: Disk, dataDir: string, { backupUrl = "", walDir 
 export async function readDrillMark(disk: Disk, dataDir: string): Promise<Locations> {
   const [backupUrl, walDir] = (await readTextFile(disk, memberPaths({ dataDir }).drillMarker))?.split("\n") ?? [];
   return { backupUrl, walDir };
-}
-
-function requestPath(dataDir: string): string {
-  return memberPaths({ dataDir }).recoveryRequest;
-}
-
-function locationsPath(dataDir: string): string {
-  return memberPaths({ dataDir }).locations;
 }

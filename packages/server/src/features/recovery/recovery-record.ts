@@ -55,9 +55,9 @@ export function revisionAbove(wallMs: number, ...known: readonly number[]): numb
 /** Returns the highest revision that clients may have seen on any of these timelines, oldest first; 0 without any. */
 export function highestRevisionIn(all: readonly TimelineOverview[]): number {
   let highest = 0;
-  for (const { end, heartbeat } of all) {
+  for (const { end, reason } of all) {
     // A restored cluster serves before it has uploaded anything that shows its raised revision.
-    const isUnknown = end.index === 0 && heartbeat?.header.reason !== "bootstrap";
+    const isUnknown = end.index === 0 && reason !== "bootstrap";
     highest = isUnknown ? highest + revisionBump : Math.max(highest, end.revision);
   }
   return highest;
@@ -76,13 +76,7 @@ export function recordRecovery(v2: V2Store, { from, revision, restored }: Recove
 }
 
 /** Returns the IDs of the clusters and members that restores have replaced with this cluster. */
-export function replacedIdsOf({
-  v2,
-  clusterId,
-}: {
-  readonly v2: V2Store;
-  readonly clusterId: bigint;
-}): readonly string[] {
+export function replacedIdsOf(v2: V2Store, clusterId: bigint): readonly string[] {
   const record = readRecord(v2);
   return record.clusterId === formatId(clusterId) ? record.replacedIds : [];
 }

@@ -12,6 +12,7 @@ import { catchUp, type Member, type MemberPorts, memberPaths } from "../../membe
 import { readTextFile } from "../../ports/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { writeRequest } from "./recovery-files.ts";
+import { removeFile } from "./small-files.ts";
 import type { Directories } from "./survivor.ts";
 
 const pollMs = 1_000;
@@ -59,7 +60,7 @@ export class RecoveryTrigger {
 
     // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice
     // splits the cluster.
-    await this.#remove();
+    await removeFile(this.#ports.disk, this.#path);
     if (choice === "cluster" || choice === "backup") return choice;
 
     const request = { acceptsLoss: choice === "accept-data-loss", renewsWitness: true };
@@ -105,12 +106,7 @@ export class RecoveryTrigger {
   }
 
   async #discard(reason: string): Promise<void> {
-    await this.#remove();
+    await removeFile(this.#ports.disk, this.#path);
     this.#ports.log.error("canceled the quorum recovery", { reason, path: this.#path });
-  }
-
-  async #remove(): Promise<void> {
-    await this.#ports.disk.remove(this.#path);
-    await this.#ports.disk.syncDirectory(this.#directories.dataDir);
   }
 }

@@ -10,7 +10,7 @@ import type { TimelineOverview } from "../backup/archive/index.ts";
 import { clusterOf, currentTimelines, endsOf, ranAt } from "../backup/archive/index.ts";
 import { readTimelineRecord, recordTimeline } from "../backup/index.ts";
 import { highestRevisionIn, recordRecovery, replacedIdsOf, revisionAbove } from "./recovery-record.ts";
-import type { Survivor } from "./survivor.ts";
+import { othersOf, type Survivor } from "./survivor.ts";
 
 interface Place {
   readonly wallMs: number;
@@ -36,9 +36,7 @@ export class Replacement implements RestoreRecovery {
     this.#place = place;
     if (place.survivor === undefined) return;
 
-    const { replacedIds = [], clusterId, memberId, membership } = place.survivor;
-    const others = membership.members.filter(({ id }) => id !== memberId);
-    this.#add([...replacedIds, formatId(clusterId)], others);
+    this.#add(idsOnDisk(place.survivor), othersOf(place.survivor));
   }
 
   noteSource(members: readonly ReadonlyMember[], clusterId?: string): void {
@@ -60,14 +58,13 @@ export class Replacement implements RestoreRecovery {
   }
 
   record(v2: V2Store, { clusterId, ...revisions }: Parameters<RestoreRecovery["record"]>[1]): void {
-    this.#ids.unshift(...replacedIdsOf({ v2, clusterId: parseId(this.#sourceId ?? "") ?? 0n }));
+    this.#ids.unshift(...replacedIdsOf(v2, parseId(this.#sourceId ?? "") ?? 0n));
 
     recordRecovery(v2, { ...revisions, restored: { clusterId: formatId(clusterId), replacedIds: this.#ids } });
 
     // A cluster that is only at the same peer URL is left to `nextRecord`, which knows the host of a loopback URL.
     const { survivor, timelines, isAutomatic } = this.#place;
-    const onDisk = survivor === undefined ? [] : [...(survivor.replacedIds ?? []), formatId(survivor.clusterId)];
-    const replaces = isAutomatic ? currentTimelines(timelines).map(clusterOf) : onDisk;
+    const replaces = isAutomatic ? currentTimelines(timelines).map(clusterOf) : idsOnDisk(survivor);
     v2.apply(recordTimeline({ givesUp: endsOf(timelines), ...readTimelineRecord(v2), replaces }));
   }
 
@@ -75,4 +72,9 @@ export class Replacement implements RestoreRecovery {
     this.#ids.push(...ids);
     this.formerUrls.push(...others.flatMap(({ peerUrls }) => peerUrls));
   }
+}
+
+/** Returns the ID of the cluster on the disk, after those of the clusters that it has replaced. */
+function idsOnDisk(survivor: Survivor | undefined): string[] {
+  return survivor === undefined ? [] : [...(survivor.replacedIds ?? []), formatId(survivor.clusterId)];
 }

@@ -11,9 +11,9 @@ import { CompactionRequest, etcdError, grpcCodes } from "@etcd-ts/proto";
 import * as v from "valibot";
 import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
-import { count, fieldsOf, flag } from "../../lib/json-schema.ts";
+import { count, fieldsOf, flag, maybe } from "../../lib/json-schema.ts";
 import { type ClientRequest, type Member, memberPaths, type Refusal, type Service } from "../../member/index.ts";
-import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { type Disk, readTextFile } from "../../ports/index.ts";
 import {
   type CoreState,
   type Extension,
@@ -23,6 +23,7 @@ import {
 } from "../../state/apply/index.ts";
 import { bumpedRevisionMax } from "../../state/mvcc/index.ts";
 import { recordRecovery, revisionAbove, revisionBump } from "./recovery-record.ts";
+import { writeJsonFile } from "./small-files.ts";
 
 /** The consequence of a bump, for the operator. */
 export const bumpNotice =
@@ -42,7 +43,7 @@ const requestSchema = v.object({
   /** Whether the member has waited because of that history, whose bump may itself have allowed for a rival. */
   hasWaitedForRival: v.optional(flag),
   /** The revision of restored data. Members that were restored at different times tell by it that one has raised. */
-  restoredRevision: v.fallback(v.optional(count), undefined),
+  restoredRevision: maybe(count),
   /** Whether Go etcd would keep the revision, so that a member with an explicit `--compat` does too. */
   yieldsToCompat: v.optional(flag),
 });
@@ -53,8 +54,8 @@ export type BumpRequest = Readonly<v.InferOutput<typeof requestSchema>>;
 /** Makes the member of a data directory raise its cluster's revision, at least as far as an open request would. */
 export async function requestBump(disk: Disk, dataDir: string, request: BumpRequest): Promise<void> {
   const open = await readBumpRequest(disk, dataDir);
-  const merged = { ...request, knownRevision: Math.max(request.knownRevision, open?.knownRevision ?? 0) };
-  await replaceTextFile(disk, { path: memberPaths({ dataDir }).revisionBump, text: `${JSON.stringify(merged)}\n` });
+  const knownRevision = Math.max(request.knownRevision, open?.knownRevision ?? 0);
+  await writeJsonFile(disk, memberPaths({ dataDir }).revisionBump, { ...request, knownRevision });
 }
 
 /** Returns the request that `requestBump` has stored, if it is still open. */

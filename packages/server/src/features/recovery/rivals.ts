@@ -3,7 +3,6 @@
  *
  * Invariant: a witness that has shown another cluster is not forgotten just because it cannot be read now.
  */
-import { assert } from "../../lib/assert.ts";
 import { memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -38,7 +37,7 @@ interface Sightings {
  */
 export function rivalsOfRequest({ survivor, requested, witness, superseded }: Sightings): Rivals {
   const rivals = { ...requested };
-  for (const { stop } of superseded) rivals[stop.witnessId] = stop.fence;
+  for (const { witnessId, fence } of superseded) rivals[witnessId] = fence;
 
   const rival = rivalIn(witness);
   if (survivor.witness !== undefined && rival !== undefined) rivals[formatId(survivor.witness.id)] = rival;
@@ -59,11 +58,7 @@ export async function rivalsOfStart(
 
   const remembered = failure && (await rememberedRival(disk, survivor));
   const stoppedBy = witnessId !== undefined && fence !== undefined && { [witnessId]: fence };
-  const rivals: Rivals = { ...remembered, ...stoppedBy, ...rivalsOfRequest({ ...sightings, witness: failure }) };
-
-  const isKept = Object.keys(sightings.requested ?? {}).every((id) => id in rivals);
-  assert(isKept, "a start forgets no rival of its request");
-  return rivals;
+  return { ...remembered, ...stoppedBy, ...rivalsOfRequest({ ...sightings, witness: failure }) };
 }
 
 /** Returns the last fence that the member has read in its current witness, unless that is void. */

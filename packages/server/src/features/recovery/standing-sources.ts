@@ -18,17 +18,15 @@ import {
 /** Returns the timelines that began with the restore that `digest` identifies, and that production may be on. */
 export function timelinesRestoredBy(
   digest: string,
-  { all, askers }: { readonly all: readonly TimelineOverview[]; readonly askers: Place },
+  all: readonly TimelineOverview[],
+  askers: Place,
 ): TimelineOverview[] {
   const candidates = currentTimelines(all).flatMap((one) => [one, ...openQuestions(one, all, askers)]);
   return candidates.filter(({ heartbeat }) => heartbeat?.header.restoredBy?.digest === digest);
 }
 
 /** Returns why `restore.url` must not be restored again, given the timelines that it began; undefined if it may be. */
-export function whyRestoreIsSpent(
-  restored: readonly TimelineOverview[],
-  { revisionBump }: { readonly revisionBump: number },
-): string | undefined {
+export function whyRestoreIsSpent(restored: readonly TimelineOverview[], revisionBump: number): string | undefined {
   for (const one of restored) {
     if (one.heartbeat?.header.restoredBy?.isInherited !== true && !(one.hasSnapshot && hasOwnWrites(one, []))) continue;
 
@@ -64,22 +62,22 @@ export function whyReplicaIsSpent(evidence: ReplicaEvidence): string | undefined
 }
 
 function findUnfollowedWrites({ own, primary, timeline, askers }: ReplicaEvidence) {
-  const isIn = (some: readonly TimelineOverview[], path: string | undefined) =>
-    some.some((one) => one.timeline.path === path);
-  const all = [...primary, ...own.filter((one) => !isIn(primary, one.timeline.path))];
-  const ownCurrent = currentTimelines(own).filter(({ checkpoints }) => checkpoints.length > 0);
+  const isIn = (some: readonly TimelineOverview[], path: string | undefined) => some.some((one) => one.path === path);
+  const all = [...primary, ...own.filter((one) => !isIn(primary, one.path))];
+  const ownCurrent = currentTimelines(own).filter(({ hasSnapshot }) => hasSnapshot);
 
-  const source = timeline === undefined ? currentTimelines(primary).at(-1) : chooseTimeline(primary, timeline);
+  const source =
+    timeline === undefined ? currentTimelines(primary).at(-1) : chooseTimeline(primary, timeline, "--replica-timeline");
   if (source === undefined) return ownCurrent.at(-1);
 
   // A replica uploads nothing, so a timeline from one of these addresses is that of a cluster that took writes.
-  if (timeline === undefined && ranAt(source, askers) && isIn(own, source.timeline.path)) return source;
+  if (timeline === undefined && ranAt(source, askers) && isIn(own, source.path)) return source;
 
   // In a fail-back, the primary continues this cluster's timeline. A named one is chosen over the others beside it.
   const isUnfollowed = ({ path }: TimelineOverview) =>
     isIn(own, path) && !isIn(ancestryOf(source, all), path) && (timeline === undefined || !isIn(primary, path));
-  const isPromotion = ({ heartbeat, parent }: TimelineOverview) =>
-    heartbeat?.header.reason === "promotion" && isIn(primary, parent?.timeline);
+  const isPromotion = ({ reason, parent }: TimelineOverview) =>
+    reason === "promotion" && isIn(primary, parent?.timeline);
   const wasPromoted = (one: TimelineOverview) => ancestryOf(one, all).some(isPromotion);
 
   // The timeline of the promotion may have been pruned.
@@ -89,6 +87,6 @@ function findUnfollowedWrites({ own, primary, timeline, askers }: ReplicaEvidenc
   return [...openQuestions(source, primary, askers), ...spent].findLast(isUnfollowed);
 }
 
-function describeWrites({ timeline, end }: TimelineOverview): string {
-  return `timeline ${timeline.path} of this cluster's backup has later writes, up to ${describePoint(end)}`;
+function describeWrites({ path, end }: TimelineOverview): string {
+  return `timeline ${path} of this cluster's backup has later writes, up to ${describePoint(end)}`;
 }

@@ -3,13 +3,13 @@
  * old members have overruled the cluster's fence, or the cluster of a quorum recovery has written a later one.
  */
 import { within } from "../../lib/wait.ts";
-import { entriesAfter, type Identity, memberPaths, type StoredHistory, type Supersession } from "../../member/index.ts";
+import { entriesAfter, memberPaths, type StoredHistory, type Supersession } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { membershipAfter } from "../../state/apply/index.ts";
 import { formatId, type OldWitness } from "../../state/membership/index.ts";
 import { type Claim, checkClaim, decodeRecord, fenceText, readOverruledFences } from "../witness/index.ts";
-import { type RecoveryPorts, withPlace } from "./consult-witness.ts";
-import type { Directories } from "./survivor.ts";
+import { addressOf, type RecoveryPorts, withPlace } from "./consult-witness.ts";
+import type { Directories, Survivor } from "./survivor.ts";
 
 /**
  * The timeout for reading an old witness before a start. It is short, because a start must not depend on that witness.
@@ -18,28 +18,14 @@ const readMsMax = 2_000;
 
 const loses = "the writes that the other cluster lacks, which are set aside in this data directory";
 
-/** A member that does not run yet. */
-interface StoppedMember extends Identity {
-  readonly history: StoredHistory;
-}
-
 /** The evidence in a witness that another history was chosen. */
-export interface Superseded {
-  readonly witness: OldWitness;
-  /** A description of the evidence, without advice. */
-  readonly cause: string;
-  readonly stop: Required<Supersession>;
-}
-
+export type Superseded = Required<Supersession>;
 /**
  * Returns the evidence against a stopped member's history. An old witness that fails or responds too late shows none.
  */
-export async function findSupersessions(ports: RecoveryPorts, member: StoppedMember): Promise<Superseded[]> {
-  const { clusterId, memberId, history } = member;
-
-  const readings = oldWitnessesOf(history).map(async (witness) => {
-    const address = { witnessId: witness.id, url: witness.url, clusterId, memberId };
-    const reading = withPlace(ports, address, (place) => checkClaim(place, witness));
+export async function findSupersessions(ports: RecoveryPorts, survivor: Survivor): Promise<Superseded[]> {
+  const readings = oldWitnessesOf(survivor.history).map(async (witness) => {
+    const reading = withPlace(ports, addressOf(witness, survivor), (place) => checkClaim(place, witness));
     const claim = await within(ports.clock, readMsMax, reading);
     return claim === undefined || claim instanceof Error ? [] : supersessionsBy(witness, claim);
   });
@@ -51,27 +37,26 @@ export async function findSupersessions(ports: RecoveryPorts, member: StoppedMem
  */
 export async function firstInForce(
   evidence: readonly Superseded[],
-  { disk, directories }: { readonly disk: Disk; readonly directories: Directories },
+  disk: Disk,
+  directories: Directories,
 ): Promise<Superseded | undefined> {
   if (evidence.length === 0) return undefined;
 
   const overruled = await readOverruledFences({ disk, memberDir: memberPaths(directories).member });
-  return evidence.find(({ stop }) => !overruled.includes(stop.fence));
+  return evidence.find(({ fence }) => !overruled.includes(fence));
 }
 
 /** Returns the evidence in the state of an old witness: none unless another cluster has the claim. */
 export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): Superseded[] {
   if (kind !== "fenced" && kind !== "overruled") return [];
 
-  const cause =
+  const reason =
     kind === "fenced"
       ? `the cluster of a quorum recovery on member ${formatId(decodeRecord(payload).writer)} has ` +
         "fenced the old witness, and may be serving"
       : "an operator has abandoned this cluster's quorum recovery, and the old cluster may be serving";
   const code = kind === "fenced" ? "fenced" : "abandoned";
-  const evidence = { fence: fenceText(payload), witnessId: formatId(witness.id) };
-  const stop = { code, reason: cause, loses, mayKeepData: true, ...evidence } as const;
-  return [{ witness, cause, stop }];
+  return [{ code, reason, loses, mayKeepData: true, fence: fenceText(payload), witnessId: formatId(witness.id) }];
 }
 
 /** Returns a member's old witnesses, with the committed changes that its store lacks after a crash. */

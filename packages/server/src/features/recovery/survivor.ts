@@ -14,7 +14,7 @@ import {
   type StoredHistory,
 } from "../../member/index.ts";
 import { type Backend, unreadMetrics } from "../../ports/index.ts";
-import { formatId, Membership } from "../../state/membership/index.ts";
+import { formatId, Membership, type ReadonlyMember } from "../../state/membership/index.ts";
 import { readAppliedIndex, readAppliedTerm, readRevision } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
@@ -57,19 +57,19 @@ export interface Survivor extends Identity, Directories, LogEnd {
  */
 export async function readSurvivor(
   ports: Pick<MemberPorts, "disk" | "clock" | "log" | "openBackend">,
-  { dataDir, walDir }: Directories,
+  directories: Directories,
 ): Promise<Survivor | undefined> {
   const { disk } = ports;
-  const paths = memberPaths({ dataDir, walDir });
+  const paths = memberPaths(directories);
   if ((await disk.stat(paths.store)) === undefined || !(await Wal.exists(disk, paths.wal))) return undefined;
 
-  const { raftLog, identity, loss } = await readLog({ ...ports, metrics: unreadMetrics }, { dataDir, walDir });
+  const { raftLog, identity, loss } = await readLog({ ...ports, metrics: unreadMetrics }, directories);
   const isWaiting = (await disk.stat(paths.waitRecord)) !== undefined;
   const backend = ports.openBackend(paths.store);
   try {
-    const found = survivorIn(backend, { raftLog, identity, directories: { dataDir, walDir } });
+    const found = survivorIn(backend, { raftLog, identity }, directories);
     const v2 = V2Store.open({ backend });
-    const records = { ...timelineFacts(v2, found), replacedIds: replacedIdsOf({ ...identity, v2 }) };
+    const records = { ...timelineFacts(v2, found), replacedIds: replacedIdsOf(v2, identity.clusterId) };
     return { ...found, ...records, isWaiting, isInEveryMajority: found.isInEveryMajority && loss === undefined };
   } finally {
     await backend.close();
@@ -79,9 +79,9 @@ export async function readSurvivor(
 /** Returns the state in an open store and log, without its timeline, which takes reading the whole v2 tree. */
 export function survivorIn(
   backend: Backend,
-  { raftLog, identity, directories }: { raftLog: MemoryStorage; identity: Identity; directories: Directories },
+  { raftLog, identity }: { raftLog: MemoryStorage; identity: Identity },
+  { dataDir, walDir }: Directories,
 ): Survivor {
-  const { dataDir, walDir } = directories;
   const appliedIndex = readAppliedIndex(backend);
   const history = { raftLog, appliedIndex, membership: new Membership({ backend }) };
   const end = followLog(history, identity);
@@ -112,6 +112,18 @@ export function currentTimelineIn(backend: Backend, survivor: Survivor): Partial
 function timelineFacts(v2: V2Store, { history: { raftLog, appliedIndex } }: Survivor) {
   const branch = readTimelineRecord(v2);
   return { branch, timeline: branch.timeline, timelines: timelinesIn(v2, entriesAfter(raftLog, appliedIndex)) };
+}
+
+type Listed = Pick<Survivor, "membership" | "memberId">;
+
+/** Returns the peer URLs that the member list has for a running or stopped member; none if it is not listed. */
+export function listedUrlsOf({ membership, memberId }: Listed): readonly string[] {
+  return membership.member(memberId)?.peerUrls ?? [];
+}
+
+/** Returns all members in the member list except this one. */
+export function othersOf({ membership, memberId }: Listed): ReadonlyMember[] {
+  return membership.members.filter(({ id }) => id !== memberId);
 }
 
 /** Returns the text that identifies a survivor's state, in a request and in messages. */

@@ -6,8 +6,7 @@
  * through. The data directory forgets a takeover only when the cluster has it, or it is over.
  */
 
-import type { doctorpb } from "@etcd-ts/proto";
-import { assert } from "../../lib/assert.ts";
+import { doctorpb } from "@etcd-ts/proto";
 import { catchUp, type Member, memberPaths, type Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
 import { changeUnlessDegraded, type FenceAddress, removeTakeovers, signOfLifeMs } from "../witness/index.ts";
@@ -22,7 +21,7 @@ const reason =
 interface PauseParts {
   /** The takeovers that the data directory had at the start. */
   readonly takeovers: readonly FenceAddress[];
-  readonly oldWitnesses: Pick<OldWitnesses, "confirmationOf">;
+  readonly oldWitnesses: OldWitnesses;
 }
 
 /**
@@ -31,7 +30,7 @@ interface PauseParts {
  */
 export class WritePause implements Service {
   readonly #member: Member;
-  readonly #oldWitnesses: PauseParts["oldWitnesses"];
+  readonly #oldWitnesses: OldWitnesses;
   /** The takeovers of the data directory that the cluster has yet to record. */
   #own: readonly FenceAddress[];
   #hasFile: boolean;
@@ -65,7 +64,7 @@ export class WritePause implements Service {
           "and run etcdutl recover --keep this --accept-data-loss on it"
         : "Wait, unless no member can use that witness";
     const message = `writes are paused: ${reason}. ${remedy}`;
-    return this.writePause === undefined ? [] : [{ message, command: "", loses: "", isCritical: false }];
+    return this.writePause === undefined ? [] : [doctorpb.Problem.create({ message })];
   }
 
   tick(): void {
@@ -119,7 +118,6 @@ export class WritePause implements Service {
 
   #removeFile(): void {
     const { ports, options } = this.#member;
-    assert(this.#own.length === 0, "a data directory forgets only takeovers that are recorded or over");
     this.#hasFile = false;
 
     removeTakeovers({ disk: ports.disk, memberDir: memberPaths(options).member }).catch((error: Error) =>

@@ -44,6 +44,17 @@ export const dataCopySchema = v.object({
 /** The data of one member, running or not. IDs are hexadecimal. */
 export type DataCopy = Readonly<v.InferOutput<typeof dataCopySchema>>;
 
+/** The known copies of one history. */
+export interface Holders {
+  readonly copies: readonly DataCopy[];
+  /** The copy that would win an election; of equal ones, the first. It has the current member list. */
+  readonly longest: DataCopy;
+  readonly voters: readonly ListedMember[];
+  /** The voters whose copies are not among `copies`. */
+  readonly absent: readonly ListedMember[];
+  readonly hasMajority: boolean;
+}
+
 /** Returns whether two copies hold the same history, as far as their summaries can show. */
 export function areCompatible(left: DataCopy, right: DataCopy): boolean {
   if (left.clusterId !== right.clusterId || left.generation !== right.generation) return false;
@@ -54,9 +65,13 @@ export function areCompatible(left: DataCopy, right: DataCopy): boolean {
   return committedIn(right).every((position) => findConflict(summary, position) === undefined);
 }
 
-/** Returns the copy that would win an election. Of equal ones, it returns the first. */
-export function longestOf(first: DataCopy, others: readonly DataCopy[]): DataCopy {
-  return others.reduce((best, one) => (isBehind(best.log.end, one.log.end) ? one : best), first);
+/** Returns `own`, and those of the other copies that hold its history. */
+export function holdersOf(own: DataCopy, others: readonly DataCopy[]): Holders {
+  const copies = [own, ...others.filter((copy) => areCompatible(own, copy))];
+  const longest = copies.reduce((best, one) => (isBehind(best.log.end, one.log.end) ? one : best));
+  const voters = longest.members.filter(({ isVoter }) => isVoter);
+  const absent = voters.filter(({ id }) => !copies.some(({ memberId }) => memberId === id));
+  return { copies, longest, voters, absent, hasMajority: 2 * absent.length < voters.length };
 }
 
 /** Returns the JSON form of a copy, for a status response. */

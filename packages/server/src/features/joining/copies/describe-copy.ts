@@ -1,13 +1,12 @@
 /** Builds the `DataCopy` of a running member, and of a data directory whose member is stopped. */
 
-import { entriesAfter, type Member, type MemberOptions, type OwnHistory } from "../../../member/index.ts";
-import type { Disk } from "../../../ports/index.ts";
+import { entriesAfter, type Member, type MemberOptions, memberPaths, type OwnHistory } from "../../../member/index.ts";
+import { type Disk, readTextFile } from "../../../ports/index.ts";
 import { membershipAfter } from "../../../state/apply/index.ts";
 import { formatId, formatLineage, type ReadonlyMember } from "../../../state/membership/index.ts";
 import { timelinesIn } from "../../backup/index.ts";
 import type { Survivor } from "../../recovery/index.ts";
 import { readLastWrite } from "../files/last-write.ts";
-import { readTermSamples } from "../files/term-samples.ts";
 import type { DataCopy, ListedMember } from "./data-copy.ts";
 import { parseSamples, samplesMax, samplesUpTo } from "./entry-samples.ts";
 import { positionAt, termStartsUpTo } from "./log-summary.ts";
@@ -29,7 +28,8 @@ export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog):
 
   // A voter that is being added or promoted may already take part in a quorum elsewhere, and one that is being removed
   // may still do so.
-  const next = membershipAfter(membership, entriesAfter(raftLog, appliedIndex));
+  const unapplied = entriesAfter(raftLog, appliedIndex);
+  const next = membershipAfter(membership, unapplied);
   const leaving = membership.members.filter(({ id }) => next.isRemoved(id));
 
   return {
@@ -40,13 +40,14 @@ export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog):
     term: member.term,
     revision: member.store.currentRevision,
     members: [...next.members, ...leaving].map(listed),
-    timelines: timelinesIn(member.v2, entriesAfter(raftLog, appliedIndex)),
+    timelines: timelinesIn(member.v2, unapplied),
   };
 }
 
 /** Reads the notes in a data directory. Missing ones are empty. */
 export async function readStoredNotes(disk: Disk, options: MemberOptions): Promise<StoredNotes> {
-  return { samples: await readTermSamples(disk, options), lastWriteMs: await readLastWrite(disk, options.dataDir) };
+  const samples = (await readTextFile(disk, memberPaths(options).termSamples)) ?? "";
+  return { samples, lastWriteMs: await readLastWrite(disk, options.dataDir) };
 }
 
 /** Returns the copy in a stopped member's data directory. */

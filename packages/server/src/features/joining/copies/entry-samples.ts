@@ -6,9 +6,8 @@
  * entries. So a term's first two entries identify its leader. The text form of these samples is a list of
  * `term:index:mark`, each followed by `:first` if it is known to begin its term.
  */
-import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
-import { readLogRequest } from "../../../state/apply/index.ts";
+import { tryReadLogRequest } from "../../../state/apply/index.ts";
 import { type Position, termStartsUpTo } from "./log-summary.ts";
 
 /** The position of an entry, and a short text that identifies its content. */
@@ -32,12 +31,7 @@ export function sampleOf({ index, term, type, data }: Entry): EntrySample {
   if (type !== EntryType.normal) return { index, term, mark: "change" };
   if (data.length === 0) return { index, term, mark: "empty" };
 
-  try {
-    return { index, term, mark: readLogRequest(data).id.toString(16) };
-  } catch (error) {
-    if (error instanceof DecodeError) return { index, term, mark: "unknown" };
-    throw error;
-  }
+  return { index, term, mark: tryReadLogRequest(data)?.id.toString(16) ?? "unknown" };
 }
 
 /**

@@ -11,13 +11,12 @@ export interface AdviceEvidence {
 /** The choice to recommend, or `list` if the operator must first run `etcdutl recover` without one. */
 export type AdviceDecision = "this" | "cluster" | "backup" | "list";
 
-/** Recommends nothing while other members may have committed writes with the witness. */
-export function checkUnknown({ plan }: AdviceEvidence): AdviceDecision | undefined {
-  return plan === "unknown" ? "list" : undefined;
-}
-
-/** Recommends the data that has the most writes, and can be kept. */
+/**
+ * Recommends the data that has the most writes, and can be kept. It recommends nothing while other members may have
+ * committed writes with the witness.
+ */
 export function keepMost({ plan, isBackupAhead }: AdviceEvidence): AdviceDecision {
+  if (plan === "unknown") return "list";
   if (isBackupAhead) return "backup";
   return plan === "allowed" ? "this" : "cluster";
 }

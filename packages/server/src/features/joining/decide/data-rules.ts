@@ -6,12 +6,12 @@
 import { judgeRemoval, type OwnHistory } from "../../../member/index.ts";
 import { addressHash, formatId, hasMoved, sharesAddress } from "../../../state/membership/index.ts";
 import type { LastUpload, Successor } from "../../recovery/index.ts";
-import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
+import { type DataCopy, holdersOf } from "../copies/data-copy.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
 import { reportedCause } from "../guards/after-removal.ts";
-import { isCopyOf, type Participant, type StatusResponse } from "../peers/protocol.ts";
+import { findCopy, type Participant, type StatusResponse } from "../peers/protocol.ts";
 import { otherClusterAt } from "../peers/rival-cluster.ts";
-import { isLeader, peerUrlsOf } from "../peers/survey.ts";
+import { copiesIn, isLeader, peerUrlsOf } from "../peers/survey.ts";
 import {
   copyWait,
   leftBehindWait,
@@ -77,8 +77,8 @@ export type RestartDecision =
   | { readonly kind: "wait"; readonly waitRecord: WaitRecord };
 
 /** Returns whether a member that has peers starts at a new address. */
-export function hasLeftPeers({ self, members }: Pick<DirectoryFacts, "self" | "members">): boolean {
-  return members.length > 1 && hasMoved(recordedUrls({ self, members }), self.peerUrls);
+export function hasLeftPeers(facts: DirectoryFacts): boolean {
+  return facts.members.length > 1 && isMoved(facts);
 }
 
 /** Sets an empty WAL aside if nothing records the cluster that it was made for. */
@@ -111,7 +111,7 @@ export function checkCopy(evidence: RestartEvidence): RestartDecision | undefine
   const { self, known, atRecorded } = evidence;
   const responses = [...atRecorded, ...(hasLeftPeers(evidence) ? inCluster(evidence, known) : [])];
 
-  const original = responses.find(({ status }) => status !== undefined && isCopyOf(status, self));
+  const original = findCopy(responses, self);
   return original && wait(copyWait(`member ${self.id} is running at ${original.url}`));
 }
 
@@ -154,7 +154,7 @@ export function checkFormerPeers({ former, clusterId }: RestartEvidence): Restar
     if (response.status?.state === "recovering") return { kind: "peerRecovers" };
 
     const rivalId = otherClusterAt(response, [clusterId]);
-    if (rivalId !== undefined) return wait(rivalWait({ clusterId: rivalId, url: response.url }));
+    if (rivalId !== undefined) return wait(rivalWait(rivalId, response.url));
   }
   return undefined;
 }
@@ -168,26 +168,23 @@ export function checkOtherHistory({ superseded }: RestartEvidence): RestartDecis
  * Finds data that the backup has gone on without. If the same cluster has gone on, this member may just be behind, and
  * only the one that would complete a majority can know. Its wait keeps the others from electing a leader.
  */
-export function checkBackup({ backup, self, members }: RestartEvidence): RestartDecision | undefined {
+export function checkBackup(evidence: RestartEvidence): RestartDecision | undefined {
+  const { backup, self, members } = evidence;
   if (backup === undefined) return undefined;
   const { own, responses, upload, successor, ownUploader } = backup;
   if (responses.some(isLeader)) return undefined;
   if (successor?.isSameCluster === false) return wait(returnedWait(successor));
 
-  const others = responses.flatMap(({ status }) => status?.copy ?? []).filter((copy) => areCompatible(own, copy));
-  const copies = [own, ...others];
-  const voters = longestOf(own, others).members.filter(({ isVoter }) => isVoter);
-  const present = voters.filter(({ id }) => copies.some(({ memberId }) => memberId === id));
-  if (2 * present.length <= voters.length || copies.some(({ isChosen }) => isChosen)) return undefined;
+  const { copies, hasMajority } = holdersOf(own, copiesIn(responses));
+  if (!hasMajority || copies.some(({ isChosen }) => isChosen)) return undefined;
   if (successor !== undefined && !copies.some(({ timelines }) => timelines?.includes(successor.timeline)))
     return wait(returnedWait(successor));
 
   // An uploaded entry is committed, so every majority has it. The uploads of a clone say nothing about these disks.
   if (upload === undefined) return undefined;
   const isAt = ({ peerUrls }: Participant) => formatId(addressHash(peerUrls)) === upload.address;
-  const isMoved = hasMoved(recordedUrls({ self, members }), self.peerUrls);
-  const isOwn = isAt(self) ? upload.uploader === ownUploader : !isMoved && members.some(isAt);
-  const index = isOwn ? upload.index : isMoved ? 0 : (upload.movedAtIndex ?? 0);
+  const isOwn = isAt(self) ? upload.uploader === ownUploader : !isMoved(evidence) && members.some(isAt);
+  const index = isOwn ? upload.index : isMoved(evidence) ? 0 : (upload.movedAtIndex ?? 0);
   if (copies.some(({ log }) => log.end.index >= index)) return undefined;
 
   return wait(revertedWait(`this cluster has uploaded entry ${index}, which a majority of its voters lacks`));
@@ -201,6 +198,6 @@ function inCluster({ clusterId }: DirectoryFacts, responses: readonly StatusResp
   return responses.filter(({ status }) => status?.clusterId === clusterId);
 }
 
-function recordedUrls({ self, members }: Pick<DirectoryFacts, "self" | "members">): readonly string[] {
-  return members.find(({ id }) => id === self.id)?.peerUrls ?? [];
+function isMoved({ self, members }: DirectoryFacts): boolean {
+  return hasMoved(members.find(({ id }) => id === self.id)?.peerUrls ?? [], self.peerUrls);
 }

@@ -47,7 +47,6 @@ const tables: { readonly [Name in keyof Situations]: readonly Rule<Name>[] } = {
   empty: [
     empty.checkCluster, // A listed peer is a member: join, once it has a leader.
     empty.checkAgreement, // A cluster dials this address: wait as `second-cluster`. Otherwise wait until all agree.
-    empty.checkFailedRestore, // Only an earlier point can be restored: wait as `backup`.
     empty.checkBackup, // The cluster is to start from a backup that is not empty: restore, or wait as `backup`.
     empty.checkEmptiness, // A peer has not found the backup empty, or a member is missing: wait.
     empty.bootstrap,
@@ -65,7 +64,6 @@ const tables: { readonly [Name in keyof Situations]: readonly Rule<Name>[] } = {
   ],
   // Only the tools consult this one.
   advice: [
-    advice.checkUnknown, // The witness is held or fenced, and was not watched: list the choices first.
     advice.keepMost, // The backup has more: keep that. Otherwise keep this data, unless that is refused.
   ],
 };

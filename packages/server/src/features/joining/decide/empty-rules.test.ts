@@ -70,7 +70,7 @@ test("a member that is to restore a backup does not let another one bootstrap wi
 
 test("a restore waits for a member that was added later to be empty, but not for it to agree", () => {
   const kindBeside = (state: PeerStatus["state"]) => {
-    const responses = [response("b"), response("c"), response("d", { state, restores: true, bootstrapExpect: 0 })];
+    const responses = [response("b"), response("c"), response("d", { state, follows: ["a"], bootstrapExpect: 0 })];
     return decide("empty", { ...alone, responses, backup: { kind: "restorable" } }).kind;
   };
   assert.deepEqual([kindBeside("empty"), kindBeside("waiting")], ["restore", "wait"]);
@@ -96,8 +96,7 @@ function creatorsAmong(machines: Readonly<Record<string, Machine>>): string[] {
       const follows = initialIdsIn(responses);
       const reported = "emptyIds" in decision ? decision.emptyIds : statuses.get(name)?.status?.emptyIds;
       const backup = { kind: kind === "empty" ? kind : "used", error: undefined };
-      const restores = bootstrapExpect > 0 || follows.length > 0;
-      statuses.set(name, response(name, { bootstrapExpect, follows, restores, backup, emptyIds: reported ?? [] }));
+      statuses.set(name, response(name, { bootstrapExpect, follows, backup, emptyIds: reported ?? [] }));
     }
   return [...creators];
 }
@@ -146,7 +145,7 @@ test("whatever their flags, two members whose join lines share a member never bo
 });
 
 test("fewer members than expected do not restore through a shared name, in a StatefulSet, or without any peer", () => {
-  const peer = response("b", { restores: true, follows: ["a"], emptyIds: ["a", "b"] });
+  const peer = response("b", { follows: ["a"], emptyIds: ["a", "b"] });
   const view = { ...alone, responses: [peer], backup: { kind: "restorable" } } as const;
 
   assert.equal(decide("empty", view).kind, "restore");
@@ -155,26 +154,32 @@ test("fewer members than expected do not restore through a shared name, in a Sta
   assert.equal(decide("empty", { ...view, responses: [] }).kind, "wait");
 });
 
-test("a peer of release 1.5 that would never restore is named, with the remedy", () => {
-  const responses = [response("a", { restores: true, emptyIds: ["a", "b"] })];
-  const decision = decide("empty", { ...alone, self: participant("b"), responses, backup: { kind: "unread" } });
-  assert.match("reason" in decision ? decision.reason : "", /^a runs a release .*: upgrade it/);
+test("no restore begins with a peer of release 1.5, which reports no source, as the first member or a later one", () => {
+  const backup = { kind: "restorable" } as const;
+  const responses = [response("a", { emptyIds: ["a", "b"] })];
+  const decision = decide("empty", { ...alone, self: participant("b"), responses, backup });
+  assert.ok(decision.kind === "wait" && decision.emptyIds === undefined, "the peer must not count on this member");
+  assert.match(decision.reason, /but a has no .*, on release 1\.6 or later$/);
+
+  assert.equal(kindOf(response("c", { bootstrapExpect: 0 }), { backup }), "wait");
 });
 
 test("a restore needs every member that reports on its backup to have found the same end", () => {
+  const end = { key: "7", text: "entry 7" };
   const kindWith = (backup: PeerStatus["backup"]) =>
-    kindOf(response("c", { restores: true, backup }), { backup: { kind: "restorable", end: "entry 7" } });
+    kindOf(response("c", { follows: ["a"], backup }), { backup: { kind: "restorable", end } });
 
-  assert.equal(kindWith({ kind: "used", end: "entry 7" }), "restore");
+  assert.equal(kindWith({ kind: "used", end }), "restore");
+  assert.equal(kindWith({ kind: "used", end: { ...end, text: "index 7" } }), "restore", "the wording decides nothing");
   assert.equal(kindWith({ kind: "used" }), "restore", "release 1.6 reports no end");
-  assert.equal(kindWith({ kind: "used", end: "entry 9" }), "awaitBackup");
-  assert.equal(kindWith({ kind: "empty", end: "" }), "awaitBackup");
+  assert.equal(kindWith({ kind: "used", end: { key: "9", text: "entry 9" } }), "awaitBackup");
+  assert.equal(kindWith({ kind: "empty", end: { key: "", text: "" } }), "awaitBackup");
   assert.equal(kindWith({ kind: "unknown" }), "wait");
 });
 
 test("an empty cluster needs every member that reports on its backup to have found it empty", () => {
   const kindWith = (backup: PeerStatus["backup"]) =>
-    kindOf(response("c", { restores: true, backup }), { backup: { kind: "empty" } });
+    kindOf(response("c", { follows: ["a"], backup }), { backup: { kind: "empty" } });
 
   assert.equal(kindWith({ kind: "used", error: undefined }), "awaitBackup");
   assert.equal(kindWith({ kind: "unknown", error: "access denied" }), "awaitBackup");
@@ -222,7 +227,7 @@ test("the text of a failed restore is not searched for flags", () => {
 test("a removed member does not prevent a restore, but a cluster without data", () => {
   const waiting = { code: "removed", reason: "", command: "etcdutl recover --keep cluster", loses: "" } as const;
   for (const removed of [response("d", { state: "removed" }), response("d", { state: "waiting", waiting })]) {
-    const responses = [response("b", { restores: true }), response("c", { restores: true }), removed];
+    const responses = [response("b", { follows: ["a"] }), response("c", { follows: ["a"] }), removed];
     assert.equal(kindOf(removed, { responses, backup: { kind: "restorable" } }), "restore");
     for (const backup of [undefined, { kind: "empty" } as const])
       assert.match(reasonOf({ responses, backup }), /d:2380 has the data of a removed one.*an empty data directory$/);

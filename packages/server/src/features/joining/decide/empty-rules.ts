@@ -13,7 +13,7 @@
 
 import { assert } from "../../../lib/assert.ts";
 import { compareText, computeClusterId, formatId } from "../../../state/membership/index.ts";
-import type { BackupState } from "../../recovery/index.ts";
+import type { ArchiveEnd, BackupState } from "../../recovery/index.ts";
 import type { Caller } from "../peers/callers.ts";
 import {
   hasSameItems,
@@ -23,7 +23,7 @@ import {
   type Placement,
   type StatusResponse,
 } from "../peers/protocol.ts";
-import { isLeader, peerUrlsOf } from "../peers/survey.ts";
+import { firstUrlsOf, isLeader, peerUrlsOf } from "../peers/survey.ts";
 import { type BackupReader, backupWaits, type FailedRestore } from "./backup-waits.ts";
 import { peerWaits } from "./wait-causes.ts";
 
@@ -31,12 +31,14 @@ import { peerWaits } from "./wait-causes.ts";
 export type StartDecision =
   | { readonly kind: "bootstrap"; readonly placement: Placement; readonly reason: string }
   | { readonly kind: "join"; readonly leaderUrl: string }
-  | { readonly kind: "newId" }
+  | { readonly kind: "newId" | "restore" }
   | { readonly kind: "readBackup"; readonly peerUrls: readonly (readonly string[])[] }
-  | { readonly kind: "restore" }
-  | { readonly kind: "awaitBackup" | "awaitRestore"; readonly reason: string; readonly emptyIds?: readonly string[] }
   | { readonly kind: "called"; readonly caller: Caller }
-  | { readonly kind: "wait"; readonly reason: string; readonly emptyIds?: readonly string[] };
+  | {
+      readonly kind: "wait" | "awaitBackup" | "awaitRestore";
+      readonly reason: string;
+      readonly emptyIds?: readonly string[];
+    };
 
 /** The inputs of the start decision: a member without data, and the responses of its peers. */
 export interface StartView {
@@ -75,13 +77,7 @@ export function checkCluster({ self, responses }: StartView): StartDecision | un
   if (members.some((status) => status.hasRequesterServed || status.isRequesterRemoved)) return { kind: "newId" };
   const initial = members.find(({ initialMembers }) => initialMembers.some(({ id }) => id === self.id));
   if (initial !== undefined) {
-    const { clusterId, clusterName } = initial;
-    const placement = {
-      clusterId,
-      ...(clusterName && { clusterName }),
-      members: initial.initialMembers,
-      isBootstrap: true,
-    };
+    const placement = placementOf(initial.clusterId, initial.clusterName, initial.initialMembers);
     return { kind: "bootstrap", placement, reason: `${initial.self?.name} has bootstrapped it with this member` };
   }
   const leader = responses.find(isLeader);
@@ -105,7 +101,7 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
   if (hasOldData) return wait(peerWaits.wasRemoved);
 
   const deciding = decidingMembersIn(view);
-  const { peers, members, names } = deciding;
+  const { peers, members, names, emptyIds } = deciding;
   const [lowest] = members.map(({ name }) => name).sort(compareText);
   const first = peers.find((peer) => peer.self.name === lowest);
   if (!members.includes(self)) return first === undefined ? wait(peerWaits.onlyJoins) : awaitFirst(first, []);
@@ -123,7 +119,6 @@ export function checkAgreement(view: StartView): StartDecision | undefined {
   if (view.backup !== undefined && unwilling !== undefined) return wait(peerWaits.otherSource(unwilling.self.name));
 
   // A follower that waits for others may help them to restore too. No peer may count on this member meanwhile.
-  const emptyIds = members.map(({ id }) => id);
   const stray = deciding.followers.find(({ follows }) => follows !== undefined && !isPartOf(follows, emptyIds));
   if (stray !== undefined) return wait(peerWaits.otherMembers(stray.self.name));
 
@@ -146,8 +141,8 @@ function obstacleIn(view: StartView): string | undefined {
   if (withData.length > 0 || missing.some(({ hasResponded }) => hasResponded)) return obstacles.join("; ");
 
   // Without a backup, a shorter list would replace the missing members' data with an empty cluster.
-  const others = responses.flatMap(({ status }) => status?.self?.peerUrls.slice(0, 1) ?? []);
-  const urls = [...new Set([...self.peerUrls.slice(0, 1), ...others])].sort(compareText);
+  const others = responses.flatMap(({ status }) => status?.self ?? []);
+  const urls = [...new Set(firstUrlsOf([self, ...others]))].sort(compareText);
   const shorter = backup === undefined || settings.isPod || urls.length < 2 ? [] : [peerWaits.dropMissing(urls)];
   return [obstacles.join("; "), peerWaits.startMissing, ...shorter].join(". ");
 }
@@ -171,67 +166,61 @@ function awaitFirst({ self, waiting, progress }: EmptyPeer, emptyIds: readonly s
   return { kind: "wait", reason: peerWaits.notFirst(name), emptyIds };
 }
 
-/** Waits after a restore that has failed, but has named an earlier point that it could restore. */
-export function checkFailedRestore(view: StartView): StartDecision | undefined {
-  const { backup } = view;
-  if (backup === undefined || !("point" in backup)) return undefined;
-
-  const reason = backupWaits.damaged(backup.detail, { ...view.settings, ...view.self }, backup.point);
-  return { kind: "awaitBackup", reason, emptyIds: decidingMembersIn(view).members.map(({ id }) => id) };
-}
-
 /** Restores the backup that the configuration names, unless this member finds it empty. */
 export function checkBackup(view: StartView): StartDecision | undefined {
   const { backup } = view;
   if (backup === undefined || backup.kind === "empty") return undefined;
 
-  const { members } = decidingMembersIn(view);
   if (backup.kind === "unread") {
     const all = new Map([view.self, ...peersIn(view).map(({ self }) => self)].map((one) => [one.id, one.peerUrls]));
     return { kind: "readBackup", peerUrls: [...all.values()] };
   }
 
-  const emptyIds = members.map(({ id }) => id);
+  const { emptyIds } = decidingMembersIn(view);
   if (backup.kind === "restorable") {
     const doubt = backup.end === undefined ? undefined : checkSameBackup(view, backup.end, emptyIds);
     return doubt ?? { kind: "restore" };
   }
   if (backup.kind === "undecided") return { kind: "awaitBackup", reason: backup.detail, emptyIds };
-  const reason = backupWaits[backup.kind](backup.detail, { ...view.settings, ...view.self });
+  const point = "point" in backup ? backup.point : undefined;
+  const reason = backupWaits[backup.kind](backup.detail, { ...view.settings, ...view.self }, point);
   return { kind: backup.kind === "watched" ? "awaitRestore" : "awaitBackup", reason, emptyIds };
 }
 
 /** Allows a cluster without data only with all expected members, and if each that reads a backup finds it empty. */
 export function checkEmptiness(view: StartView): StartDecision | undefined {
-  const { bootstrapExpect } = view;
-  const { members } = decidingMembersIn(view);
-  const emptyIds = members.map(({ id }) => id);
+  const { emptyIds } = decidingMembersIn(view);
 
-  const doubt = view.backup && checkSameBackup(view, "", emptyIds);
-  const reason = removedObstacleIn(view) ?? shortage(bootstrapExpect, members.length);
+  const doubt = view.backup && checkSameBackup(view, { key: "", text: "" }, emptyIds);
+  const reason = removedObstacleIn(view) ?? shortage(view.bootstrapExpect, emptyIds.length);
   return doubt ?? (reason === undefined ? undefined : { kind: "wait", reason, emptyIds });
 }
 
-/** Waits unless each peer that reads a backup has found the same `end` as this member. It is "" for an empty one. */
-function checkSameBackup(view: StartView, end: string, emptyIds: readonly string[]): StartDecision | undefined {
+/** Waits unless each peer that reads a backup has found the same `end` as this member. */
+function checkSameBackup(view: StartView, end: ArchiveEnd, emptyIds: readonly string[]): StartDecision | undefined {
   for (const { self: peer, backup } of peersIn(view)) {
     if (backup === undefined) continue;
 
-    const { kind, error } = backup;
+    const { kind, error, end: theirs } = backup;
     if (error !== undefined)
       return { kind: "awaitBackup", reason: backupWaits.unreachable(error, { ...view.settings, ...peer }), emptyIds };
     if (kind === "unknown") return { kind: "wait", reason: peerWaits.reading(peer.name), emptyIds };
 
-    // Release 1.6 reports only whether it has found data.
-    const theirs = backup.end ?? (kind === "empty" ? "" : end || "data");
-    if (theirs === end) continue;
+    const isEmpty = end.key === "";
+    if (isEmpty !== (kind === "empty")) {
+      const [blind, seeing] = isEmpty ? [view.self, peer] : [peer, view.self];
+      return {
+        kind: "awaitBackup",
+        reason: backupWaits.differs(seeing.name, { ...view.settings, ...blind }),
+        emptyIds,
+      };
+    }
 
-    const [blind, seeing] = end === "" ? [view.self, peer] : [peer, view.self];
+    // Release 1.6 reports only whether it has found data.
+    if (theirs === undefined || theirs.key === end.key) continue;
     const reason =
-      end === "" || theirs === ""
-        ? backupWaits.differs(seeing.name, { ...view.settings, ...blind })
-        : `the backup has ${end} for ${view.self.name}, but ${theirs} for ${peer.name}. ` +
-          "Restart the members with the same --backup-url";
+      `the backup has ${end.text} for ${view.self.name}, but ${theirs.text} for ${peer.name}. ` +
+      "Restart the members with the same --backup-url";
     return { kind: "awaitBackup", reason, emptyIds };
   }
   return undefined;
@@ -239,15 +228,17 @@ function checkSameBackup(view: StartView, end: string, emptyIds: readonly string
 
 /** Bootstraps a cluster of the members that have agreed. */
 export function bootstrap(view: StartView): StartDecision {
-  const { members, names } = decidingMembersIn(view);
+  const { members, names, emptyIds } = decidingMembersIn(view);
   assert(view.bootstrapExpect > 0, "a member that only joins bootstraps no cluster");
   assert(members.length >= view.bootstrapExpect, "a cluster is bootstrapped with all expected members");
   assert(members.includes(view.self), "a member bootstraps only a cluster that it belongs to");
 
-  const [clusterName] = names;
-  const clusterId = formatId(computeClusterId(members.map(({ id }) => numericId(id))));
-  const placement = { clusterId, ...(clusterName && { clusterName }), members, isBootstrap: true };
+  const placement = placementOf(formatId(computeClusterId(emptyIds.map(numericId))), names[0], members);
   return { kind: "bootstrap", placement, reason: `all ${members.length} listed members are empty` };
+}
+
+function placementOf(clusterId: string, clusterName: string | undefined, members: readonly Participant[]): Placement {
+  return { clusterId, ...(clusterName && { clusterName }), members, isBootstrap: true };
 }
 
 /** Returns the IDs of the empty peers with `--bootstrap-expect` among the responses. */
@@ -260,6 +251,8 @@ export function initialIdsIn(responses: readonly StatusResponse[]): string[] {
 /** The members that must agree on a new cluster, with or without data. */
 interface DecidingMembers {
   readonly members: readonly Participant[];
+  /** The IDs of `members`, which each of them must report. */
+  readonly emptyIds: readonly string[];
   /** The statuses of `members`, except this member's. */
   readonly peers: readonly EmptyPeer[];
   /** The other listed peers, which join afterwards. */
@@ -279,7 +272,8 @@ function decidingMembersIn(view: StartView): DecidingMembers {
   const byId = new Map([...own, ...peers.map((status) => status.self)].map((one) => [one.id, one]));
   const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
   const names = new Set([clusterName, ...peers.map((peer) => peer.clusterName)].filter((name) => name !== ""));
-  return { members, peers, followers: peersIn(view).filter(isFollower), names: [...names] };
+  const emptyIds = members.map(({ id }) => id);
+  return { members, emptyIds, peers, followers: peersIn(view).filter(isFollower), names: [...names] };
 }
 
 function peersIn({ self, responses }: StartView): EmptyPeer[] {
@@ -295,8 +289,8 @@ function emptyPeerOf({ status }: StatusResponse): EmptyPeer {
 }
 
 /** Returns whether a peer's cluster is to start from a backup. */
-function hasSource({ restores, follows }: PeerStatus): boolean {
-  return restores || follows !== undefined;
+function hasSource({ follows }: PeerStatus): boolean {
+  return follows !== undefined;
 }
 
 /**
@@ -316,12 +310,10 @@ function shortage(bootstrapExpect: number, count: number): string | undefined {
 }
 
 /** Returns why these empty members cannot form a cluster yet, or undefined if they can. */
-function disagreement(view: StartView, { members, peers }: DecidingMembers): string | undefined {
+function disagreement(view: StartView, { members, peers, emptyIds }: DecidingMembers): string | undefined {
   const { bootstrapExpect } = view;
   const tooFew = shortage(bootstrapExpect, members.length);
   if (tooFew !== undefined && !mayBeFewer(view)) return tooFew;
-  const older = tooFew && peers.find(({ restores, follows }) => restores && follows === undefined);
-  if (older) return peerWaits.olderRelease(older.self.name);
 
   const name = repeated(members.map((member) => member.name));
   if (name !== undefined) return peerWaits.sameName(name);
@@ -329,8 +321,7 @@ function disagreement(view: StartView, { members, peers }: DecidingMembers): str
   if (url !== undefined) return peerWaits.sameUrl(url);
   const other = peers.find((peer) => peer.bootstrapExpect !== bootstrapExpect);
   if (other !== undefined) return peerWaits.otherCount(bootstrapExpect, other.bootstrapExpect, other.self.name);
-  const ids = members.map(({ id }) => id);
-  const behind = peers.find(({ emptyIds }) => !hasSameItems(emptyIds, ids));
+  const behind = peers.find((peer) => !hasSameItems(peer.emptyIds, emptyIds));
   return behind && peerWaits.otherMembers(behind.self.name);
 }
 

@@ -47,7 +47,7 @@ export function checkOverride({ acceptsLoss, isDrill }: PlanEvidence): PlanDecis
 
 /** Refuses a history over which another one was chosen. */
 export function checkEarlierChoice({ survivor, witness, superseded }: PlanEvidence): PlanDecision | undefined {
-  if (superseded[0] !== undefined) return { refusal: `${superseded[0].cause}: ${joinAdvice}` };
+  if (superseded[0] !== undefined) return { refusal: `${superseded[0].reason}: ${joinAdvice}` };
   if (witness === undefined || witness instanceof Error) return undefined;
   if (witness.isOverruled) return { refusal: `${overruledText}: ${joinAdvice}` };
   if (witness.rivalId === undefined) return undefined;

@@ -3,7 +3,7 @@
  * 0033). A request takes effect only on the state for which it was made.
  */
 import { formatId } from "../../../state/membership/index.ts";
-import { type ForcedRecovery, stateOf } from "../../recovery/index.ts";
+import { type ForcedRecovery, othersOf, stateOf } from "../../recovery/index.ts";
 import type { StatusResponse } from "../peers/protocol.ts";
 import type { RecoveryPeer } from "../peers/recovery-peers.ts";
 import { otherClusterAt } from "../peers/rival-cluster.ts";
@@ -52,7 +52,7 @@ export function checkFlag(evidence: RecoveryEvidence): RecoveryDecision | undefi
   if (request !== undefined) return undefined;
   if (hasMoved || !wasForced) return { kind: "begin" };
 
-  const others = survivor.membership.members.filter(({ id }) => id !== survivor.memberId);
+  const others = othersOf(survivor);
   const hasGrown = others.some(({ clientUrls }) => clientUrls.length > 0) || (peers?.running.length ?? 0) > 0;
   const mayHaveCommitted = others.length > 1 && !survivor.isInEveryMajority;
   if (hasGrown || mayHaveCommitted || survivor.witness !== undefined || waitRecord !== undefined)

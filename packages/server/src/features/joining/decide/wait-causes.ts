@@ -175,10 +175,8 @@ export const peerWaits = {
   otherMembers: (name: string): string =>
     `${name} has not found the same members yet; if that lasts, its --join must list the same peers`,
   otherSource: (name: string): string =>
-    `this member is to restore a backup, but ${name} has no --bootstrap-from-backup: restart it with that flag`,
-  olderRelease: (name: string): string =>
-    `${name} runs a release that restores only with all initial members: upgrade it, ` +
-    "or restart all members with --bootstrap-expect set to their number",
+    `this member is to restore a backup, but ${name} has no --bootstrap-from-backup: restart it with that flag, ` +
+    "on release 1.6 or later",
   reading: (name: string): string => `${name} is still reading the backup`,
   notFirst: (name: string): string => `${name} will bootstrap the cluster`,
 } as const;
@@ -259,7 +257,7 @@ export function leftBehindWait(reason: string): WaitRecord {
 }
 
 /** Returns the `WaitRecord` for a member of cluster `clusterId` whose data belongs to a second cluster. */
-export function rivalWait({ clusterId, url }: { readonly clusterId: string; readonly url: string }): WaitRecord {
+export function rivalWait(clusterId: string, url: string): WaitRecord {
   return {
     code: "second-cluster",
     reason:
@@ -273,7 +271,7 @@ export function rivalWait({ clusterId, url }: { readonly clusterId: string; read
 }
 
 /** Returns the `WaitRecord` for a member whose cluster the restored cluster `clusterId` has replaced. */
-export function restoredWait({ clusterId, url }: { readonly clusterId: string; readonly url: string }): WaitRecord {
+export function restoredWait(clusterId: string, url: string): WaitRecord {
   return {
     code: "restored",
     reason: `the member at ${url} was restored from a backup, and its cluster ${clusterId} replaces this one`,

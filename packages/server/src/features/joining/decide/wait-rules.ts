@@ -12,11 +12,11 @@ import { assert } from "../../../lib/assert.ts";
 import type { Resumption } from "../../../member/index.ts";
 import { hasMoved, parseLineage } from "../../../state/membership/index.ts";
 import { type BackupEnd, type BumpRequest, isBackupAhead } from "../../recovery/index.ts";
-import { areCompatible, type DataCopy, longestOf } from "../copies/data-copy.ts";
+import { areCompatible, type DataCopy, holdersOf } from "../copies/data-copy.ts";
 import { findConflict, isBehind } from "../copies/log-summary.ts";
 import type { StatusResponse } from "../peers/protocol.ts";
 import { missedRecovery } from "../peers/rival-cluster.ts";
-import { isLeader } from "../peers/survey.ts";
+import { copiesIn, firstUrlsOf, isLeader } from "../peers/survey.ts";
 import { type Choice, type Comparison, type History, type Keep, mergeHistories } from "./choices.ts";
 import { causeOf, copyWait, type WaitRecord } from "./wait-causes.ts";
 
@@ -74,15 +74,15 @@ export function checkKeepData(evidence: WaitEvidence): WaitDecision | undefined 
 
 /** Joins if an operator has chosen the cluster's data, as soon as that can succeed. */
 export function checkRejoin(evidence: WaitEvidence): WaitDecision | undefined {
-  const { code, decision, reason } = evidence.waitRecord;
-  if (decision !== "rejoin") return undefined;
-  if (code === "removed" && evidence.listed !== undefined) return { kind: "join", reason, urls: [] };
+  const { waitRecord, listed } = evidence;
+  if (waitRecord.decision !== "rejoin") return undefined;
+  if (rejoinsAtOnce(waitRecord, listed !== undefined)) return { kind: "join", reason: waitRecord.reason, urls: [] };
 
   const condition = joinCondition(evidence);
   if (condition !== "") return wait(evidence, `it joins as a new member once ${condition}`);
 
   const leader = leaderToJoin(evidence);
-  const others = leader?.status?.copy?.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)) ?? [];
+  const others = firstUrlsOf(leader?.status?.copy?.members);
   const urls = [...new Set([...(leader ? [leader.url] : []), ...others])];
   return { kind: "join", reason: "an operator has chosen the cluster's data", urls };
 }
@@ -120,15 +120,15 @@ export function awaitChoice(evidence: WaitEvidence): WaitDecision {
   return { kind: "serve", reason: "no member has the other timeline any more", bump };
 }
 
-/** Returns whether the decision on a wait record depends on more than the wait record itself. */
-export function needsEvidence(waitRecord: WaitRecord, { hasJoin }: { readonly hasJoin: boolean }): boolean {
-  return !(waitRecord.decision === "rejoin" && waitRecord.code === "removed" && hasJoin);
+/** Returns whether a member joins again without any evidence: it was removed, and may return through `--join`. */
+export function rejoinsAtOnce({ code, decision }: WaitRecord, hasJoin: boolean): boolean {
+  return decision === "rejoin" && code === "removed" && hasJoin;
 }
 
 /** Returns the URLs of all members that have had the history which caused the wait record, with those that show now. */
 export function rivalUrlsIn({ waitRecord, self, own, responses }: WaitEvidence): string[] {
-  const rivals = copiesIn(responses).filter((copy) => own !== undefined && isRival(copy, { own, waitRecord }));
-  const urls = rivals.flatMap(({ members }) => members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)));
+  const rivals = copiesIn(responses).filter((copy) => own !== undefined && isRival(copy, own, waitRecord));
+  const urls = rivals.flatMap(({ members }) => firstUrlsOf(members));
   return [...new Set([...(waitRecord.rivalUrls ?? []), ...urls])].filter((url) => !self.peerUrls.includes(url));
 }
 
@@ -143,9 +143,9 @@ function mayHaveForgotten({ code }: WaitRecord): boolean {
 function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | undefined {
   const { waitRecord, self, backup } = evidence;
   const isAlone = isSeparate(own, evidence);
-  const responses = isAlone ? [] : evidence.responses.filter((one) => clusterIdIn(one) === own.clusterId);
+  const responses = isAlone ? [] : evidence.responses.filter(({ status }) => status?.copy?.clusterId === own.clusterId);
   const others = copiesIn(responses);
-  const longest = longestOf(own, others);
+  const { longest, voters, absent } = holdersOf(own, others);
   const copies = [own, ...others];
 
   const lacksCommit = ({ log }: DataCopy) => findConflict(log, longest.log.end) !== undefined;
@@ -156,10 +156,9 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
   const recorded = recordedUrls(own, longest);
   if (recorded.length === 0) return "its cluster no longer lists this member";
   if (!isAlone && hasMoved(recorded, self.peerUrls)) return "it is not at its member's address";
-  if (longest !== own && votersOf(own).length < 2) return "its cluster has grown since";
+  if (longest !== own && holdersOf(own, []).voters.length < 2) return "its cluster has grown since";
   if (others.some(({ isChosen }) => isChosen)) return undefined;
 
-  const absent = votersOf(longest).filter(({ id }) => !copies.some(({ memberId }) => memberId === id));
   if (absent.length > 0)
     return (
       "it goes on by itself once it can compare its data " +
@@ -167,7 +166,7 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
     );
   if (responses.some(isLeader)) return undefined;
 
-  const isVoter = ({ memberId }: DataCopy) => votersOf(longest).some(({ id }) => id === memberId);
+  const isVoter = ({ memberId }: DataCopy) => voters.some(({ id }) => id === memberId);
   if (!copies.some((one) => isVoter(one) && !isBehind(one.log.end, longest.log.end)))
     return "only a learner has the last writes";
   if (backup === undefined && waitRecord.successorRevision !== undefined)
@@ -177,10 +176,9 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
 
 /** Returns the term and the log that make up for the votes and entries that a member may have lost. */
 function resumptionOf(own: DataCopy, { responses, witnessTerm }: WaitEvidence): Resumption {
-  const others = copiesIn(responses).filter((copy) => areCompatible(own, copy));
-  const longest = longestOf(own, others);
+  const { copies, longest } = holdersOf(own, copiesIn(responses));
 
-  const term = Math.max(own.term, witnessTerm, ...others.map((copy) => copy.term)) + 1;
+  const term = Math.max(witnessTerm, ...copies.map((copy) => copy.term)) + 1;
   assert(term > longest.log.end.term, "a member resumes in a term that no log has");
   return { term, end: longest === own ? { index: 0, term: 0 } : longest.log.end };
 }
@@ -204,16 +202,16 @@ function bumpOf({ waitRecord, own, responses, backup }: WaitEvidence): BumpReque
   };
 }
 
-/** Returns whether a responder has this history. A release before 1.3 shows only its cluster ID. */
+/** Returns whether a responder has shown a copy of this history. */
 function sharesHistory({ status }: StatusResponse, own: DataCopy | undefined): boolean {
-  return own !== undefined && (status?.copy ? areCompatible(own, status.copy) : status?.clusterId === own.clusterId);
+  return own !== undefined && status?.copy !== undefined && areCompatible(own, status.copy);
 }
 
 /** Returns whether every member that had the other history has responded without it. Silence proves nothing. */
 function isOtherHistoryGone(own: DataCopy, evidence: WaitEvidence): boolean {
   const { waitRecord, responses, backup } = evidence;
   const isFree = ({ status }: StatusResponse) => {
-    if (status?.copy !== undefined) return !isRival(status.copy, { own, waitRecord });
+    if (status?.copy !== undefined) return !isRival(status.copy, own, waitRecord);
     return status?.state === "empty" || status?.state === "removed";
   };
   const isCleared = (url: string) => {
@@ -223,14 +221,14 @@ function isOtherHistoryGone(own: DataCopy, evidence: WaitEvidence): boolean {
 
   // The writes of a recovered cluster outlive its members if it has uploaded them.
   if (waitRecord.rivalId === undefined && backup !== undefined)
-    if (backup.laterTimeline !== undefined || backup.index > longestOwn(own, responses).log.end.index) return false;
+    if (backup.laterTimeline !== undefined || backup.index > lastIndexOf(own, responses)) return false;
 
   const urls = rivalUrlsIn(evidence);
   return urls.length > 0 && urls.every(isCleared);
 }
 
 /** Returns whether a copy has the history that caused the wait record: that of another cluster, or of a recovery. */
-function isRival(copy: DataCopy, { own, waitRecord }: { own: DataCopy; waitRecord: WaitRecord }): boolean {
+function isRival(copy: DataCopy, own: DataCopy, waitRecord: WaitRecord): boolean {
   if (waitRecord.rivalId !== undefined) return copy.clusterId === waitRecord.rivalId;
   return copy.clusterId === own.clusterId && copy.generation !== own.generation;
 }
@@ -264,7 +262,7 @@ function choicesOf(evidence: WaitEvidence): Choice[] {
 
   const choices: Choice[] = [keepingThis(own, evidence), cluster];
   const hasLeader = responses.some(isLeader);
-  if (!hasLeader && isBackupAhead(backup, longestOwn(own, responses).log.end.index)) {
+  if (!hasLeader && isBackupAhead(backup, lastIndexOf(own, responses))) {
     const loses = "any write that the members have and the backup lacks";
     choices.unshift({ keep: "backup", loses, condition: "", isAlone: true });
   }
@@ -285,28 +283,19 @@ function lossOfJoining({ waitRecord, own, responses }: WaitEvidence): string {
 /** Returns the choice of this member's own history. */
 function keepingThis(own: DataCopy, { waitRecord, responses, backup }: WaitEvidence): Choice {
   const { keptBy } = causeOf(waitRecord.code);
-  const holders = [own, ...copiesIn(responses).filter((copy) => areCompatible(own, copy))];
-  const voters = votersOf(longestOwn(own, responses));
-  const present = voters.filter(({ id }) => holders.some(({ memberId }) => memberId === id));
-
-  const hasMajority = 2 * present.length > voters.length;
+  const { hasMajority } = holdersOf(own, copiesIn(responses));
   const restarts = waitRecord.mayKeepData === true && (keptBy === "restart" || (keptBy === "majority" && hasMajority));
   const lacking = restarts ? "the members on this timeline lack" : "this member lacks";
   const known = backup?.successor?.differs ? `, such as the backup's up to revision ${backup.successor.revision}` : "";
   const loses = `every write that ${lacking}${known}`;
 
-  return { keep: "this", loses, condition: obstacleToKeeping(own, { responses, restarts }), isAlone: !restarts };
+  return { keep: "this", loses, condition: obstacleToKeeping(own, responses, restarts), isAlone: !restarts };
 }
 
 /** Returns what must change before this member can go on with its data; empty if nothing must. */
-function obstacleToKeeping(
-  own: DataCopy,
-  { responses, restarts }: { readonly responses: readonly StatusResponse[]; readonly restarts: boolean },
-): string {
-  const showsHistory = (one: StatusResponse) => one.status?.copy !== undefined && sharesHistory(one, own);
-
+function obstacleToKeeping(own: DataCopy, responses: readonly StatusResponse[], restarts: boolean): string {
   // Beside a leader with another history, the member would only wait again. Beside any leader, a recovery is canceled.
-  const leader = responses.find((one) => one.status?.isLeader === true && !(restarts && showsHistory(one)));
+  const leader = responses.find((one) => isLeader(one) && !(restarts && sharesHistory(one, own)));
 
   // Even without a leader, a member that has been through a later recovery would stop this one.
   const lineage = { clusterId: own.clusterId, generations: parseLineage(own.generation) ?? [] };
@@ -315,7 +304,7 @@ function obstacleToKeeping(
   if (other !== undefined) return `the cluster at ${other.url} is stopped`;
   if (isOriginalRunning(own, responses)) return "the other process of this member is stopped for good";
 
-  const isAhead = (one: StatusResponse) => showsHistory(one) && (one.status?.copy?.revision ?? 0) > own.revision;
+  const isAhead = (one: StatusResponse) => sharesHistory(one, own) && (one.status?.copy?.revision ?? 0) > own.revision;
   const ahead = restarts ? undefined : responses.find(isAhead);
   return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
 }
@@ -342,22 +331,21 @@ function joinCondition(evidence: WaitEvidence): string {
 function historiesOf({ self, own, responses, backup }: WaitEvidence): History[] {
   if (own === undefined) return [];
 
-  const groups = [[{ copy: own, name: self.name, isLeader: false }]];
+  const placed = (copy: DataCopy, name: string, isServing: boolean) => ({ ...copy, hosts: [name], isServing });
+  const groups = [[placed(own, self.name, false)]];
   for (const { status } of responses) {
     if (status?.copy === undefined) continue;
-    const holder = { copy: status.copy, name: status.self?.name ?? "", isLeader: status.isLeader };
-    const group = groups.find((one) => one.every(({ copy }) => areCompatible(copy, holder.copy)));
+    const holder = placed(status.copy, status.self?.name ?? "", status.isLeader);
+    const group = groups.find((one) => one.every((copy) => areCompatible(copy, holder)));
     if (group === undefined) groups.push([holder]);
     else group.push(holder);
   }
 
-  const historyOf = ({ copy: { revision, lastWriteMs }, name, isLeader }: (typeof groups)[number][number]): History => {
-    return { hosts: [name], revision, isServing: isLeader, lastWriteMs };
-  };
-  const histories = groups.map((group) => group.map(historyOf).reduce(mergeHistories));
+  const none: History = { hosts: [], revision: 0, isServing: false, lastWriteMs: 0 };
+  const histories = groups.map((group) => group.reduce(mergeHistories, none));
   const end = backup?.successor?.differs === true ? backup.successor : backup;
   if (end === undefined || histories.some(({ revision }) => revision >= end.revision)) return histories;
-  return [...histories, { hosts: [], revision: end.revision, isServing: false, lastWriteMs: end.timeMs }];
+  return [...histories, { ...none, revision: end.revision, lastWriteMs: end.timeMs }];
 }
 
 /** Returns whether the server runs at another address than the member whose data it has. */
@@ -377,25 +365,12 @@ function isOriginalRunning(own: DataCopy, responses: readonly StatusResponse[]):
   );
 }
 
-/** Returns the longest copy of the history that `own` has. */
-function longestOwn(own: DataCopy, responses: readonly StatusResponse[]): DataCopy {
-  const compatible = copiesIn(responses).filter((copy) => areCompatible(own, copy));
-  return longestOf(own, compatible);
+/** Returns the last index in the longest copy of the history that `own` has. */
+function lastIndexOf(own: DataCopy, responses: readonly StatusResponse[]): number {
+  return holdersOf(own, copiesIn(responses)).longest.log.end.index;
 }
 
 /** Returns the peer URLs that the member list of `listing` has for the member of `own`. */
 function recordedUrls(own: DataCopy, listing: DataCopy): readonly string[] {
   return listing.members.find(({ id }) => id === own.memberId)?.peerUrls ?? [];
-}
-
-function votersOf({ members }: DataCopy): DataCopy["members"] {
-  return members.filter(({ isVoter }) => isVoter);
-}
-
-function clusterIdIn({ status }: StatusResponse): string | undefined {
-  return status?.copy?.clusterId ?? status?.clusterId;
-}
-
-function copiesIn(responses: readonly StatusResponse[]): DataCopy[] {
-  return responses.flatMap(({ status }) => status?.copy ?? []);
 }

@@ -7,8 +7,9 @@
 import * as v from "valibot";
 import { fieldsOf, listOf, maybe, parsedBy } from "../../../lib/json-schema.ts";
 import { type MemberOptions, type MemberPorts, memberPaths, type Resumption } from "../../../member/index.ts";
-import { type Disk, readTextFile, replaceTextFile } from "../../../ports/index.ts";
+import { type Disk, readTextFile } from "../../../ports/index.ts";
 import { formatId } from "../../../state/membership/index.ts";
+import { writeJsonFile } from "../../recovery/index.ts";
 import { isBehind } from "../copies/log-summary.ts";
 import { decodeId } from "../peers/protocol.ts";
 
@@ -98,10 +99,7 @@ export function writeIncarnations(disk: Disk, options: Directory, record: Incarn
     Object.entries(record.peers).map(([id, one]) => [id, one && formatIncarnation(one)]),
   );
 
-  return replaceTextFile(disk, {
-    path: memberPaths(options).incarnation,
-    text: `${JSON.stringify({ ...record, own, peers })}\n`,
-  });
+  return writeJsonFile(disk, memberPaths(options).incarnation, { ...record, own, peers });
 }
 
 /**

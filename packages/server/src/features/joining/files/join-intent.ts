@@ -12,6 +12,7 @@ import { fieldsOf, maybe, validated } from "../../../lib/json-schema.ts";
 import { type MemberOptions, memberPaths, type StartPlan } from "../../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../../ports/index.ts";
 import { parseInitialCluster } from "../../../state/membership/index.ts";
+import { removeFile, writeJsonFile } from "../../recovery/index.ts";
 import { memberOf, numericId, participantSchema, placementSchema } from "../peers/protocol.ts";
 
 /** The values of `--join` and `--bootstrap-expect`. */
@@ -49,7 +50,7 @@ export async function readIntent(disk: Disk, options: MemberOptions): Promise<Jo
 
 /** Stores the intent atomically and durably. The member's directory must exist. */
 export async function writeIntent(disk: Disk, options: MemberOptions, intent: JoinIntent): Promise<void> {
-  await replaceTextFile(disk, { path: memberPaths(options).joinIntent, text: `${JSON.stringify(intent)}\n` });
+  await writeJsonFile(disk, memberPaths(options).joinIntent, intent);
   await disk.syncDirectory(options.dataDir);
 }
 
@@ -78,13 +79,8 @@ export async function readJoinRequest(disk: Disk, options: MemberOptions): Promi
 }
 
 /** Withdraws a `requestJoin`, and returns whether there was one. */
-export async function removeJoinRequest(disk: Disk, dataDir: string): Promise<boolean> {
-  const path = memberPaths({ dataDir }).joinRequest;
-  if ((await disk.stat(path)) === undefined) return false;
-
-  await disk.remove(path);
-  await disk.syncDirectory(dataDir);
-  return true;
+export function removeJoinRequest(disk: Disk, dataDir: string): Promise<boolean> {
+  return removeFile(disk, memberPaths({ dataDir }).joinRequest);
 }
 
 /** Returns the peer URLs in `--initial-cluster`; none if the flag is malformed. */

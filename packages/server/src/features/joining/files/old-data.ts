@@ -3,19 +3,12 @@
  * directory is renamed to `removing-…`, and then to `removed-…` once the files in a separate WAL directory have been
  * renamed too.
  */
-import { type MemberOptions, memberPaths } from "../../../member/index.ts";
+import { memberPaths } from "../../../member/index.ts";
 import type { Disk } from "../../../ports/index.ts";
+import type { Directories } from "../../recovery/index.ts";
 
 const removing = "removing-";
 const removed = "removed-";
-
-type Directories = Pick<MemberOptions, "dataDir" | "walDir">;
-
-/** Locks the data directory, and calls `moveAside`. */
-export async function setAside(disk: Disk, options: Directories, label: string): Promise<string> {
-  const lock = await disk.lockDirectory(options.dataDir);
-  return moveAside(disk, options, label).finally(() => lock.release());
-}
 
 /** Moves the member's files to `removed-<label>`, and returns that path. The caller holds the lock of the directory. */
 export async function moveAside(disk: Disk, options: Directories, label: string): Promise<string> {
@@ -26,7 +19,7 @@ export async function moveAside(disk: Disk, options: Directories, label: string)
   return `${dataDir}/${removed}${label}`;
 }
 
-/** Completes an interrupted `setAside`, if there is one. */
+/** Completes an interrupted `moveAside`, if there is one. */
 export async function finishSettingAside(disk: Disk, { dataDir, walDir }: Directories): Promise<void> {
   const name = (await namesIn(disk, dataDir)).find((one) => one.startsWith(removing));
   if (name === undefined) return;

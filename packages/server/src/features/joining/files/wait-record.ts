@@ -9,6 +9,7 @@ import * as v from "valibot";
 import { fieldsOf, flag, listOf, maybe } from "../../../lib/json-schema.ts";
 import { memberPaths } from "../../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../../ports/index.ts";
+import { writeJsonFile } from "../../recovery/index.ts";
 import { type Comparison, comparisonSchema } from "../decide/choices.ts";
 import { type WaitRecord, waitCodeOf } from "../decide/wait-causes.ts";
 
@@ -53,8 +54,7 @@ export async function writeWaitRecord(disk: Disk, dataDir: string, waitRecord: W
 
 /** Replaces the record of a wait record, and leaves the operator's decision as it is. */
 export function updateWaitRecord(disk: Disk, dataDir: string, waitRecord: StoredWaitRecord): Promise<void> {
-  const text = `${JSON.stringify({ ...waitRecord, decision: undefined })}\n`;
-  return replaceTextFile(disk, { path: memberPaths({ dataDir }).waitRecord, text });
+  return writeJsonFile(disk, memberPaths({ dataDir }).waitRecord, { ...waitRecord, decision: undefined });
 }
 
 /** Removes the wait record durably, if there is one. */

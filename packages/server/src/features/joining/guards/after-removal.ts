@@ -58,7 +58,7 @@ export async function decideAfterRemoval(member: Member, parts: RemovalParts): P
   // If no peer knows the cause, rejoin at once only after a quorum recovery, or if the member has had no leader since
   // it started.
   const lineage = formatLineage(membership.generations);
-  const isRecovery = removers.some(({ status }) => (status?.generation ?? lineage) !== lineage);
+  const isRecovery = removers.some(({ status }) => status?.generation !== lineage);
   if (isRecovery || (removers.length > 0 && !hasFollowed)) return after("automatic");
 
   // Restart if no peer responded. The peer that reported the removal is then unreachable, and the next start asks for

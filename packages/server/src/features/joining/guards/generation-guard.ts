@@ -54,17 +54,18 @@ export class GenerationGuard implements PeerGuard {
 
   refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined {
     const member = this.#member;
-    const history = this.#history();
-    if (member === undefined || history === undefined) return undefined;
+    if (member === undefined) return undefined;
 
     const { membership, options } = member;
-    if (options.forceNewCluster === true && generationsOf(history).length > membership.generations.length)
+    if (
+      options.forceNewCluster === true &&
+      generationsOf(this.#historyOf(member)).length > membership.generations.length
+    )
       return "a quorum recovery is in progress";
 
     const theirs = parseLineage(headers[generationHeader]);
     if (theirs === undefined) return undefined;
-    if (this.#hasOtherSurvivor(member, { history, peerId, theirs }))
-      return "a recovery ran on another copy of a member";
+    if (this.#hasOtherSurvivor(member, peerId, theirs)) return "a recovery ran on another copy of a member";
 
     // Do not refuse a current or removed member. A removed member gets the usual response, from which it learns of this
     // generation.
@@ -83,12 +84,11 @@ export class GenerationGuard implements PeerGuard {
    * If the report needs an operator's decision, makes the member wait.
    */
   acceptsRemoval(lineage: string | undefined): boolean {
-    const history = this.#history();
     // There is no history while the member is still rebuilding its store. Believing the report is then safe: it only
     // fails the start, and the data is kept.
-    if (history === undefined) return true;
+    if (this.#member === undefined) return true;
 
-    const verdict = judgeRemoval(history, lineage, this.#parts.overruledIds);
+    const verdict = judgeRemoval(this.#historyOf(this.#member), lineage, this.#parts.overruledIds);
     if (verdict.action === "wait") this.waitForChoice(verdict.reason);
     return verdict.action === "leave";
   }
@@ -105,10 +105,9 @@ export class GenerationGuard implements PeerGuard {
    * which the recovery ran. Raft cannot detect this: both copies have continued the same term, so their different
    * entries have equal indexes and terms.
    */
-  #hasOtherSurvivor(
-    { memberId, options }: Member,
-    { history, peerId, theirs }: { history: OwnHistory; peerId: bigint; theirs: readonly Generation[] },
-  ): boolean {
+  #hasOtherSurvivor(member: Member, peerId: bigint, theirs: readonly Generation[]): boolean {
+    const { memberId, options } = member;
+    const history = this.#historyOf(member);
     const ours = generationsOf(history);
     const missed = generationsBeyond(theirs, ours);
     const own = missed.find(({ survivorId }) => survivorId === memberId);
@@ -121,10 +120,8 @@ export class GenerationGuard implements PeerGuard {
     return true;
   }
 
-  #history(): OwnHistory | undefined {
-    const member = this.#member;
-    if (member === undefined) return undefined;
-    return { raftLog: this.#parts.raftLog, appliedIndex: member.appliedIndex, membership: member.membership };
+  #historyOf({ appliedIndex, membership }: Member): OwnHistory {
+    return { raftLog: this.#parts.raftLog, appliedIndex, membership };
   }
 }
 

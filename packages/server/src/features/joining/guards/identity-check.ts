@@ -19,7 +19,7 @@ import { IncarnationGuard, type Verdict } from "./incarnation-guard.ts";
 export interface IdentityCheckParts {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;
-  readonly inspection: Pick<Inspection, "self" | "incarnations" | "clusterId" | "placement" | "survivor">;
+  readonly inspection: Inspection;
   /**
    * The client for status requests. It must have a short timeout, because a peer that has moved is refused meanwhile.
    */
@@ -64,17 +64,11 @@ export class IdentityCheck implements PeerGuard {
     const own = nextIncarnation(ports, { previous: stored.own, supersedes: options.forceNewCluster === true });
     if (!(await this.#save({ ...stored, own }))) return;
 
-    const membership = () => (this.#member ?? inspection.survivor)?.membership;
     this.token = own.token;
     this.#guard = new IncarnationGuard({
       own: { ...own, peerUrls: options.advertisePeerUrls },
       known: new Map(Object.entries(stored.peers)),
-      membership: {
-        member: (id) => membership()?.member(id),
-        get members() {
-          return membership()?.members ?? [];
-        },
-      },
+      members: () => (this.#member ?? inspection.survivor)?.membership.members ?? [],
       client,
       isConnected: (id) => this.#member?.cluster.connectionOf(id).isConnected === true,
       onKnown: (peers) => this.#saveLater({ ...stored, own, peers: Object.fromEntries(peers) }),
@@ -108,7 +102,7 @@ export class IdentityCheck implements PeerGuard {
     if (urls.length === 0) return;
 
     const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
-    const replaced = { ids: replacedIdsOf(member), by: clusterId };
+    const replaced = { ids: replacedIdsOf(member.v2, member.clusterId), by: clusterId };
     const rival = await findRival(client, { urls, voters, ignoredIds, isLoneBootstrap, replaced });
     if (rival !== undefined && !member.lifetime.isOver) beginWait(rival);
   }

@@ -15,7 +15,7 @@ function guarded() {
   const guard = new IncarnationGuard({
     own: { ...run("1,f"), peerUrls: ["http://own:2380"] },
     known: new Map([["2", run("1,a")]]),
-    membership: { members: [peer], member: () => peer },
+    members: () => [peer],
     client: { ask: async (url) => jsonResponse(responses.has(url) ? 200 : 503, responses.get(url) ?? {}) },
     isConnected: () => true,
     onKnown: (known) => void stored.push(known.get("2")),

@@ -12,7 +12,7 @@
 
 import { assert } from "../../../lib/assert.ts";
 import type { LinkHeaders, PeerClient, PeerGuard } from "../../../ports/index.ts";
-import { formatId, type Membership } from "../../../state/membership/index.ts";
+import { formatId, type ReadonlyMember } from "../../../state/membership/index.ts";
 import { formatIncarnation, type Incarnation, isOutdated, parseIncarnation } from "../files/incarnation.ts";
 import { decodeUrls, hasSameItems } from "../peers/protocol.ts";
 import { surveyPeers } from "../peers/survey.ts";
@@ -34,7 +34,7 @@ interface Process extends Incarnation {
 export interface IncarnationGuardParts {
   readonly own: Process;
   readonly known: ReadonlyMap<string, Incarnation | undefined>;
-  readonly membership: Pick<Membership, "member" | "members">;
+  members(): readonly ReadonlyMember[];
   /**
    * The client for status requests. It must have a short timeout, because a peer that has moved is refused until the
    * requests end.
@@ -93,11 +93,10 @@ export class IncarnationGuard implements PeerGuard {
   }
 
   refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
-    const { own, membership } = this.#parts;
+    const { own } = this.#parts;
     const incarnation = parseIncarnation(headers[headerNames.incarnation]);
     const peerUrls = decodeUrls(headers[headerNames.peerUrls]?.split(","));
-    if (incarnation === undefined || peerUrls === undefined || membership.member(peerId) === undefined)
-      return undefined;
+    if (incarnation === undefined || peerUrls === undefined || this.#listedUrls(peerId) === undefined) return undefined;
 
     // Let this member's own incarnation pass: after two members have swapped addresses, each one connects to itself.
     const { token } = incarnation;
@@ -118,14 +117,13 @@ export class IncarnationGuard implements PeerGuard {
    * registered peer URLs. Call it every second while there is a leader.
    */
   tick(): void {
-    const { membership } = this.#parts;
     for (const [id, admitted] of this.#admitted) {
       admitted.connectedTicks = this.#parts.isConnected(id) ? admitted.connectedTicks + 1 : 0;
-      if (membership.member(id) === undefined) this.#admitted.delete(id);
+      if (this.#listedUrls(id) === undefined) this.#admitted.delete(id);
     }
 
     const known = new Map<string, Incarnation>();
-    for (const { id, peerUrls } of membership.members) {
+    for (const { id, peerUrls } of this.#parts.members()) {
       const admitted = this.#admitted.get(id);
       const hasTakenPart =
         admitted && admitted.connectedTicks >= probationTicks && hasSameItems(admitted.peerUrls, peerUrls);
@@ -145,10 +143,9 @@ export class IncarnationGuard implements PeerGuard {
   #examine(id: bigint, candidate: Process): void {
     if (this.#checking.has(id)) return;
 
-    const known = this.#known.get(formatId(id));
-    if (known !== undefined && isOutdated(candidate, known)) return this.#refuse(candidate, "reverted");
+    if (this.#isOutdated(id, candidate)) return this.#refuse(candidate, "reverted");
 
-    const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
+    const recorded = this.#listedUrls(id) ?? [];
     const hasNewUrls = !hasSameItems(recorded, candidate.peerUrls);
     const previous = this.#admitted.get(id);
     // If the candidate is an ancestor of the admitted incarnation, this may be a late request of a process that has
@@ -171,15 +168,23 @@ export class IncarnationGuard implements PeerGuard {
 
     // The known incarnation may have changed during the check. If the candidate is outdated now, do not admit it; its
     // next request is refused.
-    const known = this.#known.get(formatId(id));
-    if (known !== undefined && isOutdated(candidate, known)) return;
+    if (this.#isOutdated(id, candidate)) return;
 
     const previous = this.#admitted.get(id);
-    const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
+    const recorded = this.#listedUrls(id) ?? [];
     const isDisplaced = previous !== undefined && isOutdated(candidate, previous);
     if (isDisplaced && !hasSameItems(previous.peerUrls, recorded)) this.#refuse(previous, "copy");
 
     this.#admitted.set(id, { ...candidate, connectedTicks: 0 });
+  }
+
+  #isOutdated(id: bigint, candidate: Process): boolean {
+    const known = this.#known.get(formatId(id));
+    return known !== undefined && isOutdated(candidate, known);
+  }
+
+  #listedUrls(id: bigint): readonly string[] | undefined {
+    return this.#parts.members().find((member) => member.id === id)?.peerUrls;
   }
 
   #refuse({ token }: Incarnation, verdict: Verdict): void {

@@ -65,7 +65,7 @@ export interface LogGuardParts {
   readonly raftLog: MemoryStorage;
   /** Whether the member got its ID during this start, and so cannot have lost any votes or entries. */
   readonly isNew: boolean;
-  /** The text of the stored term samples, as returned by `readTermSamples`. */
+  /** The text of the stored term samples, as `readStoredNotes` returns it. */
   readonly storedSamples: string;
   /** The voters that wait with reverted data; undefined for a new member. */
   readonly waitingVoters: Pick<WaitingVoters, "ends"> | undefined;
@@ -113,7 +113,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     const stored = Math.max(raftLog.initialState().hardState.commit, member.appliedIndex, raftLog.firstIndex() - 1);
     this.#commit = positionAt(raftLog, Math.min(stored, raftLog.lastIndex()));
     this.#termStarts = termStartsUpTo(raftLog, this.#commit.index);
-    this.#samples = new TermSamples(member, { raftLog, commit: this.#commit, stored: parts.storedSamples });
+    this.#samples = new TermSamples(member, { raftLog, commit: this.#commit.index }, parts.storedSamples);
     member.events.entriesApplied.subscribe((entries) => this.#follow(entries));
   }
 
@@ -263,8 +263,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
   }
 
   #stopAsDiverged(peerId: bigint, { index, term }: Position): void {
-    const evidence =
-      `member ${formatId(peerId)} has entry ${index} from another leader of term ` + `${term} than this member`;
+    const peer = formatId(peerId);
+    const evidence = `member ${peer} has entry ${index} from another leader of term ${term} than this member`;
     this.#parts.beginWait(divergedWait(evidence));
   }
 
@@ -278,7 +278,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
       const starts = entries.filter(isStart).map(({ index, term }) => ({ index, term }));
       this.#termStarts = [...starts.reverse(), ...this.#termStarts].slice(0, termStartsMax);
     }
-    this.#samples.follow(entries);
+    this.#samples.follow(entries, this.#commit);
     this.#commit = { index: last.index, term: last.term };
   }
 

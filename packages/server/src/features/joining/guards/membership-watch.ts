@@ -9,7 +9,7 @@ import { waitMs } from "../../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../../member/index.ts";
 import type { PeerClient, PeerNetwork } from "../../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../../state/membership/index.ts";
-import { hasSameItems, isCopyOf, memberOf, type PeerStatus } from "../peers/protocol.ts";
+import { findCopy, hasSameItems, memberOf, type PeerStatus } from "../peers/protocol.ts";
 import { findOtherHistory } from "../peers/rival-cluster.ts";
 import { surveyPeers } from "../peers/survey.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
@@ -156,7 +156,7 @@ class UrlUpdate {
     const member = this.#member;
     const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
     const responses = await surveyPeers(this.#options.client, [...own.peerUrls, ...recorded], { isDirect: true });
-    const copy = responses.find(({ status }) => status !== undefined && isCopyOf(status, own));
+    const copy = findCopy(responses, own);
     if (copy !== undefined) {
       const evidence = `another process runs this member at ${copy.url}`;
       this.#options.onCopy(evidence);

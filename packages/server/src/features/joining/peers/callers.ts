@@ -5,6 +5,7 @@
 import { waitMs } from "../../../lib/wait.ts";
 import type { Clock, LinkHeaders } from "../../../ports/index.ts";
 import { decodeId, decodeUrls } from "./protocol.ts";
+import { firstUrlsOf } from "./survey.ts";
 
 /** A member that has requested a Raft stream, as it describes itself. */
 export interface Caller {
@@ -24,13 +25,14 @@ const callersMax = 16;
 /** Tracks the members that have recently connected to this server, from the moment that its peer port opens. */
 export class Callers {
   readonly #clock: Clock;
-  readonly #openedMs: number;
+  /** The time by which every running member that knows this address has connected. */
+  readonly #listenedMs: number;
   /** Map from a caller's comma-separated peer URLs to its last connection attempt, oldest first. */
   readonly #calls = new Map<string, Caller & { readonly atMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#openedMs = clock.nowMs();
+    this.#listenedMs = clock.nowMs() + listenMs;
   }
 
   get recent(): Caller[] {
@@ -42,7 +44,7 @@ export class Callers {
    * time to connect.
    */
   get hasListened(): boolean {
-    return this.#clock.nowMs() >= this.#openedMs + listenMs;
+    return this.#clock.nowMs() >= this.#listenedMs;
   }
 
   /**
@@ -50,13 +52,12 @@ export class Callers {
    * had time to connect.
    */
   listen(): Promise<void> {
-    return waitMs(this.#clock, Math.max(0, this.#openedMs + listenMs - this.#clock.nowMs()));
+    return waitMs(this.#clock, Math.max(0, this.#listenedMs - this.#clock.nowMs()));
   }
 
   /** Returns a URL of each recent caller that belongs to none of these clusters. */
   urlsOutside(clusterIds: readonly string[]): string[] {
-    const foreign = this.recent.filter(({ clusterId }) => !clusterIds.includes(clusterId));
-    return foreign.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+    return firstUrlsOf(this.recent.filter(({ clusterId }) => !clusterIds.includes(clusterId)));
   }
 
   /** Records the sender of a stream request. Malformed headers are ignored. */

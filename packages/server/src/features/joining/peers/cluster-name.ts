@@ -8,7 +8,7 @@
 
 import type { Member, MemberOptions } from "../../../member/index.ts";
 import type { PeerClient } from "../../../ports/index.ts";
-import { surveyPeers } from "./survey.ts";
+import { firstUrlsOf, surveyPeers } from "./survey.ts";
 
 const defaultToken = "etcd-cluster";
 
@@ -24,8 +24,7 @@ export function clusterNameOf({ initialClusterToken }: Pick<MemberOptions, "init
  */
 export async function agreedClusterName(leader: Member, client: PeerClient): Promise<string> {
   const connected = leader.membership.voters.filter(({ id }) => leader.cluster.connectionOf(id).isConnected);
-  const urls = connected.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
-  const responses = await surveyPeers(client, urls, { isDirect: true });
+  const responses = await surveyPeers(client, firstUrlsOf(connected), { isDirect: true });
 
   const names = [clusterNameOf(leader.options), ...responses.map(({ status }) => status?.clusterName ?? "")];
   const [name = "", ...others] = new Set(names.filter((one) => one !== ""));

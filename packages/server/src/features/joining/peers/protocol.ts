@@ -61,20 +61,17 @@ export const statusSchema = v.object({
   waiting: maybe(waitingReportSchema),
   bootstrapExpect: v.fallback(v.number(), 0),
   /**
-   * Whether an empty responder's cluster is to start from a backup. Release 1.5 takes this with a `bootstrapExpect` of
-   * 0 as a promise not to restore, so such a responder sets it only while it `follows` someone.
-   */
-  restores: flag,
-  /**
    * The IDs of the empty peers with `--bootstrap-expect` that the responder has found. Present if its cluster is to
-   * start from a backup, except up to release 1.5.
+   * start from a backup.
    */
   follows: maybe(v.array(v.string())),
   /**
    * The state of an empty responder's own backup: `empty`, `used`, or `unknown`, with its `end`, or the `error` of a
-   * read. Absent if it needs no such proof, and up to release 1.5.
+   * read. Absent if it needs no such proof.
    */
-  backup: maybe(v.object({ kind: v.string(), error: v.optional(v.string()), end: v.optional(v.string()) })),
+  backup: maybe(
+    v.object({ kind: v.string(), error: v.optional(v.string()), end: maybe(v.object({ key: text, text })) }),
+  ),
   /** The step that an empty responder has reached in an automatic restore. */
   progress: maybe(v.string()),
   /**
@@ -92,9 +89,7 @@ export const statusSchema = v.object({
   incarnation: text,
   /** The initial members of the cluster, if the responder took part in its bootstrap. */
   initialMembers: v.fallback(participantsSchema, []),
-  /**
-   * The responder's generations, as `formatLineage` encodes them; undefined if its release does not track generations.
-   */
+  /** The generations of a running member, as `formatLineage` encodes them. */
   generation: maybe(v.string()),
   /** Whether the responder is the leader, as a quorum has confirmed for this request. */
   isLeader: flag,
@@ -151,13 +146,18 @@ export const requesterSchema = v.object({
 /** The sender of a status request. `clusterId` is set once it has a WAL. */
 export type Requester = Readonly<v.InferOutput<typeof requesterSchema>>;
 
-/** Returns whether a status comes from another process with this member's ID: a copy of its data directory. */
-export function isCopyOf({ self }: PeerStatus, own: Omit<Participant, "name">): boolean {
-  return self?.id === own.id && !hasSameItems(self.peerUrls, own.peerUrls);
+/** Returns the first response of another process with this member's ID, which runs on a copy of its data directory. */
+export function findCopy(
+  responses: readonly StatusResponse[],
+  own: Omit<Participant, "name">,
+): StatusResponse | undefined {
+  return responses.find(
+    ({ status }) => status?.self?.id === own.id && !hasSameItems(status.self.peerUrls, own.peerUrls),
+  );
 }
 
 /** Returns a status with the given fields, and all others empty. */
-export function statusOf(fields: Partial<PeerStatus> & { readonly state: PeerStatus["state"] }): PeerStatus {
+export function statusOf(fields: Partial<PeerStatus> & Pick<PeerStatus, "state">): PeerStatus {
   return { ...v.parse(statusSchema, { state: fields.state }), ...fields };
 }
 

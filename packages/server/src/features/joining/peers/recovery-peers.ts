@@ -6,11 +6,11 @@
 
 import * as v from "valibot";
 import { count, fieldsOf, validated } from "../../../lib/json-schema.ts";
-import { waitMs, within } from "../../../lib/wait.ts";
-import { hasWritesBeyond, type Identity, type MemberPorts, type OwnHistory } from "../../../member/index.ts";
-import type { PeerResponse } from "../../../ports/index.ts";
+import { waitMs } from "../../../lib/wait.ts";
+import { hasWritesBeyond, type Identity, type OwnHistory } from "../../../member/index.ts";
+import type { Clock, PeerClient, PeerResponse } from "../../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../../state/membership/index.ts";
-import type { Survivor } from "../../recovery/index.ts";
+import { othersOf, type Survivor } from "../../recovery/index.ts";
 import { isBehind, positionAt } from "../copies/log-summary.ts";
 import { joinStatuses, json, jsonResponse } from "./protocol.ts";
 
@@ -20,7 +20,8 @@ export const recoveryPath = "/cluster/recovery";
 const positionSchema = v.object({ index: count, term: count, commit: count });
 
 const pollMs = 500;
-const requestMs = 2_000;
+/** How long a survivor looks for peers that would make its recovery unnecessary or harmful. */
+const searchMs = 3_000;
 
 /** A member of the cluster that has responded to the survivor of a quorum recovery. */
 export interface RecoveryPeer {
@@ -50,19 +51,16 @@ export function respondToSurvivor(
 }
 
 /**
- * Returns the other members that respond within `timeoutMs`. The wait gives members that start at the same time as the
- * survivor a chance to respond.
+ * Returns the other members that respond within `searchMs`. The wait gives members that start at the same time as the
+ * survivor a chance to respond. `client` must have a short timeout.
  */
-export async function findRecoveryPeers(
-  { peerClient, clock }: Pick<MemberPorts, "peerClient" | "clock">,
-  { survivor, timeoutMs }: { readonly survivor: Survivor; readonly timeoutMs: number },
-): Promise<RecoveryPeer[]> {
-  const { index, term, commit, membership, memberId } = survivor;
+export async function findRecoveryPeers(client: PeerClient, clock: Clock, survivor: Survivor): Promise<RecoveryPeer[]> {
+  const { index, term, commit } = survivor;
   const request = { method: "POST", path: recoveryPath, body: json({ index, term, commit }) } as const;
-  const endMs = clock.nowMs() + timeoutMs;
+  const endMs = clock.nowMs() + searchMs;
 
   const ask = async (url: string) => {
-    const response = await within(clock, requestMs, peerClient.ask(url, request)).catch(() => undefined);
+    const response = await client.ask(url, request).catch(() => undefined);
     return fieldsOf(response?.body);
   };
   const find = async (member: ReadonlyMember): Promise<RecoveryPeer[]> => {
@@ -74,6 +72,5 @@ export async function findRecoveryPeers(
     return [];
   };
 
-  const others = membership.members.filter(({ id }) => id !== memberId);
-  return (await Promise.all(others.map(find))).flat();
+  return (await Promise.all(othersOf(survivor).map(find))).flat();
 }

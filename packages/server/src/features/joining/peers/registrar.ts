@@ -43,9 +43,7 @@ interface RegistrarParts {
 /** Handles the join requests that reach one member. */
 export class Registrar {
   readonly #member: Member;
-  readonly #client: PeerClient;
-  readonly #auth: PeerAuth;
-  readonly #clusterName: string | undefined;
+  readonly #parts: RegistrarParts;
   /**
    * Map from the ID of a removal candidate to the times of the first and last consecutive checks that found it
    * unreachable.
@@ -53,11 +51,9 @@ export class Registrar {
   readonly #unreachable = new Map<bigint, { readonly sinceMs: number; readonly lastMs: number }>();
   #isBusy = false;
 
-  constructor(member: Member, { client, auth, clusterName }: RegistrarParts) {
-    this.#clusterName = clusterName;
+  constructor(member: Member, parts: RegistrarParts) {
     this.#member = member;
-    this.#client = client;
-    this.#auth = auth;
+    this.#parts = parts;
   }
 
   /** Responds to a join request with a `Placement`, or with an error and one of `joinStatuses`. */
@@ -67,13 +63,13 @@ export class Registrar {
     if (joiner === undefined || joiner.name === "")
       return failure(joinStatuses.malformed, "a join request needs an ID, a name and peer URLs");
     if (!(await confirmLeadership(member))) return retry("the leader has changed");
-    const refusal = await this.#auth.refusal(member, token);
+    const refusal = await this.#parts.auth.refusal(member, token);
     if (refusal !== undefined) {
       recordAction(member, { action: "add-learner", reason: requestOf(joiner), error: new Error(refusal) });
       return failure(joinStatuses.refused, refusal);
     }
 
-    const clusterName = this.#clusterName ?? (await agreedClusterName(member, this.#client));
+    const clusterName = this.#parts.clusterName ?? (await agreedClusterName(member, this.#parts.client));
     if (wanted !== "" && clusterName !== "" && wanted !== clusterName) {
       const mismatch = `--join leads to the cluster "${clusterName}", but --initial-cluster-token is "${wanted}"`;
       return failure(joinStatuses.otherCluster, `${mismatch}: correct one of them`);
@@ -88,14 +84,14 @@ export class Registrar {
     try {
       if (!(await confirmLeadership(member)) || this.#formerSelf(joiner) !== former)
         return retry("the cluster has changed");
-      return (former && (await this.#replace(former, { joiner, responses }))) ?? (await this.#add(joiner, clusterName));
+      return (former && (await this.#replace(former, joiner, responses))) ?? (await this.#add(joiner, clusterName));
     } finally {
       this.#isBusy = false;
     }
   }
 
   #ask(urls: readonly string[]): Promise<StatusResponse[]> {
-    return surveyPeers(this.#client, urls, { isDirect: true });
+    return surveyPeers(this.#parts.client, urls, { isDirect: true });
   }
 
   /**
@@ -134,7 +130,8 @@ export class Registrar {
    */
   async #replace(
     former: ReadonlyMember,
-    { joiner, responses }: { readonly joiner: Participant; readonly responses: readonly StatusResponse[] },
+    joiner: Participant,
+    responses: readonly StatusResponse[],
   ): Promise<PeerResponse | undefined> {
     const { cluster, memberId } = this.#member;
     const id = formatId(former.id);

@@ -17,6 +17,7 @@ import {
   type ReadonlyMember,
 } from "../../../state/membership/index.ts";
 import { restoredWait, rivalWait, type WaitRecord } from "../decide/wait-causes.ts";
+import type { IncarnationRecord } from "../files/incarnation.ts";
 import type { Participant, PeerStatus, StatusResponse } from "./protocol.ts";
 import { isLeader, peerUrlsOf, surveyPeers } from "./survey.ts";
 
@@ -51,12 +52,12 @@ export function missedRecovery(
 /** Returns the wait record for a server whose peer runs on a restore that has replaced their cluster. */
 export function missedRestore(
   responses: readonly StatusResponse[],
-  own: { clusterId: string; self: Participant; incarnations: { readonly ignoredClusters: readonly string[] } },
+  own: { clusterId: string; self: Participant; incarnations: IncarnationRecord },
 ): WaitRecord | undefined {
   for (const { url, status } of responses) {
     if (status === undefined || !isAmong(own, status.replacedIds)) continue;
     if (own.incarnations.ignoredClusters.includes(status.clusterId)) continue;
-    return restoredWait({ clusterId: status.clusterId, url });
+    return restoredWait(status.clusterId, url);
   }
   return undefined;
 }
@@ -99,12 +100,12 @@ export async function findRival(
     if (clusterId === undefined || url === undefined) continue;
     const isReplaced = replaced && isAmong({ clusterId, self: response.status?.self }, replaced.ids);
     if (isReplaced && !response.status?.ignoredClusters.includes(replaced.by)) continue;
-    if (peerUrls.includes(response.url)) return rivalWait({ clusterId, url });
+    if (peerUrls.includes(response.url)) return rivalWait(clusterId, url);
 
     const members = await requestMembers(client, url);
     const isListed = (voter: Omit<Participant, "id">) =>
       members.some((one) => one.name === voter.name && one.peerUrls.some((url) => voter.peerUrls.includes(url)));
-    if (voters.length > 0 && voters.every(isListed)) return rivalWait({ clusterId, url });
+    if (voters.length > 0 && voters.every(isListed)) return rivalWait(clusterId, url);
   }
 
   return undefined;

@@ -11,14 +11,13 @@ import { waitMs } from "../../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../../member/index.ts";
 import { type FenceOwner, formatId, type OldWitness, type PendingClaim } from "../../../state/membership/index.ts";
 import {
-  type BackupFinding,
+  type BackupEnd,
   consultBackup,
   consultWitness,
-  detachFromWitness,
+  evidenceIn,
   type ForcedRecovery,
   type ForcedStartPorts,
   findSupersessions,
-  looksLikeDrill,
   lossLevels,
   oldWitnessesOf,
   type RecoveryPorts,
@@ -28,12 +27,13 @@ import {
   rivalsOfStart,
   targetOf,
   UnfinishedWatchError,
+  type WitnessActivity,
   type WitnessFinding,
   type WitnessTarget,
   withPlace,
   withWitness,
 } from "../../recovery/index.ts";
-import { fenceText, nonceLimit, readToken, readVoidFences, signOfLifeMs } from "../../witness/index.ts";
+import { fenceText, nonceLimit, readToken, readVoidFences, signOfLifeMs, tokenPathIn } from "../../witness/index.ts";
 import { planRecovery, type RecoveryPlan } from "../recover/plan-recovery.ts";
 
 const pollMs = 1_000;
@@ -64,7 +64,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const target = request?.isDrill === true ? undefined : targetOf(survivor);
   if (target !== undefined) log.info("consulting the witness before the quorum recovery");
   const [backup, witness, superseded] = await Promise.all([
-    consultBackup(clock, { survivor, store: ports.backup?.store }),
+    consultBackup(clock, survivor, ports.backup?.store),
     target && consultWitness(ports, survivor, { hasMoved, stoppedTokens: request?.stoppedTokens }),
     request?.isDrill === true ? [] : findSupersessions(ports, survivor),
   ]);
@@ -74,18 +74,20 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (mayBeDrill && witness instanceof UnfinishedWatchError)
     throw new Error(`cannot force a new cluster yet: the witness has failed: ${witness.message}`);
 
-  const activity = witness instanceof Error ? undefined : witness;
-  const isDrill = request?.isDrill === true || (mayBeDrill && activity !== undefined && looksLikeDrill(activity));
+  const isDrill = request?.isDrill === true || (mayBeDrill && looksLikeDrill(evidenceIn(witness)));
 
   const plan = planRecovery(survivor, { witness, backup, superseded, isDrill, acceptsLoss });
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   if (isDrill) {
-    await detachFromWitness(disk, memberPaths(survivor).member);
+    // The token ties a copy to its original's witness.
+    const { member } = memberPaths(survivor);
+    await disk.remove(tokenPathIn(member));
+    await disk.syncDirectory(member);
     return { loss: "unknown", oldWitness: { type: "clear" } };
   }
 
-  const worsening = request === undefined || acceptsLoss ? undefined : worseningOf(request, { plan, backup });
+  const worsening = request === undefined || acceptsLoss ? undefined : worseningOf(request, plan, evidenceIn(backup));
   if (worsening !== undefined)
     return { refusal: `it can now lose more writes than when it was requested, ${worsening}` };
 
@@ -94,13 +96,12 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const old = target && witness && (await fence(ports, { target, witness, owner, request, rivals, mayBeDrill }));
   if (old !== undefined && "refusal" in old) return old;
 
-  const witnesses = [...takenWitnesses(recovery, { rivals, owner }), ...(old ? [old] : [])];
+  const witnesses = [...takenWitnesses(recovery, rivals, owner), ...(old ? [old] : [])];
   const oldWitness = witnesses.length > 0 ? ({ type: "add", witnesses } as const) : undefined;
 
   // A store that has failed may be lost with the other members, so the operator decides where the next witness goes.
   const renewedWitness = request?.renewsWitness === true && old?.pending === undefined ? old : undefined;
-  const knownRevision = backup instanceof Error ? undefined : backup?.highestRevision;
-  const facts = { oldWitness, renewedWitness, knownRevision };
+  const facts = { oldWitness, renewedWitness, knownRevision: evidenceIn(backup)?.highestRevision };
   if (acceptsLoss) return { ...facts, loss: "accepted" };
   if (plan.loss !== "none" || old?.pending !== undefined) return { ...facts, loss: "unknown" };
 
@@ -108,11 +109,17 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   return { ...facts, loss: "none" };
 }
 
+/**
+ * Returns whether `--force-new-cluster` at a new address is a drill, because the original cluster may be serving. It is
+ * not if the member's newest data meets a running holder of the witness: that is how a pair looks after its link was
+ * cut.
+ */
+function looksLikeDrill(activity: WitnessActivity | undefined): boolean {
+  return activity?.mayBeServing === true && (activity.isCopy || activity.holderId === undefined);
+}
+
 /** Returns the old witnesses that show another history, or did before this start, each with a takeover. */
-function takenWitnesses(
-  { survivor, request }: ForcedRecovery,
-  { rivals, owner }: { readonly rivals: Rivals; readonly owner: FenceOwner },
-): OldWitness[] {
+function takenWitnesses({ survivor, request }: ForcedRecovery, rivals: Rivals, owner: FenceOwner): OldWitness[] {
   const acceptsLoss = request?.acceptsLoss === true;
 
   return oldWitnessesOf(survivor.history).flatMap((old) => {
@@ -128,9 +135,10 @@ function takenWitnesses(
 /** Returns the evidence and the advice if a recovery can lose more than the operator was told when it was requested. */
 function worseningOf(
   { loss, backupIndex, othersEndMs = Number.POSITIVE_INFINITY }: RecoveryRequest,
-  { plan, backup }: { readonly plan: RecoveryPlan; readonly backup: BackupFinding | undefined },
+  plan: RecoveryPlan,
+  backup: BackupEnd | undefined,
 ): string | undefined {
-  if (backupIndex !== undefined && backup !== undefined && !(backup instanceof Error)) {
+  if (backupIndex !== undefined && backup !== undefined) {
     const hasGrown = backup.index > Math.max(backupIndex, plan.index) || backup.othersEndMs > othersEndMs;
     if (hasGrown)
       return (

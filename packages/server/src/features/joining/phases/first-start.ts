@@ -53,12 +53,7 @@ export class FirstStart {
   /** The reason why this member bootstrapped a cluster; undefined unless it decided to do so during this start. */
   bootstrapReason: string | undefined;
   readonly #ports: MemberPorts;
-  readonly #options: MemberOptions;
-  readonly #join: JoinConfig;
-  readonly #settings: StartView["settings"];
-  readonly #auth: PeerAuth;
-  readonly #callers: Callers;
-  readonly #waiting: Waiting;
+  readonly #parts: FirstStartParts;
   readonly #restore: InitialRestore | undefined;
   readonly #startedMs: number;
   /** Whether a member of a cluster has responded in the last round. */
@@ -68,12 +63,7 @@ export class FirstStart {
   constructor(ports: MemberPorts, parts: FirstStartParts) {
     this.#ports = ports;
     this.#startedMs = ports.clock.nowMs();
-    this.#options = parts.options;
-    this.#join = parts.join;
-    this.#settings = parts.settings;
-    this.#auth = parts.auth;
-    this.#callers = parts.callers;
-    this.#waiting = parts.waiting;
+    this.#parts = parts;
     this.#restore = parts.options.initialData && new InitialRestore(ports.clock, parts.options.initialData);
   }
 
@@ -83,8 +73,9 @@ export class FirstStart {
    */
   async run(): Promise<JoinIntent> {
     const { disk, clock } = this.#ports;
-    const { name, advertisePeerUrls, dataDir } = this.#options;
-    const stored = await readIntent(disk, this.#options);
+    const { options, join, waiting } = this.#parts;
+    const { name, advertisePeerUrls, dataDir } = options;
+    const stored = await readIntent(disk, options);
     const isOwn = stored?.self.name === name && hasSameItems(stored.self.peerUrls, advertisePeerUrls);
     const resumed = isOwn && !stored.hasWal ? stored : undefined;
     if (resumed?.placement !== undefined) return resumed;
@@ -93,8 +84,8 @@ export class FirstStart {
     this.status = statusOf({
       state,
       self,
-      clusterName: clusterNameOf(this.#options),
-      bootstrapExpect: this.#join.bootstrapExpect,
+      clusterName: clusterNameOf(options),
+      bootstrapExpect: join.bootstrapExpect,
     });
     this.#reportSource([]);
     for (let round = 0; ; round++) {
@@ -105,9 +96,9 @@ export class FirstStart {
           "a placement includes the new member",
         );
         await this.#updateProgress("joining the cluster");
-        await this.#waiting.clear();
+        await waiting.clear();
         this.status = undefined;
-        await writeIntent(disk, this.#options, { self, placement: outcome });
+        await writeIntent(disk, options, { self, placement: outcome });
         return { self, placement: outcome };
       }
       if (outcome === "newId") {
@@ -124,27 +115,25 @@ export class FirstStart {
 
   async #chooseId(): Promise<Participant> {
     const { disk, random } = this.#ports;
-    const { name, advertisePeerUrls: peerUrls } = this.#options;
+    const { name, advertisePeerUrls: peerUrls } = this.#parts.options;
     const self = { id: formatId(random.uint64() || 1n), name, peerUrls };
-    await writeIntent(disk, this.#options, { self });
+    await writeIntent(disk, this.#parts.options, { self });
     return self;
   }
 
   async #decide(self: Participant): Promise<StartDecision> {
-    const { peerClient } = this.#ports;
-    const { bootstrapExpect } = this.#join;
-    const responses = await surveyPeers(peerClient, this.#join.urls, { id: self.id, except: self.peerUrls });
-    const callers = this.#callers.hasListened ? this.#callers.recent : undefined;
+    const { options, join, settings, callers } = this.#parts;
+    const responses = await surveyPeers(this.#ports.peerClient, join.urls, { id: self.id, except: self.peerUrls });
     this.#hasCluster = responses.some(({ status }) => status?.state === "member");
     if (!this.#hasCluster) this.#restore?.renewFinding();
     this.#reportSource(responses);
 
     return decide("empty", {
       self,
-      callers,
-      clusterName: clusterNameOf(this.#options),
-      bootstrapExpect,
-      settings: this.#settings,
+      callers: callers.hasListened ? callers.recent : undefined,
+      clusterName: clusterNameOf(options),
+      bootstrapExpect: join.bootstrapExpect,
+      settings,
       hasOldData: this.#shownStatus.state === "removed",
       responses,
       backup: this.#restore?.takeState(),
@@ -155,9 +144,7 @@ export class FirstStart {
   #reportSource(responses: readonly StatusResponse[]): void {
     if (this.#restore === undefined) return;
 
-    const follows = initialIdsIn(responses);
-    const restores = this.#join.bootstrapExpect > 0 || follows.length > 0;
-    this.status = { ...this.#shownStatus, restores, follows, backup: this.#restore.finding };
+    this.status = { ...this.#shownStatus, follows: initialIdsIn(responses), backup: this.#restore.finding };
   }
 
   /**
@@ -170,7 +157,7 @@ export class FirstStart {
   }
 
   async #round(self: Participant): Promise<Placement | "newId" | undefined> {
-    const { log } = this.#ports;
+    const { waiting, settings } = this.#parts;
     const decision = await this.#decide(self);
     if (decision.kind !== "readBackup" && decision.kind !== "restore")
       this.status = { ...this.#shownStatus, emptyIds: ("emptyIds" in decision && decision.emptyIds) || [] };
@@ -180,14 +167,12 @@ export class FirstStart {
         // The peers may change meanwhile, so the next round decides.
         return void (await this.#restore?.examine(decision.peerUrls));
       case "awaitBackup":
-        return this.#needsOperator("backup", decision.reason, listCommand(this.#settings));
-      case "awaitRestore":
-        await this.#waiting.setProgress(decision.reason);
-        return this.#waits(decision.reason);
+        return this.#needsOperator("backup", decision.reason, listCommand(settings));
       case "restore":
         return this.#restoreBackup();
+      case "awaitRestore":
       case "wait":
-        if (this.#showsWait()) await this.#waiting.setProgress(decision.reason);
+        if (decision.kind === "awaitRestore" || this.#showsWait()) await waiting.setProgress(decision.reason);
         return this.#waits(decision.reason);
       case "called": {
         // Do not join the caller's cluster automatically: the incoming connection is not authenticated, so this member
@@ -205,7 +190,10 @@ export class FirstStart {
         return this.#register(self, decision.leaderUrl);
       case "bootstrap":
         this.bootstrapReason = decision.reason;
-        log.info("bootstrapping a cluster", { "cluster-id": decision.placement.clusterId, reason: decision.reason });
+        this.#ports.log.info("bootstrapping a cluster", {
+          "cluster-id": decision.placement.clusterId,
+          reason: decision.reason,
+        });
         return decision.placement;
       default:
         return decision satisfies never;
@@ -213,23 +201,24 @@ export class FirstStart {
   }
 
   async #restoreBackup(): Promise<undefined> {
+    const { waiting } = this.#parts;
     this.#ports.log.warn("all members are empty: restoring the backup");
-    await this.#waiting.setProgress("restoring the backup");
-    await this.#waiting.clear();
+    await waiting.setProgress("restoring the backup");
+    await waiting.clear();
     if (!(await this.#restore?.attempt())) return undefined;
 
-    await this.#waiting.setProgress("starting on the restored data");
+    await waiting.setProgress("starting on the restored data");
     throw new DirectoryRestored();
   }
 
   /** Keeps the progress current, once it is shown. */
   async #updateProgress(step: string): Promise<void> {
-    if (this.#waiting.progress !== undefined) await this.#waiting.setProgress(step);
+    if (this.#parts.waiting.progress !== undefined) await this.#parts.waiting.setProgress(step);
   }
 
   async #register(self: Participant, leaderUrl: string): Promise<Placement | "newId" | undefined> {
     const { peerClient, log } = this.#ports;
-    const body = json({ self, clusterName: clusterNameOf(this.#options), token: await this.#auth.token() });
+    const body = json({ self, clusterName: clusterNameOf(this.#parts.options), token: await this.#parts.auth.token() });
     const response = await peerClient
       .ask(leaderUrl, { method: "POST", path: joinPaths.join, body })
       .catch((error: Error) => error);
@@ -250,13 +239,13 @@ export class FirstStart {
   }
 
   async #needsOperator(code: WaitCode, reason: string, command = ""): Promise<undefined> {
-    await this.#waiting.set({ code, reason, command, loses: "" });
+    await this.#parts.waiting.set({ code, reason, command, loses: "" });
     return undefined;
   }
 
   async #waits(reason: string): Promise<undefined> {
     await this.#updateProgress(reason);
-    await this.#waiting.clear();
+    await this.#parts.waiting.clear();
     if (reason !== this.#loggedReason) this.#ports.log.warn("waiting to join a cluster", { reason });
     this.#loggedReason = reason;
     return undefined;

@@ -3,7 +3,6 @@
  * asks only what can change the decision, so an ordinary restart without `--join` or a backup is immediate.
  */
 
-import { within } from "../../../lib/wait.ts";
 import type { MemberPorts } from "../../../member/index.ts";
 import type { PeerClient } from "../../../ports/index.ts";
 import { findTimelines } from "../../backup/archive/index.ts";
@@ -20,7 +19,7 @@ import { copyOfSurvivor } from "../copies/describe-copy.ts";
 import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "../decide/data-rules.ts";
 import type { WaitRecord } from "../decide/wait-causes.ts";
 import type { JoinConfig } from "../files/join-intent.ts";
-import { backupCheckMs, timelinesCheckMs } from "../joining-timing.ts";
+import { backupCheckMs, beforeTimeout, timelinesCheckMs } from "../joining-timing.ts";
 import type { Callers } from "../peers/callers.ts";
 import type { Requester, StatusResponse } from "../peers/protocol.ts";
 import { findRival, missedRestore } from "../peers/rival-cluster.ts";
@@ -79,9 +78,8 @@ async function findOtherHistory(inspection: Inspection, gathering: Gathering): P
   const { survivor, directory, self, clusterId, placement, incarnations } = inspection;
   const { ports, client, callers, join } = gathering;
 
-  const superseded =
-    survivor && (await firstInForce(await findSupersessions(ports, survivor), { ...ports, directories: survivor }));
-  if (superseded !== undefined) return superseded.stop;
+  const superseded = survivor && (await firstInForce(await findSupersessions(ports, survivor), ports.disk, survivor));
+  if (superseded !== undefined) return superseded;
 
   // Only with `--join`, because listening for callers would delay the first start of every restored member.
   const voters = survivor?.membership.voters ?? directory.storage.raftLog.initialState().confState.voters;
@@ -101,15 +99,10 @@ async function findLaterBackup(
 ): Promise<LaterBackup | undefined> {
   if (backup === undefined || survivor === undefined || !isComparable(survivor)) return undefined;
 
-  const read = async <Value>(timeoutMs: number, reading: Promise<Value>): Promise<Value | undefined> => {
-    const boxed = reading.then((value) => ({ value }));
-    const result = await within(clock, timeoutMs, boxed).catch((error: Error) => error);
-    if (result !== undefined && !(result instanceof Error)) return result.value;
-
-    const error = result?.message ?? `no response within ${timeoutMs} ms`;
-    log.warn("starting without comparing this data with the backup", { error });
-    return undefined;
-  };
+  const read = <Value>(timeoutMs: number, reading: Promise<Value>) =>
+    beforeTimeout(clock, timeoutMs, reading).catch(
+      ({ message }: Error) => void log.warn("starting without comparing this data with the backup", { error: message }),
+    );
 
   const { store, bootstraps } = backup;
   const { timeline } = survivor;

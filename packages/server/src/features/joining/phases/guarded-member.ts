@@ -150,7 +150,7 @@ export class GuardedMember {
       self,
       clusterId,
       clusterName: placement?.clusterName ?? clusterNameOf(options),
-      replacedIds: replacedIdsOf(member),
+      replacedIds: replacedIdsOf(member.v2, member.clusterId),
       ignoredClusters: incarnations.ignoredClusters,
       incarnation: this.#identity.token,
       initialMembers: placement?.isBootstrap ? placement.members : [],

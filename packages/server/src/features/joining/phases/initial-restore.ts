@@ -2,7 +2,7 @@
 import { AssertionError } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
 import { ArchiveError } from "../../backup/archive/index.ts";
-import type { BackupState } from "../../recovery/index.ts";
+import type { ArchiveEnd, BackupState } from "../../recovery/index.ts";
 import type { FailedRestore } from "../decide/backup-waits.ts";
 import type { PeerStatus } from "../peers/protocol.ts";
 
@@ -10,8 +10,8 @@ import type { PeerStatus } from "../peers/protocol.ts";
 export interface InitialData {
   /** Returns the state of the source, given each empty member's advertised peer URLs. `empty` allows a bootstrap. */
   examine(peerUrls: readonly (readonly string[])[]): Promise<BackupState>;
-  /** Describes the end of this member's backup, with "" if it is empty. Rejects if unknown. Absent if not needed. */
-  readEnd?(): Promise<string>;
+  /** Returns the end of this member's backup. Rejects if that is unknown. Absent if it is not needed. */
+  readEnd?(): Promise<ArchiveEnd>;
   /** Makes the data directory that of a restored cluster's only member. The caller has its lock. */
   restore(): Promise<void>;
 }
@@ -28,23 +28,19 @@ const retryMsMax = 600_000;
 
 /** The attempts of one first start to restore its `InitialData`. */
 export class InitialRestore {
+  /** The last known state of this member's own backup; undefined if it needs no proof that the backup is empty. */
+  finding: PeerStatus["backup"];
   readonly #clock: Clock;
   readonly #data: InitialData;
   #last: { readonly state: BackupState | FailedRestore; readonly dueMs: number } | undefined;
   #retryMs = retryMsMin;
-  #finding: PeerStatus["backup"];
   /** When the next read for `finding` may begin; never while one runs. */
   #findingDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, data: InitialData) {
     this.#clock = clock;
     this.#data = data;
-    this.#finding = data.readEnd && { kind: "unknown", error: undefined };
-  }
-
-  /** The last known state of this member's own backup; undefined if it needs no proof that the backup is empty. */
-  get finding(): PeerStatus["backup"] {
-    return this.#finding;
+    this.finding = data.readEnd && { kind: "unknown" };
   }
 
   /** Renews `finding` if that is due. The read runs in the background: a store that hangs must not delay a join. */
@@ -53,11 +49,11 @@ export class InitialRestore {
 
     this.#findingDueMs = Number.POSITIVE_INFINITY;
     const found = (finding: PeerStatus["backup"]) => {
-      this.#finding = finding;
+      this.finding = finding;
       this.#findingDueMs = this.#clock.nowMs() + pollMs;
     };
     this.#data.readEnd().then(
-      (end) => found({ kind: end === "" ? "empty" : "used", end }),
+      (end) => found({ kind: end.key === "" ? "empty" : "used", end }),
       (error: Error) => found({ kind: "unknown", error: error.message }),
     );
   }

@@ -59,16 +59,33 @@ export async function inspectDirectory(
   }
 
   try {
-    const facts = await readFiles(ports, { options, directory, joins: planJoin !== undefined });
-    const { backend, survivor } = (await readStore(ports, { options, directory })) ?? {};
+    const { disk } = ports;
+    const { raftLog, identity, fresh } = directory.storage;
+    const id = formatId(identity.memberId);
+
+    const stored = await readIntent(disk, options);
+    const intent = stored?.self.id === id && stored.placement !== undefined ? stored : undefined;
+    if (stored !== undefined && !stored.hasWal) await writeIntent(disk, options, { ...stored, hasWal: true });
+
+    const files = {
+      incarnations: await readIncarnations(disk, options),
+      overruledIds: await readOverruledSurvivors({ disk, memberDir: memberPaths(options).member }),
+      formerUrls: await readFormerPeers(disk, options.dataDir),
+      notes: await readStoredNotes(disk, options),
+    };
+    // Open the store last, so that no later failure leaves it open.
+    const { backend, survivor } = (await readStore(ports, options, directory)) ?? {};
     const isListed = survivor?.membership.member(survivor.memberId) !== undefined;
-    const { raftLog } = directory.storage;
 
     return {
-      ...facts,
-      directory: { ...facts.directory, backend },
+      ...files,
+      directory: { ...directory, backend, plan: intent ? planOf(intent) : directory.plan },
+      self: { id, name: options.name, peerUrls: options.advertisePeerUrls },
+      clusterId: formatId(identity.clusterId),
+      placement: intent?.placement,
+      isInterrupted: planJoin !== undefined && fresh && intent === undefined,
       survivor,
-      members: isListed ? survivor.membership.members.map(participantOf) : (facts.placement?.members ?? []),
+      members: isListed ? survivor.membership.members.map(participantOf) : (intent?.placement?.members ?? []),
       history: survivor?.history ?? { raftLog, appliedIndex: 0, membership: { generations: [] } },
     };
   } catch (error) {
@@ -77,43 +94,15 @@ export async function inspectDirectory(
   }
 }
 
-interface Reading {
-  readonly options: MemberOptions;
-  readonly directory: OpenDirectory;
-}
-
-async function readFiles({ disk }: Ports, { options, directory, joins }: Reading & { readonly joins: boolean }) {
-  const { identity, fresh } = directory.storage;
-  const id = formatId(identity.memberId);
-
-  const stored = await readIntent(disk, options);
-  const intent = stored?.self.id === id && stored.placement !== undefined ? stored : undefined;
-  if (stored !== undefined && !stored.hasWal) await writeIntent(disk, options, { ...stored, hasWal: true });
-  const incarnations = await readIncarnations(disk, options);
-
-  return {
-    directory: { ...directory, plan: intent ? planOf(intent) : directory.plan },
-    self: { id, name: options.name, peerUrls: options.advertisePeerUrls },
-    clusterId: formatId(identity.clusterId),
-    placement: intent?.placement,
-    isInterrupted: joins && fresh && intent === undefined,
-    overruledIds: await readOverruledSurvivors({ disk, memberDir: memberPaths(options).member }),
-    incarnations,
-    formerUrls: await readFormerPeers(disk, options.dataDir),
-    notes: await readStoredNotes(disk, options),
-  };
-}
-
 /** Opens and reads the store. A corrupt one is left to the start, because the member may have to join again anyway. */
-async function readStore(ports: Ports, { options, directory }: Reading) {
-  const { raftLog, identity, fresh } = directory.storage;
+async function readStore(ports: Ports, options: MemberOptions, { storage }: OpenDirectory) {
   const path = memberPaths(options).store;
-  if (fresh || (await ports.disk.stat(path)) === undefined) return undefined;
+  if (storage.fresh || (await ports.disk.stat(path)) === undefined) return undefined;
 
   let backend: Backend | undefined;
   try {
     backend = ports.openBackend(path);
-    const found = survivorIn(backend, { raftLog, identity, directories: options });
+    const found = survivorIn(backend, storage, options);
     return { backend, survivor: { ...found, ...(ports.backup && currentTimelineIn(backend, found)) } };
   } catch (error) {
     await backend?.close();

@@ -11,8 +11,6 @@ import {
   type MemberPorts,
   memberPaths,
   type RecoveryTerms,
-  type StartTerms,
-  whenFree,
 } from "../../../member/index.ts";
 import { type PeerClient, readTextFile, replaceTextFile } from "../../../ports/index.ts";
 import { formatId, hasMoved, parseId } from "../../../state/membership/index.ts";
@@ -21,6 +19,7 @@ import {
   cancellationAction,
   type ForcedRecovery,
   type ForcedStartPorts,
+  listedUrlsOf,
   markDrill,
   type RecoveryRequest,
   readDrillMark,
@@ -32,6 +31,7 @@ import {
   requestBump,
   type Survivor,
   stateOf,
+  whileLocked,
   writeRequest,
 } from "../../recovery/index.ts";
 import { recoverCommand } from "../decide/choices.ts";
@@ -45,12 +45,6 @@ import { peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import { raisesRevision } from "../recover/plan-recovery.ts";
 import { beginRecovery } from "./begin-recovery.ts";
 
-/**
- * How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or
- * harmful.
- */
-const peerSearchMs = 3_000;
-
 /** The settings and interfaces of the starting server. */
 export interface RecoveryParts {
   readonly ports: MemberPorts & ForcedStartPorts;
@@ -63,7 +57,7 @@ export interface RecoveryParts {
 /** The cause and the terms of a start that forces a new cluster. Any other start has neither. */
 export type Forcing =
   | { readonly forcedBy?: undefined; readonly recovery?: undefined }
-  | { readonly forcedBy: "flag" | "request"; readonly recovery?: StartTerms["recovery"] };
+  | { readonly forcedBy: "flag" | "request"; readonly recovery?: RecoveryTerms };
 
 /**
  * Checks the quorum recovery that a request file or the flag asks for, and cancels it unless it is safe. Rejects if a
@@ -80,8 +74,7 @@ export async function prepareRecovery(parts: RecoveryParts, onRequest: () => voi
   if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return unchecked;
 
   // Wait for the directory lock, because another process on this directory may be carrying out the recovery.
-  const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
-  try {
+  return await whileLocked(ports, dataDir, async (): Promise<Forcing> => {
     const request = await readRequest(disk, dataDir);
     if (request !== undefined) onRequest();
 
@@ -105,9 +98,7 @@ export async function prepareRecovery(parts: RecoveryParts, onRequest: () => voi
       );
     await cancel(parts, outcome);
     return {};
-  } finally {
-    await lock.release();
-  }
+  });
 }
 
 /** Removes the recovery request after the member has started, and records the locations that a later recovery needs. */
@@ -152,7 +143,7 @@ async function check(
   const { dataDir } = options;
 
   // The copy of a v2 backup is not in its own member list.
-  const recorded = survivor.membership.member(survivor.memberId)?.peerUrls ?? [];
+  const recorded = listedUrlsOf(survivor);
   const id = parseId(request?.generation ?? "") ?? ports.random.uint64() | 1n;
   const evidence: RecoveryEvidence = {
     survivor,
@@ -194,7 +185,7 @@ async function check(
 
 async function findPeers({ ports, options, client }: RecoveryParts, recovery: ForcedRecovery) {
   const { survivor, request } = recovery;
-  const running = heedsMembers(recovery) ? await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs }) : [];
+  const running = heedsMembers(recovery) ? await findRecoveryPeers(client, ports.clock, survivor) : [];
   if (request === undefined) return { running, responses: [] };
 
   const except = options.advertisePeerUrls;

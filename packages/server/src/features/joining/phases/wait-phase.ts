@@ -7,19 +7,21 @@
 
 import { AssertionError, assert } from "../../../lib/assert.ts";
 import { waitMs, within } from "../../../lib/wait.ts";
-import { type MemberOptions, type MemberPorts, whenFree } from "../../../member/index.ts";
+import type { MemberOptions, MemberPorts } from "../../../member/index.ts";
 import { DiskError, type PeerClient } from "../../../ports/index.ts";
 import { hasMoved } from "../../../state/membership/index.ts";
 import {
   type BackupEnd,
   consultBackup,
   type ForcedStartPorts,
+  listedUrlsOf,
   readLocations,
   readSurvivor,
   readWitnessTerm,
   recordLocations,
   type Survivor,
   takeBack,
+  whileLocked,
 } from "../../recovery/index.ts";
 import type { DataCopy } from "../copies/data-copy.ts";
 import { areCompatible } from "../copies/data-copy.ts";
@@ -27,12 +29,12 @@ import { copyOfSurvivor, readStoredNotes } from "../copies/describe-copy.ts";
 import { recoverCommand } from "../decide/choices.ts";
 import { decide } from "../decide/decide.ts";
 import type { WaitRecord } from "../decide/wait-causes.ts";
-import { needsEvidence, rivalUrlsIn, type Wait, type WaitDecision, type WaitEvidence } from "../decide/wait-rules.ts";
+import { rejoinsAtOnce, rivalUrlsIn, type Wait, type WaitDecision, type WaitEvidence } from "../decide/wait-rules.ts";
 import { initialUrlsOf } from "../files/join-intent.ts";
 import { readWaitRecord, type StoredWaitRecord, updateWaitRecord } from "../files/wait-record.ts";
-import { comparisonTiming, surveyMs, timelinesCheckMs } from "../joining-timing.ts";
+import { beforeTimeout, comparisonTiming, surveyMs, timelinesCheckMs } from "../joining-timing.ts";
 import { hasSameItems, type StatusResponse } from "../peers/protocol.ts";
-import { isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
+import { copiesIn, isLeader, peerUrlsOf, surveyPeers } from "../peers/survey.ts";
 import { backupUrlOf } from "./quorum-recovery.ts";
 import type { Waiting } from "./waiting.ts";
 
@@ -88,7 +90,7 @@ export class WaitPhase {
       if (decision.kind === "serve" && decision.takesDefault === true) await this.#takeDefault(waitRecord);
       if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, waitRecord }));
 
-      await this.#store(waitRecord, { decision, evidence });
+      await this.#store(waitRecord, decision, evidence);
       await this.#publish(decision);
     }
   }
@@ -96,16 +98,8 @@ export class WaitPhase {
   async #gather(waitRecord: WaitRecord): Promise<WaitEvidence> {
     const { options, joinUrls, hasJoinToken } = this.#parts;
     const self = { name: options.name, peerUrls: options.advertisePeerUrls, hasJoinToken };
-    if (!needsEvidence(waitRecord, { hasJoin: joinUrls !== undefined }))
-      return {
-        waitRecord,
-        self,
-        listed: joinUrls && [],
-        own: undefined,
-        responses: [],
-        backup: undefined,
-        witnessTerm: 0,
-      };
+    if (rejoinsAtOnce(waitRecord, joinUrls !== undefined))
+      return { waitRecord, self, listed: [], own: undefined, responses: [], backup: undefined, witnessTerm: 0 };
 
     if (!this.#isInspected) await this.#inspect();
     const { own } = this;
@@ -116,7 +110,7 @@ export class WaitPhase {
 
     // A peer with later data may know members that this one does not.
     const asked = [...(joinUrls ?? []), ...unlisted, ...[...listed, ...known].map(({ url }) => url)];
-    const learned = [...listed, ...known].flatMap(({ status }) => peerUrlsOf(status?.copy?.members));
+    const learned = copiesIn([...listed, ...known]).flatMap(({ members }) => peerUrlsOf(members));
     const further = await this.#survey(learned.filter((url) => !asked.includes(url)).slice(0, urlsMax));
 
     const responses = [...listed, ...known, ...further];
@@ -129,18 +123,17 @@ export class WaitPhase {
     const { ports, options } = this.#parts;
     this.#isInspected = true;
 
-    const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
-    try {
-      const stored = await readSurvivor(ports, options);
-      this.#survivor = stored && { ...stored, advertisedUrls: options.advertisePeerUrls };
-      this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readStoredNotes(ports.disk, options));
-      await this.#recordBackup();
-    } catch (error) {
-      if (error instanceof AssertionError) throw error;
-      ports.log.warn("cannot read the data directory", { error: (error as Error).message });
-    } finally {
-      await lock.release();
-    }
+    await whileLocked(ports, options.dataDir, async () => {
+      try {
+        const stored = await readSurvivor(ports, options);
+        this.#survivor = stored && { ...stored, advertisedUrls: options.advertisePeerUrls };
+        this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readStoredNotes(ports.disk, options));
+        await this.#recordBackup();
+      } catch (error) {
+        if (error instanceof AssertionError) throw error;
+        ports.log.warn("cannot read the data directory", { error: (error as Error).message });
+      }
+    });
 
     const term = this.#survivor && within(ports.clock, surveyMs, readWitnessTerm(ports, this.#survivor));
     this.#witnessTerm = (await term) ?? 0;
@@ -149,7 +142,7 @@ export class WaitPhase {
   /** Makes `etcdutl recover` use this server's backup, not an old image's. A copy keeps naming its original's. */
   async #recordBackup(): Promise<void> {
     const { ports, options } = this.#parts;
-    const recorded = this.#survivor?.membership.member(this.#survivor.memberId)?.peerUrls ?? [];
+    const recorded = this.#survivor ? listedUrlsOf(this.#survivor) : [];
     if (ports.backup === undefined || hasMoved(recorded, options.advertisePeerUrls)) return;
 
     const backup = { backupUrl: backupUrlOf(ports), keyFile: ports.backup.keyFile };
@@ -177,7 +170,7 @@ export class WaitPhase {
     if (survivor === undefined) return undefined;
 
     if (this.#backup === undefined || clock.nowMs() >= this.#backup.dueMs) {
-      const found = await consultBackup(clock, { survivor, store: backup?.store });
+      const found = await consultBackup(clock, survivor, backup?.store);
       // Keep what an earlier read has shown: a later failure does not make those writes disappear.
       const end = found instanceof Error ? this.#backup?.end : found;
       this.#backup = { end, dueMs: clock.nowMs() + backupPollMs };
@@ -185,10 +178,9 @@ export class WaitPhase {
 
     // A member that is only behind learns of the later timeline from its peers.
     const { end } = this.#backup;
-    const isAtPeer = responses.some(({ status }) => {
-      const { copy } = status ?? {};
-      return copy?.timelines?.includes(end?.successor?.timeline ?? "") && this.own && areCompatible(this.own, copy);
-    });
+    const isAtPeer = copiesIn(responses).some(
+      (copy) => copy.timelines?.includes(end?.successor?.timeline ?? "") && this.own && areCompatible(this.own, copy),
+    );
     return backup?.bootstraps === true && !isAtPeer ? end : end && { ...end, successor: undefined };
   }
 
@@ -198,18 +190,14 @@ export class WaitPhase {
     const survivor = this.#survivor;
     assert(backup !== undefined && survivor !== undefined, "only data with a backup has a successor");
 
-    const taking = takeBack(clock, { survivor, store: backup.store, isChosen: decision === "keepData" });
-    const done = taking.then(
-      () => "",
-      ({ message }: Error) => message,
+    const taking = takeBack({ clock, store: backup.store }, survivor, decision === "keepData");
+    await beforeTimeout(clock, timelinesCheckMs, taking).catch(({ message }: Error) =>
+      log.warn("failed to make this data's timeline the default", { timeline: survivor.timeline, error: message }),
     );
-    const error = (await within(clock, timelinesCheckMs, done)) ?? `no response within ${timelinesCheckMs} ms`;
-    if (error !== "")
-      log.warn("failed to make this data's timeline the default", { timeline: survivor.timeline, error });
   }
 
   /** Stores the comparison and the rival's URLs. It skips that while a tool has the lock, or if the disk is full. */
-  async #store(stored: StoredWaitRecord, { decision, evidence }: { decision: Wait; evidence: WaitEvidence }) {
+  async #store(stored: StoredWaitRecord, decision: Wait, evidence: WaitEvidence) {
     const { ports, options } = this.#parts;
     const { disk, clock } = ports;
     const comparison = { histories: decision.histories, choices: decision.choices };

@@ -22,10 +22,10 @@ export const waitingReportSchema = v.object({
   loses: v.string(),
   /**
    * The absolute paths of a waiting member's directories; `walDir` is empty without `--wal-dir`. Absent for any
-   * other wait, and in the reports of earlier releases.
+   * other wait.
    */
   directories: maybe(v.object({ dataDir: v.string(), walDir: v.string() })),
-  /** The histories and choices of a waiting member. Absent like `directories`, and before release 1.3. */
+  /** The histories and choices of a waiting member. Absent like `directories`. */
   comparison: maybe(comparisonSchema),
 });
 

@@ -1,7 +1,7 @@
 /** The text that `etcdutl recover` prints without a choice: the histories, and what each choice loses. */
 
 import { shellWord } from "../../../lib/shell-word.ts";
-import { isBackupAhead } from "../../recovery/index.ts";
+import { evidenceIn, isBackupAhead } from "../../recovery/index.ts";
 import { type Choice, describeHistory, type History, recoverCommand } from "../decide/choices.ts";
 import { decide } from "../decide/decide.ts";
 import { readLastWrite } from "../files/last-write.ts";
@@ -45,7 +45,7 @@ export async function stoppedLines(ports: ChoicePorts, { dataDir, walDir, backup
     const lastWriteMs = await readLastWrite(ports.disk, dataDir);
     histories.push({ hosts, revision: survivor.revision, isServing: false, lastWriteMs });
   }
-  const end = backup instanceof Error ? undefined : backup;
+  const end = evidenceIn(backup);
   for (const point of [end, end?.otherHistory, end?.successor])
     if (point !== undefined)
       histories.push({ hosts: [], revision: point.revision, isServing: false, lastWriteMs: point.timeMs });

@@ -4,7 +4,7 @@
  */
 import { memberPaths } from "../../../member/index.ts";
 import type { Disk } from "../../../ports/index.ts";
-import { bumpNotice, isBackupAhead } from "../../recovery/index.ts";
+import { bumpNotice, evidenceIn, isBackupAhead } from "../../recovery/index.ts";
 import { type Choice, type Keep, recoverCommand } from "../decide/choices.ts";
 import { causeOf } from "../decide/wait-causes.ts";
 import { requestJoin } from "../files/join-intent.ts";
@@ -205,7 +205,7 @@ async function recoverAlone(ports: ChoicePorts, { options, waiting }: Choosing):
   if (outcome === "refused") throw new Error(`refused the recovery: ${plan?.refusal}`);
   if (outcome !== "scheduled") throw new Error(`${dataDir} holds no member's data`);
 
-  const isBehind = !(backup instanceof Error) && isBackupAhead(backup, plan?.index ?? 0);
+  const isBehind = isBackupAhead(evidenceIn(backup), plan?.index ?? 0);
   if (isBehind && keep === "this" && !request.isImmediate)
     onReport([`Until you start the member, this keeps the later writes instead: ${recoverCommand(dataDir, "backup")}`]);
 }

@@ -5,26 +5,20 @@
  * Invariant: the loss is `none` only with proof that the survivor was part of every commit quorum.
  */
 
-import { isBackupAhead, type lossLevels, type Survivor } from "../../recovery/index.ts";
+import { evidenceIn, isBackupAhead, type Loss, type RecoveryRequest, type Survivor } from "../../recovery/index.ts";
 import { decide } from "../decide/decide.ts";
 import type { Findings } from "../decide/plan-rules.ts";
 import { reportPlan } from "./plan-report.ts";
 
 /** The consequences of a quorum recovery from the state of one surviving member. */
 export interface RecoveryPlan {
-  /** The index and term of the last entry that is kept. */
+  /** The index of the last entry that is kept. */
   readonly index: number;
-  readonly term: number;
   /**
-   * The last index known to be committed. No write up to this index is lost. The entries after it may have been
-   * replaced by a later leader.
+   * How likely it is that acknowledged writes after the survivor's commit index are lost. `likely` means that the
+   * witness or the backup shows further progress.
    */
-  readonly commit: number;
-  /**
-   * How likely it is that acknowledged writes after `commit` are lost. `likely` means that the witness or the backup
-   * shows further progress.
-   */
-  readonly loss: (typeof lossLevels)[number];
+  readonly loss: Loss;
   /** The report for the operator, in sentences. */
   readonly lines: readonly string[];
   /** Why the recovery must not happen; undefined if it may. */
@@ -32,24 +26,20 @@ export interface RecoveryPlan {
 }
 
 /** Returns whether a recovery raises the revision, given the loss of its plan or its generation. */
-export function raisesRevision(
-  loss: string,
-  { isDrill, acceptsLoss }: { readonly isDrill?: boolean | undefined; readonly acceptsLoss?: boolean | undefined },
-): boolean {
+export function raisesRevision(loss: string, { isDrill, acceptsLoss }: RecoveryRequest): boolean {
   return isDrill !== true && (loss !== "none" || acceptsLoss === true);
 }
 
 /** Returns the plan of a recovery from this survivor. */
 export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPlan {
-  const { index, term, commit } = survivor;
   const loss = lossOf(survivor, findings);
   const lines = reportPlan(survivor, findings, loss);
 
-  return { index, term, commit, loss, lines, ...decide("plan", { ...findings, survivor }) };
+  return { index: survivor.index, loss, lines, ...decide("plan", { ...findings, survivor }) };
 }
 
-function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Findings): RecoveryPlan["loss"] {
-  if (!(backup instanceof Error) && isBackupAhead(backup, survivor.index)) return "likely";
+function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Findings): Loss {
+  if (isBackupAhead(evidenceIn(backup), survivor.index)) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
   if (isDrill || superseded.length > 0) return "possible";

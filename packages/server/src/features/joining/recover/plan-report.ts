@@ -1,16 +1,13 @@
 /** Words the plan of a recovery for the operator. `plan-recovery.ts` has made every decision by then. */
 
-import { type BackupFinding, type lossLevels, type Survivor, stateOf } from "../../recovery/index.ts";
+import { type BackupFinding, type Loss, othersOf, type Survivor, stateOf } from "../../recovery/index.ts";
 import { describeRunning, type Findings, nameOf, overruledText, rivalOf } from "../decide/plan-rules.ts";
-
-type Loss = (typeof lossLevels)[number];
 
 /** Returns the sentences that say what a recovery keeps, removes and loses. */
 export function reportPlan(survivor: Survivor, findings: Findings, loss: Loss): string[] {
-  const { commit, membership, memberId } = survivor;
-  const others = membership.members.filter(({ id }) => id !== memberId).map(({ id }) => nameOf(survivor, id));
+  const others = othersOf(survivor).map(({ id }) => nameOf(survivor, id));
   const lines = [
-    `Survivor: ${stateOf(survivor)}, committed up to index ${commit}.`,
+    `Survivor: ${stateOf(survivor)}, committed up to index ${survivor.commit}.`,
     `Removes: ${others.join(", ") || "no member"}.`,
     `Loses: ${describeLoss(survivor, loss)}`,
   ];
@@ -27,8 +24,8 @@ export function reportPlan(survivor: Survivor, findings: Findings, loss: Loss): 
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
 
   if (survivor.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings)}`);
-  for (const { cause } of findings.isDrill ? [] : findings.superseded)
-    lines.push(`Old witness: ${cause}. The recovery STOPS that cluster, and gives up its writes.`);
+  for (const { reason } of findings.isDrill ? [] : findings.superseded)
+    lines.push(`Old witness: ${reason}. The recovery STOPS that cluster, and gives up its writes.`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
   return lines;
 }

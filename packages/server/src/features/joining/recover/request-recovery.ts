@@ -9,6 +9,7 @@ import {
   bumpNotice,
   consultBackup,
   consultWitness,
+  evidenceIn,
   findSupersessions,
   type Locations,
   type RecoveryPorts,
@@ -61,13 +62,57 @@ export interface RecoveryResult {
  */
 export async function requestRecovery(ports: RequestPorts, options: RecoveryOptions): Promise<RecoveryResult> {
   const { disk } = ports;
-  const { dataDir, isDryRun = false, isImmediate = false, renewsWitness = false } = options;
+  const {
+    dataDir,
+    isDryRun,
+    acceptsLoss = false,
+    isDrill = false,
+    isImmediate = false,
+    renewsWitness = false,
+  } = options;
+  const schedule = async (request: RecoveryRequest): Promise<RecoveryResult["outcome"]> => {
+    if (isDryRun) return "planned";
+    await writeRequest(disk, dataDir, { ...request, acceptsLoss, isDrill, isImmediate, renewsWitness });
+    return "scheduled";
+  };
+  if ((await disk.stat(memberPaths({ dataDir }).store)) === undefined) return { outcome: "noData", lines: [] };
 
-  const { request, ...result } = await prepare(ports, options);
-  if (isDryRun) return result;
+  const { walDir, backupUrl } = await locationsOf(disk, options);
+  const survivor = await readSurvivor(ports, { dataDir, walDir });
+  if (survivor?.index === 0) return { outcome: "noData", lines: [] };
+  if (survivor === undefined) {
+    if (options.walDir !== undefined) throw new Error(`${options.walDir} holds no WAL: check --wal-dir`);
+    const lines = ["Loses: any write that this member lacks. Its WAL was not found: add --wal-dir for a full report."];
+    return { outcome: await schedule({}), lines };
+  }
 
-  if (request !== undefined) await writeRequest(disk, dataDir, { ...request, isImmediate, renewsWitness });
-  return request === undefined ? result : { ...result, outcome: "scheduled" };
+  const store = backupUrl === undefined ? undefined : await ports.openArchive?.(backupUrl);
+  const [backup, witness, superseded] = await Promise.all([
+    consultBackup(ports.clock, survivor, store).finally(() => store?.close()),
+    isDrill ? undefined : consultWitness(ports, survivor),
+    isDrill ? [] : findSupersessions(ports, survivor),
+  ]);
+
+  const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
+  const lines = [...plan.lines, ...(raisesRevision(plan.loss, options) ? [bumpNotice] : [])];
+  const found = { plan, survivor, backup, lines };
+  if (plan.refusal !== undefined) return { outcome: "refused", ...found };
+
+  // An earlier request may have seen a cluster that an outage of the witness hides now.
+  const state = stateOf(survivor);
+  const earlier = await readRequest(disk, dataDir);
+  const requested = earlier?.state === state ? earlier.rivals : undefined;
+
+  const outcome = await schedule({
+    state,
+    generation: formatId(ports.random.uint64() | 1n),
+    loss: plan.loss,
+    backupIndex: evidenceIn(backup)?.index,
+    othersEndMs: evidenceIn(backup)?.othersEndMs,
+    stoppedTokens: evidenceIn(witness)?.stoppedTokens,
+    rivals: rivalsOfRequest({ survivor, requested, witness, superseded }),
+  });
+  return { outcome, ...found };
 }
 
 /** Returns the locations that the operator has given, or else those that the member's last start has recorded. */
@@ -79,62 +124,4 @@ export async function locationsOf(disk: Disk, { dataDir, isDrill, ...given }: Re
   const walDir = given.walDir ?? (hasOwnWal ? undefined : known.walDir);
   const { backupUrl = known.backupUrl, keyFile = known.keyFile, name = known.name, peerUrls = known.peerUrls } = given;
   return { walDir, backupUrl, keyFile, name, peerUrls };
-}
-
-type Prepared = RecoveryResult & { readonly request?: RecoveryRequest };
-
-async function prepare(ports: RequestPorts, options: RecoveryOptions): Promise<Prepared> {
-  const { disk } = ports;
-  const { dataDir, acceptsLoss = false, isDrill = false } = options;
-  const paths = memberPaths({ dataDir, walDir: undefined });
-  if ((await disk.stat(paths.store)) === undefined) return { outcome: "noData", lines: [] };
-
-  const { walDir, backupUrl } = await locationsOf(disk, options);
-  const survivor = await readSurvivor(ports, { dataDir, walDir });
-  if (survivor?.index === 0) return { outcome: "noData", lines: [] };
-  if (survivor !== undefined) return assess(ports, { survivor, acceptsLoss, isDrill, backupUrl });
-
-  if (options.walDir !== undefined) throw new Error(`${options.walDir} holds no WAL: check --wal-dir`);
-  const lines = ["Loses: any write that this member lacks. Its WAL was not found: add --wal-dir for a full report."];
-  return { outcome: "planned", lines, request: { acceptsLoss, isDrill } };
-}
-
-/** The member to recover from, and the operator's choices. */
-interface Intent {
-  readonly survivor: Survivor;
-  readonly acceptsLoss: boolean;
-  readonly isDrill: boolean;
-  readonly backupUrl: string | undefined;
-}
-
-async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, backupUrl }: Intent): Promise<Prepared> {
-  const store = backupUrl === undefined ? undefined : await ports.openArchive?.(backupUrl);
-  const [backup, witness, superseded] = await Promise.all([
-    consultBackup(ports.clock, { survivor, store }).finally(() => store?.close()),
-    isDrill ? undefined : consultWitness(ports, survivor),
-    isDrill ? [] : findSupersessions(ports, survivor),
-  ]);
-
-  const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
-  const lines = [...plan.lines, ...(raisesRevision(plan.loss, { isDrill, acceptsLoss }) ? [bumpNotice] : [])];
-  const found = { plan, survivor, backup, lines };
-  if (plan.refusal !== undefined) return { outcome: "refused", ...found };
-
-  // An earlier request may have seen a cluster that an outage of the witness hides now.
-  const earlier = await readRequest(ports.disk, survivor.dataDir);
-  const requested = earlier?.state === stateOf(survivor) ? earlier.rivals : undefined;
-  const rivals = rivalsOfRequest({ survivor, requested, witness, superseded });
-
-  const request = {
-    state: stateOf(survivor),
-    generation: formatId(ports.random.uint64() | 1n),
-    loss: plan.loss,
-    acceptsLoss,
-    isDrill,
-    backupIndex: backup instanceof Error ? undefined : backup?.index,
-    othersEndMs: backup instanceof Error ? undefined : backup?.othersEndMs,
-    stoppedTokens: witness instanceof Error ? undefined : witness?.stoppedTokens,
-    rivals,
-  };
-  return { outcome: "planned", ...found, request };
 }
