@@ -15,6 +15,8 @@ export const setUps: Readonly<Record<string, readonly string[]>> = {
   "an expired lease": [...running, "stop 0", "startEmpty 0", "expire 0", "stop 0"],
   "a replaced member": [...running, "replaceMember 0", "write 0", "lose 0"],
   "a drill during an outage": [...running, "restore 1", "stop 0", "write 1"],
+  "a restore that starts later": [...running, "write 0", "stop 0", "prepareEarlier 0"],
+  "a restore while production runs": [...running, "prepareNewest 0", "prepareNewest 1"],
   "a clone": [...running, "stop 0", "start 0", "write 0", "image0 1", "write 1"],
   "two records at once": [...running, "restore 1", "stop 0", "stop 1", "setBoth 0"],
   "lost records": [...running, "restore 1", "loseRecords 0"],

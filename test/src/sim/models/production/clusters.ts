@@ -128,13 +128,19 @@ export function claim(world: World, at: number): void {
   const hasMoved = disk.site !== at;
   const mandate = mandateOf(disk.branch, { index: indexOf(disk), hasMoved });
 
-  const next = nextRecord({
-    own: { ...own, place: { peerUrls: urlsOf(disk, at) } },
-    all,
-    mandate,
-    hasMoved,
-    isSilent: (one) => !isWritten(world, at, one),
-  });
+  const view = { own: { ...own, place: { peerUrls: urlsOf(disk, at) } }, all, mandate, hasMoved };
+
+  let next = nextRecord({ ...view, isSilent: () => false });
+  if (next === "pending") {
+    const hasLeft = (one: Line) => one.isStopped || (own.reason === "key change" && own.parent?.timeline === one.path);
+    const isNeedless = currentTimelines(all).every(hasLeft) && currentTimelines(all).length > 0;
+    promise(4, !isNeedless || world.hasMistake, "a cluster waits for one that has shut down");
+    next = nextRecord({ ...view, isSilent: (one) => !isWritten(world, at, one) });
+  }
+
+  const isRecorded = `${own.record?.peerUrls}` === `${urlsOf(disk, at)}`;
+  if (standingOf(own, all) === "default" && own.record!.number >= own.heldNumber)
+    promise(3, (next === undefined) === (isRecorded || hasMoved), "the record does not follow production's addresses");
   if (typeof next === "object") takeOver(world, at, next);
 }
 
@@ -165,11 +171,16 @@ export function resume(world: World, at: number, disk: Disk): Disk | undefined {
   if (isAhead && (last.site === at || (disk.site === at && (last.movedAtIndex ?? 0) > indexOf(disk)))) return undefined;
 
   const state = { index: indexOf(disk), hasMoved: disk.site !== at };
-  const { path, branch } = disk;
+  const { branch } = disk;
+  const path = disk.givenUp === undefined ? disk.path : undefined;
   const data = { path, parent: branch.parent, reason: branch.reason, peerUrls: urlsOf(disk, at), nowMs: world.nowMs };
   const found = findSuccessor({ ...mandateOf(disk.branch, state), ...data, ...state }, all);
+  if (found?.differs === true || (found !== undefined && isAhead)) return undefined;
+
+  // The raise of restored data is by the clock, for which the archive's revisions stand in.
+  if (path === undefined)
+    return { ...disk, path: newPath(world), givenUp: undefined, revision: raised(world, at, disk.revision) };
   if (found === undefined) return disk;
-  if (found.differs || isAhead) return undefined;
 
   if (found.record !== undefined) takeOver(world, at, found.record);
   return { ...disk, log: [...disk.log, 0], revision: raised(world, at, disk.revision) };

@@ -151,6 +151,8 @@ function startOn(world: World, at: number, disk: Disk): boolean {
 
   // The manual says to stop a retired cluster for good, so after a forgotten `set-default` this is a second mistake.
   if (world.isMoveUnrecorded && at !== world.production) return false;
+  // So is the late start of a restore where an unrecorded production has run.
+  if (disk.givenUp !== undefined && world.hasMistake && at === world.production) return false;
 
   // A stated limit: a clone has replaced the heartbeats from production's address, and no record names that.
   const isRecorded = archiveAt(world, at).newest.some(({ peerUrls }) => peerUrls.includes(urlsOf(disk, at)[0]!));
@@ -158,11 +160,14 @@ function startOn(world: World, at: number, disk: Disk): boolean {
 
   // A second cluster with production's timeline or addresses in its data is a clone.
   const isClone = at !== world.production && (disk.site !== at || disk.path === defaultOf(archiveAt(world, at)));
-  const isDrillsDisk = at === world.production && !world.formerPaths.some((one) => one.endsWith(disk.path));
+  const isUnstarted = disk.givenUp !== undefined;
+  const isDrillsDisk =
+    at === world.production && !isUnstarted && !world.formerPaths.some((one) => one.endsWith(disk.path));
   const last = uploadOf(world, at, disk.path);
   const bringsWrites =
-    last === undefined ||
-    (at !== world.production && !(has(last.disk, writesOf(disk)) && startsWith(disk.log, last.disk.log)));
+    last === undefined
+      ? !isUnstarted
+      : at !== world.production && !(has(last.disk, writesOf(disk)) && startsWith(disk.log, last.disk.log));
   if (isClone || disk.site !== at || isDrillsDisk || bringsWrites) world.hasDoubt = true;
 
   // The manual says to give a disk at another address its own --backup-url.
@@ -174,6 +179,11 @@ function startOn(world: World, at: number, disk: Disk): boolean {
   promise(4, !isRestart || world.hasDoubt || data === disk, "a plain restart waits, or raises the revision");
 
   const movedTo = disk.site === at ? undefined : at;
+  if (data !== undefined && at === world.production) {
+    const isKnown = writesOf(data).every((write) => world.owed.includes(write) || disk.givenUp !== undefined);
+    promise(1, isKnown || world.hasMistake, "production serves a write that was given up, or another cluster's");
+    world.owed = world.owed.filter((write) => disk.site !== at || disk.givenUp?.includes(write) !== true);
+  }
   if (data !== undefined) return serve(world, at, movedTo === data.movedTo ? data : { ...data, movedTo });
 
   const isCurrent =
@@ -181,8 +191,11 @@ function startOn(world: World, at: number, disk: Disk): boolean {
   const isExcused = at !== world.production || world.hasDoubt;
   promise(4, isExcused || !isCurrent || !isLineIntact(world, at, disk), "production's newest data waits");
 
+  const isAllGivenUp = world.owed.every((write) => has(disk, [write]) || disk.givenUp?.includes(write));
+  promise(4, isExcused || !isUnstarted || !isAllGivenUp || world.formerPaths.length > 1, "restored data waits");
+
   // The wait changes nothing, unless the operator then keeps this data.
-  return at === world.production && recover(world, at, disk);
+  return at === world.production && !isUnstarted && recover(world, at, disk);
 }
 
 function recover(world: World, at: number, disk: Disk | undefined): boolean {
@@ -247,6 +260,13 @@ function restore(world: World, at: number, isEarlier: boolean): boolean {
   );
   const replaces = old === undefined ? [] : [old.path.split("/")[0]!];
   return choose(world, at, { ...disk, branch: { ...disk.branch, replaces } }, { mayAsk: at !== world.production });
+}
+
+/** Restores into a directory on which no member starts yet. */
+function prepare(world: World, at: number, isEarlier: boolean): true {
+  const disk = restored(world, at, { disk: undisputed(world, at)!.disk, isEarlier });
+  world.images = [...world.images, { ...disk, givenUp: world.owed }];
+  return true;
 }
 
 function move(world: World, at: number, { setsDefault }: { readonly setsDefault: boolean }): boolean {
@@ -336,6 +356,8 @@ export const events: Readonly<Record<string, Event>> = {
 /** The events that only begin a search. */
 const setUpEvents: Readonly<Record<string, Event>> = {
   bootstrap: (world, at) => serve(world, at, bootstrapped(world, at)),
+  prepareNewest: (world, at) => prepare(world, at, false),
+  prepareEarlier: (world, at) => prepare(world, at, true),
   loseRecords(world, at) {
     changeArchive(world, at, { newest: [], named: [] });
     return true;

@@ -26,6 +26,8 @@ export interface Disk {
   readonly peer: number;
   /** The site at which it has last run, if that is another one. */
   readonly movedTo?: number | undefined;
+  /** Set for restored data that has not run yet, and so has no timeline: the writes that its command gave up. */
+  readonly givenUp?: readonly number[] | undefined;
 }
 
 /** A timeline: the disk as it was last uploaded, and its last heartbeat. */
