@@ -134,8 +134,7 @@ export class KeyValues {
       compare: [{ ...range, target: "MOD", result: "LESS", mod_revision: String(seenRevision + 1) }],
       success: [{ request_delete_range: range }],
     };
-    const { succeeded = false } = await this.#connection.ask<RawTxn>("api/v3/kv/txn", { body });
-    return succeeded;
+    return (await this.#txn(body)).succeeded === true;
   }
 
   /**
@@ -150,8 +149,7 @@ export class KeyValues {
     );
 
     const body = { compare: writes.map(unchangedSince), success };
-    const { succeeded = false } = await this.#connection.ask<RawTxn>("api/v3/kv/txn", { body });
-    return succeeded;
+    return (await this.#txn(body)).succeeded === true;
   }
 
   async #change(
@@ -163,10 +161,14 @@ export class KeyValues {
       success: [change],
       failure: [{ request_range: { key: btoa(key) } }],
     };
-    const { header, succeeded, responses } = await this.#connection.ask<RawTxn>("api/v3/kv/txn", { body });
+    const { header, succeeded, responses } = await this.#txn(body);
     if (succeeded) return { isDone: true, revision: Number(header.revision) };
     const present = responses?.[0]?.response_range?.kvs?.[0];
     return { isDone: false, present: present && keyValueOf(present) };
+  }
+
+  #txn(body: object): Promise<RawTxn> {
+    return this.#connection.ask("api/v3/kv/txn", { body });
   }
 }
 

@@ -40,34 +40,23 @@ export class Leases {
    * Returns the TTL that a lease was granted with, or 0 if it has expired. It needs no permission for the lease's keys.
    */
   async grantedSeconds(id: bigint): Promise<number> {
-    const body = { ID: String(id) };
-    const { grantedTTL = "0" } = await this.#connection.ask<{ grantedTTL?: string }>("api/v3/lease/timetolive", {
-      body,
-    });
-    return Number(grantedTTL);
+    return Number((await this.#timeToLive({ ID: String(id) })).grantedTTL ?? 0);
   }
 
   /** Returns a lease with its keys; undefined if it has expired or was revoked. */
   async find(id: string, signal?: AbortSignal): Promise<Lease | undefined> {
-    type Raw = { readonly TTL?: string; readonly grantedTTL?: string; readonly keys?: readonly string[] };
     const body = { ID: decimalId(id), keys: true };
-    const {
-      TTL = "0",
-      grantedTTL = "0",
-      keys = [],
-    } = await this.#connection.ask<Raw>("api/v3/lease/timetolive", {
-      body,
-      signal,
-    });
+    const { TTL = "0", grantedTTL = "0", keys = [] } = await this.#timeToLive(body, signal);
     if (Number(TTL) < 0) return undefined;
     return { id, secondsLeft: Number(TTL), secondsGranted: Number(grantedTTL), keys: keys.map(atob) };
   }
 
   /** Returns a lease's remaining whole seconds, or -1 if it has ended. Unlike `find`, it reads none of its keys. */
   async secondsLeft(id: string): Promise<number> {
-    const body = { ID: decimalId(id) };
-    return Number(
-      (await this.#connection.ask<{ readonly TTL?: string }>("api/v3/lease/timetolive", { body })).TTL ?? 0,
-    );
+    return Number((await this.#timeToLive({ ID: decimalId(id) })).TTL ?? 0);
+  }
+
+  #timeToLive(body: object, signal?: AbortSignal): Promise<{ TTL?: string; grantedTTL?: string; keys?: string[] }> {
+    return this.#connection.ask("api/v3/lease/timetolive", { body, signal });
   }
 }

@@ -10,13 +10,6 @@ export interface Permission {
   readonly rangeEnd: ByteString;
 }
 
-/** The arguments of a method that changes a user: the user's name, and a password or role if the method needs one. */
-export interface UserChange {
-  readonly name: string;
-  readonly password?: string;
-  readonly role?: string;
-}
-
 interface RawPermission {
   readonly permType?: "WRITE" | "READWRITE";
   readonly key?: string;
@@ -62,23 +55,23 @@ export class Users {
     return (await this.#ask<{ roles?: string[] }>("user/get", { name })).roles ?? [];
   }
 
-  async addUser({ name, password = "" }: UserChange): Promise<void> {
+  async addUser(name: string, password: string): Promise<void> {
     await this.#ask("user/add", { name, password });
   }
 
-  async deleteUser({ name }: UserChange): Promise<void> {
+  async deleteUser(name: string): Promise<void> {
     await this.#ask("user/delete", { name });
   }
 
-  async changePassword({ name, password = "" }: UserChange): Promise<void> {
+  async changePassword(name: string, password: string): Promise<void> {
     await this.#ask("user/changepw", { name, password });
   }
 
-  async grantRole({ name, role = "" }: UserChange): Promise<void> {
+  async grantRole(name: string, role: string): Promise<void> {
     await this.#ask("user/grant", { user: name, role });
   }
 
-  async revokeRole({ name, role = "" }: UserChange): Promise<void> {
+  async revokeRole(name: string, role: string): Promise<void> {
     await this.#ask("user/revoke", { name, role });
   }
 

@@ -18,7 +18,7 @@ function memberNamed(name: string, changes: Partial<MemberSummary> = {}): Member
   } as const;
   const sizes = { dbBytes: 100, dbInUseBytes: 50, revision: 5, latencyMs: 1, latenciesMs: {} };
   const urls = { peerUrls: [`http://${name}:2380`], clientUrls: [] };
-  return { id: name, name, ...urls, ...known, ...sizes, alarms: [], errors: [], isBackupFailing: false, ...changes };
+  return { id: name, name, ...urls, ...known, ...sizes, alarms: [], errors: [], ...changes };
 }
 
 function clusterOf(members: readonly MemberSummary[], changes: Partial<ClusterReport> = {}): ClusterReport {
@@ -38,7 +38,7 @@ function clusterOf(members: readonly MemberSummary[], changes: Partial<ClusterRe
 
 const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberSummary, MemberSummary, MemberSummary];
 const away = (name: string) => memberNamed(name, { isReachable: false, since: now - 12_000 });
-const degraded = memberNamed("a", { witness: { isDegraded: true, isFailing: false } });
+const degraded = memberNamed("a", { witness: { isDegraded: true } });
 
 const cases: readonly (readonly [cluster: ClusterReport, state: string, title: string, detail: RegExp])[] = [
   [

@@ -1,7 +1,7 @@
 /** The cluster at a glance: a health summary, the members, recent events and load. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatTime } from "../lib/format.ts";
-import { Command, Notice, StateMark } from "../ui/index.ts";
+import { Command, Fact, Notice, StateMark } from "../ui/index.ts";
 import { alarmAdvice } from "./alarm-advice.ts";
 import type { Assessment } from "./assess-cluster.ts";
 import { LatencyTable } from "./latency-table.tsx";
@@ -43,9 +43,9 @@ export function ClusterView({
           )}
         </div>
         <dl>
-          <Figure name="Revision" value={formatCount(revision)} />
-          <Figure name="Term" value={formatCount(cluster.term)} />
-          <Figure name="Cluster version" value={cluster.clusterVersion ?? "–"} />
+          <Fact name="Revision" value={formatCount(revision)} />
+          <Fact name="Term" value={formatCount(cluster.term)} />
+          <Fact name="Cluster version" value={cluster.clusterVersion ?? "–"} />
         </dl>
       </header>
       {kinds.map((kind) => (
@@ -59,15 +59,6 @@ export function ClusterView({
         {cluster.members.length > 1 && <LatencyTable cluster={cluster} />}
       </div>
     </>
-  );
-}
-
-function Figure({ name, value }: { readonly name: string; readonly value: string }) {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{value}</dd>
-    </div>
   );
 }
 

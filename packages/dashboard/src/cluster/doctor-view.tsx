@@ -2,9 +2,9 @@
 
 import type { Diagnosis } from "@etcd-ts/server";
 import { useMemo } from "preact/hooks";
-import { explain, RequestError } from "../api/index.ts";
+import { RequestError } from "../api/index.ts";
 import { counted, listed } from "../lib/format.ts";
-import { Command, Notice, type RequestState, useApp, useRequest } from "../ui/index.ts";
+import { Command, ErrorNotice, Notice, type RequestState, useApp, useRequest } from "../ui/index.ts";
 import { stateOf } from "./assess-cluster.ts";
 
 const everyMs = 10_000;
@@ -35,7 +35,7 @@ export function useDiagnosis(
 /** Shows each finding with its commands, and what could not be checked. */
 export function DoctorView() {
   const { value, error } = useDiagnosis(useApp());
-  if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
+  if (error !== undefined) return <ErrorNotice error={error} />;
   if (value === undefined) return <p class="empty">Checking the members…</p>;
   const { status, summary, findings, unchecked, notes } = value;
   const clean = status === "ok" ? "No problems found" : "No problems found, but some checks could not run";

@@ -3,9 +3,9 @@
  * returns only one version of a key.
  */
 import { useEffect, useState } from "preact/hooks";
-import { explain, RequestError } from "../api/index.ts";
+import { RequestError } from "../api/index.ts";
 import { formatBytes, formatCount } from "../lib/format.ts";
-import { Notice } from "../ui/index.ts";
+import { ErrorNotice, Notice } from "../ui/index.ts";
 import { DifferenceView } from "./difference-view.tsx";
 import type { Entry, KeySpace } from "./key-space.ts";
 
@@ -94,7 +94,7 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
             <DifferenceView name={entry.key} before={undefined} after={chosen.value} />
           </>
         )}
-        {hasFailed && <Notice state="warn">{explain(end)}</Notice>}
+        {hasFailed && <ErrorNotice error={end} />}
       </div>
     </div>
   );

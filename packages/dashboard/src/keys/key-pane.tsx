@@ -3,11 +3,21 @@
  * key.
  */
 import { useRef, useState } from "preact/hooks";
-import { explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatSpan } from "../lib/format.ts";
 import { shownText } from "../lib/shown-text.ts";
-import { Choice, CopyButton, KeyText, Notice, placeText, useApp, useNow, useRequest } from "../ui/index.ts";
+import {
+  Choice,
+  CopyButton,
+  ErrorNotice,
+  Fact,
+  KeyText,
+  Notice,
+  placeText,
+  useApp,
+  useNow,
+  useRequest,
+} from "../ui/index.ts";
 import { HistoryView } from "./history-view.tsx";
 import type { Deletion, Entry, KeySpace } from "./key-space.ts";
 import { KubernetesSummary, SecretGuard } from "./kubernetes-view.tsx";
@@ -92,7 +102,7 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
           ✕
         </button>
       </header>
-      {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
+      <ErrorNotice error={error} />
       {state !== undefined && entry === undefined && <MissingKey {...history} deletion={state.deletion} />}
       {isGone && <Notice state="warn">This key was deleted.{!isEditing && " Its last value is shown below."}</Notice>}
       {entry !== undefined && (
@@ -162,25 +172,11 @@ function Facts({ space, entry }: { readonly space: KeySpace; readonly entry: Ent
   ] as const;
   return (
     <dl class="facts">
-      {facts.map(([name, words]) => words !== undefined && <Fact key={name} name={name} words={words} />)}
+      {facts.map(([name, words]) => words !== undefined && <Fact key={name} name={name} value={words} />)}
       {lease !== undefined && (
-        <div>
-          <dt>Lease</dt>
-          <dd>
-            <a href={`#${placeText("live/leases", { lease })}`}>{lease}</a>
-          </dd>
-        </div>
+        <Fact name="Lease" value={<a href={`#${placeText("live/leases", { lease })}`}>{lease}</a>} />
       )}
     </dl>
-  );
-}
-
-function Fact({ name, words }: { readonly name: string; readonly words: string }) {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{words}</dd>
-    </div>
   );
 }
 

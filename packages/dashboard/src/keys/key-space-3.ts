@@ -2,6 +2,7 @@
  * Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the
  * JSON gateway.
  */
+import type { ChildReport } from "@etcd-ts/server";
 import { type Connection, type KeyValue, KeyValues, Leases, RequestError } from "../api/index.ts";
 import { type ByteString, prefixRange } from "../lib/byte-string.ts";
 import type { Child } from "./child-list.ts";
@@ -11,11 +12,6 @@ import type { LoadChildren } from "./key-tree.ts";
 
 /** The number of keys deleted per request. A much larger delete would delay other clients. */
 const removedAtOnce = 5_000;
-
-interface RawChild {
-  readonly name: string;
-  readonly count: number;
-}
 
 /** Returns the v3 key space. `separator` ends a folder's name; if it is empty, there are no folders. */
 export function keySpace3(connection: Connection, separator: string): KeySpace {
@@ -117,7 +113,7 @@ function childrenFrom(connection: Connection, separator: string): LoadChildren {
     const query = new URLSearchParams({ prefix: btoa(prefix), separator, limit: String(limit) });
     if (offset !== undefined) query.set("offset", String(offset));
     else if (after !== undefined) query.set("after", btoa(after));
-    const response = await connection.ask<readonly RawChild[]>(`api/children?${query}`);
+    const response = await connection.ask<readonly ChildReport[]>(`api/children?${query}`);
     const children = response.map(({ name, count }): Child => {
       const bytes = atob(name);
       return { name: bytes, count, isFolder: separator !== "" && bytes.endsWith(separator) };

@@ -34,7 +34,7 @@ const seen: Entry = {
 };
 
 test("the v3 key space lists names after a given name, or from an offset", async () => {
-  const { connection, requests } = memberWith({ children: { json: [{ name: btoa("b/"), count: 12, isKey: false }] } });
+  const { connection, requests } = memberWith({ children: { json: [{ name: btoa("b/"), count: 12 }] } });
   const { load } = keySpace3(connection, "/");
   const found = await load({ prefix: "a/", after: "a", offset: undefined, limit: 1 });
   assert.deepEqual(found, { children: [{ name: "b/", count: 12, isFolder: true }], isLast: false });

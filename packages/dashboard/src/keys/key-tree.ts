@@ -99,9 +99,7 @@ export interface TreeParts {
 
 /** The folder tree of the keys below a prefix, loaded as rows become visible. */
 export class KeyTree {
-  readonly #load: LoadChildren;
-  readonly #countBefore: CountBefore | undefined;
-  readonly #onChange: () => void;
+  readonly #parts: TreeParts;
   readonly #root: Folder;
   readonly #separator: string;
   /**
@@ -115,9 +113,7 @@ export class KeyTree {
   constructor({ prefix, keys, separator, open = [] }: TreeOptions, parts: TreeParts) {
     this.#wanted = new Set(open);
     this.#separator = separator;
-    this.#load = parts.load;
-    this.#countBefore = parts.countBefore;
-    this.#onChange = parts.onChange;
+    this.#parts = parts;
     this.#root = folderOf(prefix, { depth: 0, keys });
   }
 
@@ -145,7 +141,7 @@ export class KeyTree {
   /** Forgets the errors of all folders, so that their names are requested again. */
   retry(): void {
     for (const folder of [this.#root, ...openBelow(this.#root)]) folder.error = undefined;
-    this.#onChange();
+    this.#parts.onChange();
   }
 
   /** Reloads the visible names, to show changes by other clients; rejects when they cannot be loaded. */
@@ -156,7 +152,7 @@ export class KeyTree {
     });
     if (this.#root.list.parts.length === 0) places.set(undefined, this.#root);
     await Promise.all([...places].map(([slice, folder]) => this.#renew(folder, slice)));
-    this.#onChange();
+    this.#parts.onChange();
   }
 
   /**
@@ -178,7 +174,7 @@ export class KeyTree {
     const parent = child?.isFolder ? this.#folderAt(prefix) : undefined;
     if (parent === undefined || child === undefined) return;
     if (!parent.open.delete(child.name)) openIn(parent, child);
-    this.#onChange();
+    this.#parts.onChange();
   }
 
   /** Updates the rows and key counts, without a reload, after this page has created (1) or deleted (-1) a key. */
@@ -189,7 +185,7 @@ export class KeyTree {
       folder.list.count({ name, isFolder }, change);
       folder = isFolder ? folder.open.get(name) : undefined;
     }
-    this.#onChange();
+    this.#parts.onChange();
   }
 
   /** Opens the folders on the way to a key, as far as they exist, and loads only the names around that way. */
@@ -201,7 +197,7 @@ export class KeyTree {
 
       const child = folder.list.find(name)?.child;
       if (child?.isFolder) openIn(folder, child);
-      this.#onChange();
+      this.#parts.onChange();
       folder = folder.open.get(name);
     }
   }
@@ -238,7 +234,7 @@ export class KeyTree {
       // The first page comes first, because it gives the estimate of how many rows the rest has.
       const isUnread = list.parts.length === 1;
       const needsRank = !isUnread && list.gapWith(name) !== undefined;
-      const rank = needsRank ? await this.#countBefore?.(prefix, prefix + name) : undefined;
+      const rank = needsRank ? await this.#parts.countBefore?.(prefix, prefix + name) : undefined;
 
       const gap = list.gapWith(name);
       if (gap === undefined) return;
@@ -268,7 +264,7 @@ export class KeyTree {
   async #renew(folder: Folder, slice: Slice | undefined): Promise<void> {
     const renewal = folder.list.renewalOf(slice);
     const { after, limit } = renewal;
-    const response = await this.#load({
+    const response = await this.#parts.load({
       prefix: folder.prefix,
       after,
       offset: undefined,
@@ -279,7 +275,7 @@ export class KeyTree {
 
   async #loadPage(folder: Folder, wanted: WantedPage): Promise<void> {
     const { after, offset } = wanted;
-    const slice = await this.#load({ prefix: folder.prefix, after, offset, limit: sliceLength });
+    const slice = await this.#parts.load({ prefix: folder.prefix, after, offset, limit: sliceLength });
     folder.list.add(wanted, slice);
     for (const child of slice.children) if (this.#wanted.delete(folder.prefix + child.name)) openIn(folder, child);
   }
@@ -293,7 +289,7 @@ export class KeyTree {
       folder.error = error;
     }
     folder.isLoading = false;
-    this.#onChange();
+    this.#parts.onChange();
   }
 }
 

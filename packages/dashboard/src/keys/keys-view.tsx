@@ -6,7 +6,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { moveTo, oncePerFrame } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { type Place, placeText, useApp, useRequest } from "../ui/index.ts";
+import { KeyText, type Place, placeText, useApp, useRequest } from "../ui/index.ts";
 import { Finder } from "./finder.tsx";
 import { KeyPane } from "./key-pane.tsx";
 import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
@@ -17,9 +17,9 @@ import { NewKey } from "./new-key.tsx";
 import { RemoveAll } from "./remove-all.tsx";
 
 /** Returns the URL fragment that selects a key and lists the other keys in its folder. */
-export function placeOfKey(key: ByteString, space: KeySpace["name"] = "v3"): string {
+export function placeOfKey(key: ByteString): string {
   const folder = key.slice(0, key.lastIndexOf("/") + 1);
-  return placeText(`keys/${space}`, { prefix: shownText(folder), key: shownText(key) });
+  return placeText("keys/v3", { prefix: shownText(folder), key: shownText(key) });
 }
 
 /** Shows the key browser for the v3 or the v2 key space. */
@@ -157,4 +157,13 @@ function useTree(space: KeySpace, prefix: ByteString) {
   };
   const isRefused = asked.value === undefined && asked.error !== undefined;
   return { asked, tree: isRefused ? undefined : last.current?.tree, again, onCount, searchTurn };
+}
+
+/** Shows a v3 key as a link to its page. */
+export function KeyLink({ bytes }: { readonly bytes: ByteString }) {
+  return (
+    <a href={`#${placeOfKey(bytes)}`}>
+      <KeyText bytes={bytes} />
+    </a>
+  );
 }

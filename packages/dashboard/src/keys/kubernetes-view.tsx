@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ByteString } from "../lib/byte-string.ts";
 import { decodeKubernetesObject, mayBeSecret } from "../lib/kubernetes-object.ts";
-import { Notice } from "../ui/index.ts";
+import { Fact, Notice } from "../ui/index.ts";
 import { useUnframed } from "./use-unframed.ts";
 
 /** Shows kind, name, namespace and labels; nothing if the value is not a Kubernetes object. */
@@ -19,10 +19,7 @@ export function KubernetesSummary({ value }: { readonly value: ByteString }) {
     <section class="kubernetes" aria-label="Kubernetes object">
       <dl class="facts">
         {facts.map(([title, text]) => (
-          <div key={title}>
-            <dt>{title}</dt>
-            <dd>{text || "–"}</dd>
-          </div>
+          <Fact key={title} name={title} value={text || "–"} />
         ))}
       </dl>
       <div class="roles">

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { type ByteString, utf8Bytes } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { Dialog } from "../ui/index.ts";
+import { Dialog, TextField } from "../ui/index.ts";
 import { ConflictError } from "./conflict-error.ts";
 import type { KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
@@ -30,10 +30,7 @@ export function NewKey({ space, prefix, onCreated, onClose }: NewKeyOptions) {
   };
   return (
     <Dialog title={`New key in ${space.name}`} action="Create" onSubmit={create} onClose={onClose}>
-      <label>
-        Name
-        <input required spellcheck={false} value={name} onInput={(event) => setName(event.currentTarget.value)} />
-      </label>
+      <TextField label="Name" required spellcheck={false} value={name} onText={setName} />
       <label>
         Value
         <textarea rows={8} spellcheck={false} value={value} onInput={(event) => setValue(event.currentTarget.value)} />

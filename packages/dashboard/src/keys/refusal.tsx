@@ -1,7 +1,7 @@
 /** Explains why keys cannot be listed, and links to those that the user may read. */
-import { explain, type Permission, RequestError } from "../api/index.ts";
+import { type Permission, RequestError } from "../api/index.ts";
 import { endOfPrefix } from "../lib/byte-string.ts";
-import { KeyText, Notice, useApp } from "../ui/index.ts";
+import { ErrorNotice, KeyText, useApp } from "../ui/index.ts";
 import type { GoToKeys, KeySpace } from "./key-space.ts";
 import { V2Login } from "./v2-login.tsx";
 
@@ -20,7 +20,7 @@ export function Refusal({ space, error, onV2Login, onGo }: RefusalOptions) {
   if (space.name === "v2" && failure === "login")
     return <V2Login isRejected={space.hasV2Login === true} onLogin={onV2Login} />;
   const ranges = space.name === "v3" && failure === "forbidden" ? permissions.readable : [];
-  return ranges.length > 0 ? <Readable ranges={ranges} onGo={onGo} /> : <Notice state="warn">{explain(error)}</Notice>;
+  return ranges.length > 0 ? <Readable ranges={ranges} onGo={onGo} /> : <ErrorNotice error={error} />;
 }
 
 /** Lists the ranges that a user with limited permissions may read. */

@@ -1,7 +1,7 @@
 /** Shows the results of a search: the v3 keys whose names contain the search text. */
-import { type Connection, explain } from "../api/index.ts";
+import type { Connection } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
-import { KeyText, Notice, useApp, useRequest } from "../ui/index.ts";
+import { ErrorNotice, KeyText, useApp, useRequest } from "../ui/index.ts";
 
 const shownMax = 200;
 
@@ -24,7 +24,7 @@ export function SearchResults({ prefix, text, turn, onChoose }: SearchResultsOpt
     about: [prefix, text],
     refreshOn: [turn],
   });
-  if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
+  if (error !== undefined) return <ErrorNotice error={error} />;
   if (keys === undefined) return <p class="empty">Searching…</p>;
   if (keys.length === 0) return <p class="empty">No keys contain this text.</p>;
   return (

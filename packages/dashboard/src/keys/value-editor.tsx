@@ -5,9 +5,8 @@
 
 import { jsonLines } from "@etcd-ts/data";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { explain } from "../api/index.ts";
 import { editableText, valueOfText } from "../lib/editable-text.ts";
-import { Notice, submitOnSingleClick, useSubmit } from "../ui/index.ts";
+import { ErrorNotice, Notice, submitOnSingleClick, useSubmit } from "../ui/index.ts";
 import { ConflictError } from "./conflict-error.ts";
 import { DifferenceView } from "./difference-view.tsx";
 import { type Entry, hasTtl, type KeySpace } from "./key-space.ts";
@@ -98,7 +97,7 @@ export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
           </div>
         </Notice>
       )}
-      {error !== undefined && !isConflict && <Notice state="bad">{explain(error)}</Notice>}
+      {error !== undefined && !isConflict && <ErrorNotice error={error} state="bad" />}
       {losesTtl && <Notice state="warn">The key's TTL is gone. Set a new one, or the key will not expire.</Notice>}
       <div class="actions">
         <LifetimeField hasOne={hasTtl(seen)} lifetime={lifetime} onChange={(to) => change({ lifetime: to })} />

@@ -3,15 +3,13 @@
  * can be joined with `+` and used as `Map` keys, and convert to and from base64 with `btoa` and `atob`.
  */
 
-import { strictText } from "@etcd-ts/data";
+import { binaryText as fromArray, strictText, binaryBytes as toArray } from "@etcd-ts/data";
 import { prefixEnd } from "@etcd-ts/proto";
 
 /** A string with one character per byte. */
 export type ByteString = string;
 
 const encoder = new TextEncoder();
-/** Maximum number of arguments passed to `String.fromCharCode` in one call. Every browser accepts this many. */
-const argumentsMax = 8_192;
 
 /** Returns the UTF-8 encoding of a text. */
 export function utf8Bytes(text: string): ByteString {
@@ -21,21 +19,6 @@ export function utf8Bytes(text: string): ByteString {
 /** Decodes bytes as UTF-8; undefined if they are invalid. */
 export function utf8Text(bytes: ByteString): string | undefined {
   return strictText(toArray(bytes));
-}
-
-/** Returns the bytes of an array as a byte string. */
-export function fromArray(array: Uint8Array): ByteString {
-  let bytes = "";
-  for (let at = 0; at < array.length; at += argumentsMax)
-    bytes += String.fromCharCode(...array.subarray(at, at + argumentsMax));
-  return bytes;
-}
-
-/** Returns a new array with the bytes of a byte string. */
-export function toArray(bytes: ByteString): Uint8Array<ArrayBuffer> {
-  const array = new Uint8Array(bytes.length);
-  for (let at = 0; at < bytes.length; at++) array[at] = bytes.charCodeAt(at);
-  return array;
 }
 
 /**
@@ -50,3 +33,5 @@ export function endOfPrefix(prefix: ByteString): ByteString {
 export function prefixRange(prefix: ByteString): { readonly key: ByteString; readonly rangeEnd: ByteString } {
   return { key: prefix === "" ? "\0" : prefix, rangeEnd: endOfPrefix(prefix) };
 }
+
+export { fromArray, toArray };

@@ -4,12 +4,12 @@
  */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { moveTo, nowMs, repeatWhileVisible } from "../adapters/index.ts";
-import { explain, followChanges } from "../api/index.ts";
-import { placeOfKey } from "../keys/index.ts";
+import { followChanges } from "../api/index.ts";
+import { KeyLink } from "../keys/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted, formatCount, formatTime } from "../lib/format.ts";
-import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { type Column, KeyText, Notice, type Place, placeText, Table, useApp } from "../ui/index.ts";
+import { bytesOfShown } from "../lib/shown-text.ts";
+import { type Column, ErrorNotice, KeyText, type Place, PrefixForm, placeText, Table, useApp } from "../ui/index.ts";
 import { ChangeLog, changesMax, type LoggedChange } from "./change-log.ts";
 import { ValueExcerpt } from "./value-excerpt.tsx";
 
@@ -27,11 +27,7 @@ const columns: readonly Column<LoggedChange>[] = [
   {
     name: "Key",
     isWide: true,
-    show: ({ key }) => (
-      <a href={`#${placeOfKey(key)}`}>
-        <KeyText bytes={key} />
-      </a>
-    ),
+    show: ({ key }) => <KeyLink bytes={key} />,
   },
   {
     name: "Value",
@@ -43,29 +39,14 @@ const columns: readonly Column<LoggedChange>[] = [
 /** Shows the changes to the keys under a prefix as they happen. */
 export function FollowView({ place }: { readonly place: Place }) {
   const prefix = bytesOfShown(place.about.get("prefix") ?? "");
-  const [text, setText] = useState(shownText(prefix));
   const { log, error, isFollowing } = useChanges(prefix);
   return (
     <>
-      <form
-        class="toolbar"
-        onSubmit={(event) => {
-          event.preventDefault();
-          moveTo(placeText("live/follow", { prefix: text }));
-        }}
+      <PrefixForm
+        prefix={prefix}
+        action="Watch"
+        onSubmit={(text) => moveTo(placeText("live/follow", { prefix: text }))}
       >
-        <label class="wide">
-          Key prefix{" "}
-          <input
-            type="search"
-            spellcheck={false}
-            value={text}
-            onInput={(event) => setText(event.currentTarget.value)}
-          />
-        </label>
-        <button type="submit" class="primary">
-          Watch
-        </button>
         <span class="spring" />
         {log.count > 0 && (
           <span class="hint">
@@ -73,8 +54,8 @@ export function FollowView({ place }: { readonly place: Place }) {
             {counted(log.count, "change")} so far
           </span>
         )}
-      </form>
-      {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
+      </PrefixForm>
+      <ErrorNotice error={error} />
       {isFollowing && log.count === 0 && (
         <p class="empty">
           Waiting for the next change to any key

@@ -1,9 +1,9 @@
 /** Shows the leases with their remaining TTL and their keys. On the leader, they are sorted by expiry. */
 import { useState } from "preact/hooks";
 import { type Lease, Leases } from "../api/index.ts";
-import { ConflictError, placeOfKey, useGuard } from "../keys/index.ts";
+import { ConflictError, KeyLink, useGuard } from "../keys/index.ts";
 import { counted, formatCount, formatSpan } from "../lib/format.ts";
-import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
+import { Awaited, type Column, Dialog, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
 const everyMs = 5_000;
 /**
@@ -103,9 +103,7 @@ function LeaseKeys({ keys }: { readonly keys: readonly string[] }) {
     <ul class="plain">
       {keys.slice(0, keysShown).map((key) => (
         <li key={key}>
-          <a href={`#${placeOfKey(key)}`}>
-            <KeyText bytes={key} />
-          </a>
+          <KeyLink bytes={key} />
         </li>
       ))}
       {keys.length > keysShown && <li class="hint">and {counted(keys.length - keysShown, "other")}</li>}

@@ -1,7 +1,7 @@
 /** Shows the locks and elections, with their holders and waiters. */
 import type { ClusterReport, LockKey, LockReport } from "@etcd-ts/server";
 import { MemberPages } from "../api/index.ts";
-import { placeOfKey } from "../keys/index.ts";
+import { KeyLink, placeOfKey } from "../keys/index.ts";
 import { counted, formatCount } from "../lib/format.ts";
 import { Awaited, type Column, KeyText, placeText, Table, useAllMembers, useApp, useRequest } from "../ui/index.ts";
 import { ValueExcerpt } from "./value-excerpt.tsx";
@@ -78,10 +78,7 @@ function Claimant({ lockKey, owners }: { readonly lockKey: LockKey; readonly own
 function Blocker({ lockKey: { key } }: { readonly lockKey: LockKey }) {
   return (
     <>
-      nobody: blocked by the key{" "}
-      <a href={`#${placeOfKey(atob(key))}`}>
-        <KeyText bytes={atob(key)} />
-      </a>
+      nobody: blocked by the key <KeyLink bytes={atob(key)} />
     </>
   );
 }

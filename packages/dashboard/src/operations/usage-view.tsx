@@ -2,12 +2,20 @@
  * A bar chart of the key prefixes that use the most space. The scan reads every key below the prefix, so it is not
  * polled.
  */
-import { useState } from "preact/hooks";
 import { moveTo } from "../adapters/index.ts";
-import { explain } from "../api/index.ts";
 import { counted, formatBytes, formatCount } from "../lib/format.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { type Column, KeyText, Notice, type Place, placeText, Table, useApp, useRequest } from "../ui/index.ts";
+import {
+  type Column,
+  ErrorNotice,
+  KeyText,
+  type Place,
+  PrefixForm,
+  placeText,
+  Table,
+  useApp,
+  useRequest,
+} from "../ui/index.ts";
 
 const limit = 50;
 const timeoutMs = 120_000;
@@ -26,33 +34,18 @@ interface RawReport {
 export function UsageView({ place }: { readonly place: Place }) {
   const { connection } = useApp();
   const prefix = bytesOfShown(place.about.get("prefix") ?? "");
-  const [text, setText] = useState(shownText(prefix));
   const body = { prefix: btoa(prefix), depth: 1, limit };
   const { value, error, again } = useRequest((signal) =>
     connection.ask<RawReport>("api/v3/usage", { body, signal, timeoutMs }),
   );
-  const scan = (event: Event) => {
-    event.preventDefault();
+  const scan = (text: string) => {
     if (bytesOfShown(text) === prefix) again();
     else moveTo(placeText("operations/usage", { prefix: text }));
   };
   return (
     <>
-      <form class="toolbar" onSubmit={scan}>
-        <label class="wide">
-          Key prefix{" "}
-          <input
-            type="search"
-            spellcheck={false}
-            value={text}
-            onInput={(event) => setText(event.currentTarget.value)}
-          />
-        </label>
-        <button type="submit" class="primary">
-          Scan
-        </button>
-      </form>
-      {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
+      <PrefixForm prefix={prefix} action="Scan" onSubmit={scan} />
+      <ErrorNotice error={error} />
       {value === undefined ? error === undefined && <p class="empty">Scanning…</p> : <Chart report={value} />}
     </>
   );

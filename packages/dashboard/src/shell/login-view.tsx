@@ -1,7 +1,6 @@
 /** Prompts for a name and a password when authentication is enabled. */
 import { useState } from "preact/hooks";
-import { explain } from "../api/index.ts";
-import { Notice, useApp, useRequest, useSubmit } from "../ui/index.ts";
+import { ErrorNotice, TextField, useApp, useRequest, useSubmit } from "../ui/index.ts";
 import { QuorumNotice } from "./quorum-notice.tsx";
 import type { Session } from "./use-session.ts";
 
@@ -35,21 +34,16 @@ export function LoginView({ session, onDone }: LoginViewOptions) {
           ? "This cluster requires authentication."
           : "Your session has expired. Log in again to continue."}
       </p>
-      <label>
-        User
-        <input required autocomplete="username" value={name} onInput={(event) => setName(event.currentTarget.value)} />
-      </label>
-      <label>
-        Password
-        <input
-          type="password"
-          required
-          autocomplete="current-password"
-          value={password}
-          onInput={(event) => setPassword(event.currentTarget.value)}
-        />
-      </label>
-      {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}
+      <TextField label="User" required autocomplete="username" value={name} onText={setName} />
+      <TextField
+        label="Password"
+        type="password"
+        required
+        autocomplete="current-password"
+        value={password}
+        onText={setPassword}
+      />
+      <ErrorNotice error={error} state="bad" />
       <button type="submit" class="primary" disabled={isBusy}>
         Log in
       </button>

@@ -1,10 +1,12 @@
 /** Collects per-member reports, such as slow requests or watchers, from all members of the cluster. */
+
 import type { ClusterReport } from "@etcd-ts/server";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
-import { explain, RequestError } from "../api/index.ts";
+import { RequestError } from "../api/index.ts";
 import { listed } from "../lib/format.ts";
 import { useApp } from "./app-context.ts";
+import { ErrorNotice } from "./error-notice.tsx";
 import { Notice } from "./state-mark.tsx";
 import { useRequest } from "./use-request.ts";
 
@@ -51,7 +53,7 @@ export function useAllMembers<T>({ cluster, topic }: Omit<AllMembersOptions<T>, 
 /** Shows the reports of the members that respond, and a notice that lists the members that did not. */
 export function AllMembers<T>({ children, ...options }: AllMembersOptions<T>) {
   const { value, error } = useAllMembers<T>(options);
-  if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
+  if (error !== undefined) return <ErrorNotice error={error} />;
   if (value === undefined) return null;
   return (
     <>

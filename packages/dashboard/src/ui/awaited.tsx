@@ -1,7 +1,7 @@
 /** Renders a list that is fetched from the member, including its loading, error and empty states. */
+
 import type { ComponentChildren } from "preact";
-import { explain } from "../api/index.ts";
-import { Notice } from "./state-mark.tsx";
+import { ErrorNotice } from "./error-notice.tsx";
 import type { RequestState } from "./use-request.ts";
 
 /** The state of the request, the text for an empty result, and the function that renders the rows. */
@@ -15,7 +15,7 @@ export interface AwaitedOptions<T> {
 export function Awaited<T>({ asked: { value, error }, empty, children }: AwaitedOptions<T>) {
   return (
     <>
-      {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
+      <ErrorNotice error={error} />
       {value !== undefined && value.length > 0 && children(value)}
       {value !== undefined && value.length === 0 && <p class="empty">{empty}</p>}
     </>

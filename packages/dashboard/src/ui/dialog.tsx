@@ -1,8 +1,9 @@
 /** Modal dialogs. The browser keeps the focus inside, and closes them with Escape, which first warns of typed text. */
+
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { explain } from "../api/index.ts";
 import { useApp } from "./app-context.ts";
+import { ErrorNotice } from "./error-notice.tsx";
 import { Notice } from "./state-mark.tsx";
 
 /** The options for opening a dialog. */
@@ -48,7 +49,7 @@ export function Dialog({ title, action, isDangerous, isDisabled, children, onSub
         <bdi class="cluster-name">{clusterName}</bdi>
         <h2>{title}</h2>
         {children}
-        {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}
+        <ErrorNotice error={error} state="bad" />
         {isWarned && <Notice state="warn">Press Escape again to discard your input.</Notice>}
         <div class="actions">
           <button type="button" onClick={() => dialog.current?.close()}>

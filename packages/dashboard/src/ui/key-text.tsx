@@ -5,16 +5,10 @@
 import type { ByteString } from "../lib/byte-string.ts";
 import { shownText } from "../lib/shown-text.ts";
 
-const bytesMaxDefault = 400;
+const bytesMax = 400;
 
 /** Shows a key, or its beginning when it is very long. */
-export function KeyText({
-  bytes,
-  bytesMax = bytesMaxDefault,
-}: {
-  readonly bytes: ByteString;
-  readonly bytesMax?: number;
-}) {
+export function KeyText({ bytes }: { readonly bytes: ByteString }) {
   const names = shownText(bytes.slice(0, bytesMax)).split("/");
   return (
     <span class="key">

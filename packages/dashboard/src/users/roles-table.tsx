@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { type Permission, rootRole, type Users } from "../api/index.ts";
 import { prefixRange } from "../lib/byte-string.ts";
 import { bytesOfShown } from "../lib/shown-text.ts";
-import { type Column, Dialog, Table } from "../ui/index.ts";
+import { type Column, Dialog, Table, TextField } from "../ui/index.ts";
 import { PermissionList } from "./permission-list.tsx";
 
 /** A role and its permissions. */
@@ -123,12 +123,7 @@ function RoleDialog({ users, asking: { about, role, permission }, onChange, onCl
       onSubmit={submit}
       onClose={onClose}
     >
-      {about === "add" && (
-        <label>
-          Name
-          <input required value={name} onInput={(event) => setName(event.currentTarget.value)} />
-        </label>
-      )}
+      {about === "add" && <TextField label="Name" required value={name} onText={setName} />}
       {about === "delete" && <p>Users with this role lose its permissions.</p>}
       {about === "revoke" && <PermissionList permissions={[permission!]} />}
       {about === "grant" && (
@@ -141,15 +136,7 @@ function RoleDialog({ users, asking: { about, role, permission }, onChange, onCl
               <option value="readwrite">read and write</option>
             </select>
           </label>
-          <label>
-            Key
-            <input
-              spellcheck={false}
-              required={!isPrefix}
-              value={keys}
-              onInput={(event) => setKeys(event.currentTarget.value)}
-            />
-          </label>
+          <TextField label="Key" spellcheck={false} required={!isPrefix} value={keys} onText={setKeys} />
           <label class="check">
             <input
               type="checkbox"

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import type { Users } from "../api/index.ts";
 import { explain } from "../api/index.ts";
-import { type Column, Dialog, Table } from "../ui/index.ts";
+import { type Column, Dialog, Table, TextField } from "../ui/index.ts";
 
 /** A user with the names of their roles. */
 export interface UserRow {
@@ -82,33 +82,26 @@ function UserDialog({ users, asking: { about, name: known }, onChange, onClose }
     delete: [`Delete the user ${known}?`, "Delete"],
   } as const;
   const submit = async () => {
-    if (about === "add") await users.addUser({ name, password });
-    else if (about === "password") await users.changePassword({ name, password });
-    else await users.deleteUser({ name });
+    if (about === "add") await users.addUser(name, password);
+    else if (about === "password") await users.changePassword(name, password);
+    else await users.deleteUser(name);
     onChange();
   };
   const [title, action] = words[about];
   return (
     <Dialog title={title} action={action} isDangerous={about === "delete"} onSubmit={submit} onClose={onClose}>
-      {about === "add" && (
-        <label>
-          Name
-          <input required autocomplete="off" value={name} onInput={(event) => setName(event.currentTarget.value)} />
-        </label>
-      )}
+      {about === "add" && <TextField label="Name" required autocomplete="off" value={name} onText={setName} />}
       {about === "delete" ? (
         <p>This also invalidates the user's tokens.</p>
       ) : (
-        <label>
-          Password
-          <input
-            type="password"
-            required
-            autocomplete="new-password"
-            value={password}
-            onInput={(event) => setPassword(event.currentTarget.value)}
-          />
-        </label>
+        <TextField
+          label="Password"
+          type="password"
+          required
+          autocomplete="new-password"
+          value={password}
+          onText={setPassword}
+        />
       )}
     </Dialog>
   );
@@ -137,7 +130,7 @@ function Roles({
               type="button"
               class="quiet"
               aria-label={`Revoke the role ${role} from ${row.name}`}
-              onClick={() => run(users.revokeRole({ name: row.name, role }))}
+              onClick={() => run(users.revokeRole(row.name, role))}
             >
               ✕
             </button>
@@ -149,7 +142,7 @@ function Roles({
         <select
           aria-label={`Grant a role to ${row.name}`}
           value=""
-          onChange={({ currentTarget: { value } }) => run(users.grantRole({ name: row.name, role: value }))}
+          onChange={({ currentTarget: { value } }) => run(users.grantRole(row.name, value))}
         >
           <option value="">Grant a role …</option>
           {others.map((role) => (

@@ -1,8 +1,8 @@
 /** Role-based access control (RBAC): users, roles and permissions, and the switch for authentication. */
 import { useState } from "preact/hooks";
-import { explain, type Permissions, rootRole, Users } from "../api/index.ts";
+import { type Permissions, rootRole, Users } from "../api/index.ts";
 import { listed } from "../lib/format.ts";
-import { Command, Dialog, Notice, useApp, useRequest } from "../ui/index.ts";
+import { Command, Dialog, ErrorNotice, Notice, useApp, useRequest } from "../ui/index.ts";
 import { PermissionList } from "./permission-list.tsx";
 import { RolesTable } from "./roles-table.tsx";
 import { UsersTable } from "./users-table.tsx";
@@ -35,7 +35,7 @@ export function UsersView({ authRevision }: { readonly authRevision: number }) {
       <div class="toolbar">
         <h1>Users and roles</h1>
       </div>
-      {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
+      <ErrorNotice error={error} />
       {userName !== undefined && <Own name={userName} permissions={permissions} />}
       {value !== undefined && permissions.isUnlimited && (
         <>

@@ -42,6 +42,13 @@ export function binaryText(bytes: Uint8Array): string {
   return binary;
 }
 
+/** Returns the bytes of a binary string, in a new array. */
+export function binaryBytes(binary: string): Uint8Array<ArrayBuffer> {
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
+  return bytes;
+}
+
 /** Returns standard Base64, with padding. */
 export function encodeBase64(bytes: Uint8Array): string {
   return btoa(binaryText(bytes));
@@ -50,10 +57,7 @@ export function encodeBase64(bytes: Uint8Array): string {
 /** Decodes standard Base64, with optional padding and white space. Returns undefined for any other text. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   try {
-    const binary = atob(text);
-    const bytes = new Uint8Array(binary.length);
-    for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
-    return bytes;
+    return binaryBytes(atob(text));
   } catch {
     return undefined;
   }

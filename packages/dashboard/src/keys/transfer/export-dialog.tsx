@@ -1,10 +1,10 @@
 /** Saves the keys of a prefix in the format of `etcdctl export`, after showing a preview of their names. */
 import { type KeyRecord, writeExport } from "@etcd-ts/data";
 import { saveFile } from "../../adapters/index.ts";
-import { explain, KeyValues, Leases } from "../../api/index.ts";
+import { KeyValues, Leases } from "../../api/index.ts";
 import { type ByteString, prefixRange, toArray } from "../../lib/byte-string.ts";
 import { counted, formatCount } from "../../lib/format.ts";
-import { Dialog, KeyText, Notice, useApp, useRequest } from "../../ui/index.ts";
+import { Dialog, ErrorNotice, KeyText, useApp, useRequest } from "../../ui/index.ts";
 import { checkSize, readRecords, recordOverheadBytes } from "./read-records.ts";
 
 const previewKeys = 100;
@@ -35,7 +35,7 @@ export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString;
 
   return (
     <Dialog title="Export keys" action="Download" isDisabled={preview === undefined} onSubmit={save} onClose={onClose}>
-      {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}
+      <ErrorNotice error={error} state="bad" />
       {error === undefined && preview === undefined && <p class="hint">Counting the keys…</p>}
       {preview !== undefined && (
         <>

@@ -4,10 +4,9 @@
 import { actionOf, type KeyChange, keyFileFormats } from "@etcd-ts/data";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { explain } from "../../api/index.ts";
 import { type ByteString, fromArray } from "../../lib/byte-string.ts";
 import { formatCount } from "../../lib/format.ts";
-import { Dialog, KeyText, Notice, useApp, useRequest } from "../../ui/index.ts";
+import { Dialog, ErrorNotice, KeyText, Notice, useApp, useRequest } from "../../ui/index.ts";
 import { DifferenceView } from "../difference-view.tsx";
 import { type ImportChoices, type ImportPlan, type ImportReport, planFile, writePlan } from "./import-plan.ts";
 import { PreviewList } from "./preview-list.tsx";
@@ -54,7 +53,7 @@ export function ImportDialog({ prefix, onEnded, onClose }: ImportDialogOptions) 
         <input type="file" onChange={(event) => setFile(event.currentTarget.files?.[0])} />
       </label>
       <ChoiceFields prefix={prefix} choices={choices} onChange={setChoices} />
-      {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}
+      <ErrorNotice error={error} state="bad" />
       {error === undefined && file !== undefined && plan === undefined && <p class="hint">Comparing…</p>}
       {plan !== undefined && <Preview plan={plan} />}
     </Dialog>

@@ -17,11 +17,6 @@ export const recordOverheadBytes = 256;
 /** The error that stops an export or import. The message is a sentence for the user. */
 export class TransferError extends Error {
   override readonly name = "TransferError";
-
-  /** Returns the message alone, without the error's name as a prefix. */
-  override toString(): string {
-    return this.message;
-  }
 }
 
 /** Throws a `TransferError` if `bytes` exceeds `transferBytesMax`. */

@@ -28,18 +28,18 @@ interface Asked {
 function children(keys: readonly string[], { prefix = "", separator = "/", after, offset = 0, limit = 9 }: Asked) {
   const request = { prefix: keyBytes(prefix), separator: keyBytes(separator), offset, limit };
   return childrenOf(listed(keys), { ...request, after: after === undefined ? undefined : keyBytes(after) }).map(
-    ({ name, count, isKey }) => `${keyString(name)} ${count}${isKey ? " key" : ""}`,
+    ({ name, count }) => `${keyString(name)} ${count}`,
   );
 }
 
 const keys = ["a", "a-b", "a/", "a/1", "a/2/3", "a/2/4", "b", "/c/d"];
 
 test("childrenOf() lists names up to the next separator, each with the number of keys below it", () => {
-  assert.deepEqual(children(keys, {}), ["/ 1", "a 1 key", "a-b 1 key", "a/ 4 key", "b 1 key"]);
-  assert.deepEqual(children(keys, { prefix: "a/" }), [" 1 key", "1 1 key", "2/ 2"]);
-  assert.deepEqual(children(keys, { prefix: "a/", after: "" }), ["1 1 key", "2/ 2"]);
+  assert.deepEqual(children(keys, {}), ["/ 1", "a 1", "a-b 1", "a/ 4", "b 1"]);
+  assert.deepEqual(children(keys, { prefix: "a/" }), [" 1", "1 1", "2/ 2"]);
+  assert.deepEqual(children(keys, { prefix: "a/", after: "" }), ["1 1", "2/ 2"]);
   assert.deepEqual(children(keys, { prefix: "a", separator: "" }).length, 6);
-  assert.deepEqual(children(keys, { separator: "", offset: 6 }), ["a/2/4 1 key", "b 1 key"]);
+  assert.deepEqual(children(keys, { separator: "", offset: 6 }), ["a/2/4 1", "b 1"]);
   assert.deepEqual(children(keys, { prefix: "x" }), []);
 });
 
@@ -56,10 +56,10 @@ test("paging through childrenOf() gives the same names as one full listing, and 
         const [next] = children(all, { prefix, separator, limit: 1, ...(after === undefined ? {} : { after }) });
         if (next === undefined) break;
         slices.push(next);
-        after = next.replace(/ \d+( key)?$/, "");
+        after = next.replace(/ \d+$/, "");
       }
       assert.deepEqual(slices, whole);
-      const counted = whole.reduce((sum, child) => sum + Number(/ (\d+)(?: key)?$/.exec(child)![1]), 0);
+      const counted = whole.reduce((sum, child) => sum + Number(/ (\d+)$/.exec(child)![1]), 0);
       assert.equal(counted, new Set(all.filter((one) => one.startsWith(prefix))).size);
     }),
   );

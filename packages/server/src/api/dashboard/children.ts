@@ -24,8 +24,6 @@ export interface Child {
   /** The part of the key after the prefix, up to and including the next separator, if there is one. */
   readonly name: Uint8Array;
   readonly count: number;
-  /** Whether the prefix followed by the name is itself a key. */
-  readonly isKey: boolean;
 }
 
 type Index = Pick<MvccStore, "countKeys" | "keyAt">;
@@ -57,14 +55,11 @@ function childOf(
   { key, prefix, separator }: Pick<ChildrenRequest, "prefix" | "separator"> & { readonly key: Uint8Array },
 ): Child {
   const separatorAt = indexOf(key, separator, prefix.length);
-  if (separatorAt < 0) return { name: key.slice(prefix.length), count: 1, isKey: true };
+  if (separatorAt < 0) return { name: key.slice(prefix.length), count: 1 };
   const folder = key.slice(0, separatorAt + separator.length);
-  // If the folder's prefix is itself a key, it is the first key in the folder.
-  const first = store.keyAt({ start: folder }, 0);
   return {
     name: folder.subarray(prefix.length),
     count: store.countKeys(prefixRange(folder)),
-    isKey: first !== undefined && equalBytes(first, folder),
   };
 }
 

@@ -100,7 +100,6 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
     latenciesMs: known?.latenciesMs ?? {},
     alarms: alarms.map(({ alarm }) => alarmName(alarm)),
     errors: known?.errors ?? (isReachable ? [] : [one.name === "" ? "has not started yet" : "unreachable"]),
-    isBackupFailing: known?.isBackupFailing === true,
     witness: known?.witness,
   };
 }

@@ -7,7 +7,7 @@
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute, PageFiles } from "../../ports/index.ts";
-import { plainError, refuseMethod } from "../http/index.ts";
+import { pageNotFound, refuseMethod } from "../http/index.ts";
 import type { DashboardApi } from "./dashboard-api.ts";
 import { errorResponse } from "./json-responses.ts";
 
@@ -35,11 +35,11 @@ export function createDashboardPages({ files, api, others }: DashboardPagesParts
     const [, name = ""] = path.split("/", 2);
     const other = Object.hasOwn(others, name) ? others[name] : undefined;
     if (other === undefined || path === `api/${name}`)
-      return api.answer(path.slice("api/".length), request) ?? plainError(404, "404 page not found");
+      return api.answer(path.slice("api/".length), request) ?? pageNotFound();
     const isRead = request.method === "GET" || request.method === "HEAD";
     if (!isRead && request.headers[pageHeader] === undefined)
       return errorResponse(403, `requests to the dashboard need the header ${pageHeader}`, grpcCodes.permissionDenied);
-    return other(moved(request, path.slice("api".length))) ?? plainError(404, "404 page not found");
+    return other(moved(request, path.slice("api".length))) ?? pageNotFound();
   };
 }
 

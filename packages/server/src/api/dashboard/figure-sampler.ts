@@ -78,12 +78,6 @@ export class FigureSampler {
     const timed: readonly (readonly [FigureName, readonly SeriesGroup[]])[] = [
       ["readP50", [requests("Range", "ReadonlyTxn"), ofV2(...v2Reads)]],
       ["writeP50", [requests("Put", "DeleteRange", "Txn"), ofV2(...v2Changes)]],
-      ["putP50", [requests("Put")]],
-      ["rangeP50", [requests("Range")]],
-      ["txnP50", [requests("Txn", "ReadonlyTxn")]],
-      ["deleteP50", [requests("DeleteRange")]],
-      ["v2GetP50", [ofV2(...v2Reads)]],
-      ["v2SetP50", [ofV2(...v2Changes)]],
       ["commitP50", [new SeriesGroup(metrics, "etcd_disk_backend_commit_duration_seconds")]],
       ["syncP50", [new SeriesGroup(metrics, "etcd_disk_wal_fsync_duration_seconds")]],
     ];

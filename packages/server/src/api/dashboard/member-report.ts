@@ -18,8 +18,6 @@ export interface MemberReport {
   readonly errors: readonly string[];
   /** The member's disk and memory usage. */
   readonly resources: MemberResources;
-  /** Whether the member's backup reports an error. */
-  readonly isBackupFailing: boolean;
   /** The member's view of the witness. */
   readonly witness: WitnessHealth;
   /** The round-trip time to each other member, keyed by ID. */
@@ -51,8 +49,7 @@ export function reportOf(member: FullMember, auditFailure?: string): MemberRepor
     dbInUseBytes: sizeInUseBytes,
     errors: [...(leaderId === 0n ? ["no leader"] : []), ...(auditFailure === undefined ? [] : [auditFailure])],
     resources: resourcesOf(member),
-    isBackupFailing: member.backupStatus()?.error !== undefined,
-    witness: { isDegraded: witness.isDegraded || witness.holder !== "", isFailing: witness.problem !== "" },
+    witness: { isDegraded: witness.isDegraded || witness.holder !== "" },
     latenciesMs: Object.fromEntries(latencies),
     heldIndexes: Object.fromEntries([...cluster.heldIndexes()].map(([id, index]) => [formatId(id), index])),
   };

@@ -83,8 +83,6 @@ export interface MemberSummary {
   readonly alarms: readonly string[];
   /** Descriptions of the member's problems, other than alarms. */
   readonly errors: readonly string[];
-  /** Whether the member's requests to the backup destination fail. Only root may see the error. */
-  readonly isBackupFailing: boolean;
   /** The member's view of the witness; absent if the member does not report it. */
   readonly witness?: WitnessHealth | undefined;
   /** The member's disk and memory usage; absent if the member does not report it. */
@@ -98,7 +96,6 @@ export interface WitnessHealth {
    * leader reports false.
    */
   readonly isDegraded: boolean;
-  readonly isFailing: boolean;
 }
 
 /** A member's disk space and memory. */
@@ -138,8 +135,7 @@ export const figureNames = [
   ...["put", "range", "txn", "delete", "watchEvents", "lease", "v2Get", "v2Set", "refused"],
   // Median and 99th percentile latency in milliseconds: first of all reads and all writes, then of each kind of
   // request.
-  ...["readP50", "readP99", "writeP50", "writeP99", "putP50", "putP99", "rangeP50", "rangeP99", "txnP50", "txnP99"],
-  ...["deleteP50", "deleteP99", "v2GetP50", "v2GetP99", "v2SetP50", "v2SetP99"],
+  ...["readP50", "readP99", "writeP50", "writeP99"],
   // WAL fsync latency in milliseconds.
   ...["syncP50", "syncP99"],
   // Values at the end of the sampling interval.
@@ -197,8 +193,6 @@ export interface ChildReport {
    * The number of keys that begin with the prefix followed by `name` if `name` ends with the separator; otherwise 1.
    */
   readonly count: number;
-  /** Whether the prefix followed by this name is itself a key. */
-  readonly isKey: boolean;
 }
 
 /** Watchers of one key or range, in `api/watchers`. */

@@ -38,8 +38,8 @@ test("/dashboard redirects to /dashboard/, and its API serves keys, cluster stat
   assert.deepEqual([redirect.status, redirect.headers.get("location")], [302, "dashboard/"]);
   for (const key of ["a/1", "a/2", "b"]) assert.equal((await put(ask, key)).status, 200);
   assert.deepEqual((await ask("/dashboard/api/children")).json, [
-    { name: btoa("a/"), count: 2, isKey: false },
-    { name: btoa("b"), count: 1, isKey: true },
+    { name: btoa("a/"), count: 2 },
+    { name: btoa("b"), count: 1 },
   ]);
   const { json } = await ask("/mod/dashboard/api/cluster");
   assert.deepEqual(

@@ -39,7 +39,7 @@ test("the last hour's history shows a burst of puts from ten minutes ago, at a r
   const busy = series.put.flatMap((rate, at) => (rate! > 9 ? [startMs + at * stepMs] : []));
   assert.ok(busy.length >= 11 && busy.length <= 13);
   assert.ok(Math.abs(clock.wallMs() - busy[0]! - 660_000) < 10_000);
-  assert.deepEqual([series.putP99[0], Math.round(series.putP99[125]!)], [null, 2]);
+  assert.deepEqual([series.writeP99[0], Math.round(series.writeP99[125]!)], [null, 2]);
   assert.deepEqual([series.leases.at(-1), series.cpu.at(-1)], [2, 0.25]);
 });
 
